@@ -31,7 +31,7 @@ pub enum Artifact {
     Zip(Download),
     /// Any file, stored as it is.
     Other(Download),
-    /// A jar and its dependencies.
+    /// A jar and its dependencies, or an archive.
     Maven(MavenArtifact),
 }
 
@@ -49,13 +49,13 @@ pub struct Download {
     pub file_name: Option<String>,
 }
 
-/// A jar in a Maven repository.
+/// A jar or an archive in a Maven repository.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MavenArtifact {
     /// The group id.
     pub group: String,
-    /// The artifact id.
+    /// The artifact id. For an archive, `id:extension:classifier`, as in Maven's coordinates.
     pub artifact: String,
     /// The version.
     pub version: String,
@@ -76,6 +76,14 @@ pub struct Mirror {
     pub url: String,
 }
 
+/// The parts of `artifact` that name an archive.
+pub(crate) struct Archive<'a> {
+    pub(crate) id: &'a str,
+    pub(crate) extension: &'a str,
+    pub(crate) classifier: &'a str,
+}
+
+const ARCHIVE_EXTENSIONS: [&str; 3] = ["tar.gz", "tgz", "zip"];
 const SCOPES: [&str; 5] = ["compile", "provided", "runtime", "system", "test"];
 
 impl Artifact {
@@ -128,8 +136,28 @@ impl Download {
 }
 
 impl MavenArtifact {
+    /// Returns the archive that `artifact` names, or `None` for a jar.
+    pub(crate) fn archive(&self) -> Option<Archive<'_>> {
+        match self.artifact.split(':').collect::<Vec<_>>()[..] {
+            [id, extension, classifier] if ARCHIVE_EXTENSIONS.contains(&extension) => {
+                Some(Archive { id, extension, classifier })
+            }
+            _ => None,
+        }
+    }
+
     fn validate(&self) -> Result<()> {
-        for (field, value) in [("group", &self.group), ("artifact", &self.artifact), ("version", &self.version)] {
+        let (artifact, is_archive) = (&self.artifact, self.archive().is_some());
+        ensure!(
+            is_archive || !artifact.contains(':'),
+            "artifact: an archive must be named as ID:EXTENSION:CLASSIFIER, with one of the extensions \
+             {ARCHIVE_EXTENSIONS:?}; got {artifact:?}"
+        );
+        ensure!(!is_archive || self.include_scope.is_none(), "includeScope: an archive has no dependencies; remove it");
+        let parts = artifact.split(':').map(|part| ("artifact", part));
+        for (field, value) in
+            [("group", self.group.as_str()), ("version", self.version.as_str())].into_iter().chain(parts)
+        {
             let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "._+-".contains(letter);
             ensure!(
                 value.chars().all(is_allowed) && !value.is_empty() && !value.starts_with('.'),
@@ -198,6 +226,16 @@ mod tests {
                 "a",
                 json!({"type": "maven", "group": "g", "artifact": "a", "version": "${env.HOME}"}),
                 "plugin a, artifacts[0]: version: must",
+            ),
+            (
+                "a",
+                json!({"type": "maven", "group": "g", "artifact": "a:zip:../b", "version": "1"}),
+                "plugin a, artifacts[0]: artifact: must consist",
+            ),
+            (
+                "a",
+                json!({"type": "maven", "group": "g", "artifact": "a:rar:plugin", "version": "1"}),
+                "plugin a, artifacts[0]: artifact: an archive must",
             ),
         ] {
             let refusal = refusal(name, &artifact);

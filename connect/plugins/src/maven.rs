@@ -2,6 +2,9 @@
 //!
 //! As in Strimzi, the artifact's own POM is the project. Its optional and provided dependencies are therefore included,
 //! and so are those of its tests unless `includeScope` excludes them.
+//!
+//! Unlike in Strimzi, `artifact` may also name an archive. Vendors publish their plugins that way, without the libraries
+//! that would conflict with the worker's.
 
 use std::fs::{self, File};
 use std::io::{Read, Seek};
@@ -12,10 +15,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use rustls::pki_types::CertificateDer;
 
-use crate::artifact::MavenArtifact;
+use crate::artifact::{Archive, MavenArtifact};
 use crate::credentials::{Credentials, Login};
 use crate::fetch::FetchOptions;
 use crate::http::{self, Proxies, Url};
+use crate::unpack;
 
 const DEPENDENCY_PLUGIN: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1";
 /// The longest run of Maven. Plugins with hundreds of dependencies take a few minutes.
@@ -67,7 +71,7 @@ pub fn run_maven(maven: &mut Command, scratch: &Path) -> Result<()> {
     bail!("Maven failed ({status}): {error}. Check the coordinates, and that the repositories can be reached")
 }
 
-/// Copies the artifact's jar and its dependencies into `destination`. Both directories must be absolute.
+/// Copies the artifact's jar and its dependencies into `destination`, or unpacks its archive there. Both directories must be absolute.
 pub(crate) fn resolve(
     artifact: &MavenArtifact,
     options: &FetchOptions,
@@ -104,6 +108,10 @@ pub(crate) fn resolve(
         command
     };
     run_maven(&mut maven("copy"), scratch)?;
+    if let Some(archive) = artifact.archive() {
+        let unpack = if archive.extension == "zip" { unpack::zip } else { unpack::tgz };
+        return unpack(&scratch.join("project/archive"), destination);
+    }
     if matches!(artifact.include_scope.as_deref(), Some("compile" | "runtime")) {
         let pom = scratch.join("project/pom.xml");
         // A POM in another encoding stays as it is.
@@ -153,16 +161,26 @@ fn summarize(output: &str) -> String {
     words.join(" ").chars().take(ERROR_CHARACTERS_MAX).collect()
 }
 
-/// Renders a project that copies the artifact's jar to the output directory, and its POM to `project/pom.xml`.
-fn render_project(MavenArtifact { group, artifact, version, .. }: &MavenArtifact) -> String {
-    let id = format!("<groupId>{group}</groupId><artifactId>{artifact}</artifactId><version>{version}</version>");
+/// Renders a project that copies the artifact's jar to the output directory and its POM to `project/pom.xml`, or else its
+/// archive to `project/archive`.
+fn render_project(maven: &MavenArtifact) -> String {
+    let MavenArtifact { group, artifact, version, .. } = maven;
+    let item = |id: &str, rest: &str| {
+        let id = format!("<groupId>{group}</groupId><artifactId>{id}</artifactId><version>{version}</version>");
+        format!("<artifactItem>{id}{rest}</artifactItem>")
+    };
+    let aside = |name: &str| format!("<outputDirectory>project</outputDirectory><destFileName>{name}</destFileName>");
+    let items = match maven.archive() {
+        Some(Archive { id, extension, classifier }) => {
+            item(id, &format!("<type>{extension}</type><classifier>{classifier}</classifier>{}", aside("archive")))
+        }
+        None => item(artifact, "") + &item(artifact, &format!("<type>pom</type>{}", aside("pom.xml"))),
+    };
     format!(
         "<project><modelVersion>4.0.0</modelVersion>\
          <groupId>ottla</groupId><artifactId>plugin</artifactId><version>1</version><packaging>pom</packaging>\
-         <build><plugins><plugin><artifactId>maven-dependency-plugin</artifactId><configuration><artifactItems>\
-         <artifactItem>{id}</artifactItem>\
-         <artifactItem>{id}<type>pom</type><outputDirectory>project</outputDirectory><destFileName>pom.xml</destFileName>\
-         </artifactItem></artifactItems></configuration></plugin></plugins></build></project>"
+         <build><plugins><plugin><artifactId>maven-dependency-plugin</artifactId><configuration>\
+         <artifactItems>{items}</artifactItems></configuration></plugin></plugins></build></project>"
     )
 }
 

@@ -7,7 +7,7 @@ use serde_json::json;
 use tempfile::tempdir;
 
 use crate::server::{Server, ok, status};
-use crate::{LOGIN, assert_fails, credentials, files, plugin};
+use crate::{LOGIN, assert_fails, credentials, files, plugin, zip};
 
 fn pom(name: &str) -> String {
     let id = |name| format!("<groupId>test.ottla</groupId><artifactId>{name}</artifactId><version>1</version>");
@@ -24,7 +24,7 @@ fn pom(name: &str) -> String {
 }
 
 #[test]
-fn a_jar_comes_with_its_dependencies_from_a_private_repository() {
+fn a_jar_with_its_dependencies_and_an_archive_come_from_a_private_repository() {
     let directory = tempdir().unwrap();
     let certificates = Certificates::create(directory.path()).unwrap();
     let server = Server::start(Some(&certificates), |request| {
@@ -35,6 +35,7 @@ fn a_jar_comes_with_its_dependencies_from_a_private_repository() {
             }
             (Some(name), Some("pom")) => ok(pom(name)),
             (Some(name), Some("jar")) => ok(name),
+            _ if request.target.ends_with("/bundle-1-plugin.zip") => ok(zip(&[("lib/a.jar", b"a")], &[])),
             _ => status(404, ""),
         }
     });
@@ -57,6 +58,12 @@ fn a_jar_comes_with_its_dependencies_from_a_private_repository() {
     let expected = ["codec", "connector", "driver"].map(|name| format!("p/{folder}/{name}-1.jar={name}"));
     assert_eq!(files(&options.directory), expected);
     assert!(server.requests().iter().all(|request| !request.target.contains("mock")));
+
+    let plugins = plugin(&[json!({
+        "type": "maven", "group": "test.ottla", "artifact": "bundle:zip:plugin", "version": "1", "repository": server.url,
+    })]);
+    fetch(&plugins, &options).unwrap();
+    assert_eq!(files(&options.directory), [format!("p/{}/lib/a.jar=a", plugins[0].artifacts[0].folder())]);
 }
 
 #[test]
