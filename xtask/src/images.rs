@@ -7,7 +7,9 @@
 //! version, which is the chart's default.
 
 mod contents;
+mod debian;
 mod java;
+mod postgres;
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -20,6 +22,7 @@ use ottla_harness::cache;
 use serde_json::Value;
 
 use self::java::Root;
+pub use self::postgres::postgres;
 use crate::build::{self, Binary, Target};
 use crate::dist::{notices, sbom};
 use crate::{packages, place, program, progress};
@@ -320,7 +323,7 @@ fn remove_older(directory: &Path, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Builds the Dockerfile in `context` and writes the image, called `reference`, to the OCI archive `archive`.
+/// Builds the Dockerfile in `context` and writes the image, called `reference`, to `archive`.
 ///
 /// buildah with chroot isolation needs neither a daemon nor namespaces.
 pub fn build_archive(context: &Path, reference: &str, archive: &Path, target: &Target) -> Result<()> {
@@ -335,11 +338,13 @@ pub fn build_archive(context: &Path, reference: &str, archive: &Path, target: &T
     // Written under another name and then renamed, so that an archive is never incomplete.
     let unfinished = archive.with_extension("tar.unfinished");
     let _ = fs::remove_file(&unfinished);
+    // Only in Docker's format is a short name, such as postgres:15, imported under the full name that a kubelet asks for.
+    let format = if reference.contains('/') { "oci" } else { "docker" };
     program::run(
         buildah()?
             // The archive stays on this machine, so speed matters more than size.
             .args(["push", "--quiet", "--compression-format", "gzip", "--compression-level", "1", reference])
-            .arg(format!("oci-archive:{}:{reference}", unfinished.display())),
+            .arg(format!("{format}-archive:{}:{reference}", unfinished.display())),
     )
     .with_context(|| format!("write {reference} to an archive"))?;
     fs::rename(&unfinished, archive).with_context(|| format!("finish {}", archive.display()))?;

@@ -13,8 +13,9 @@ use std::process::{Command, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, bail};
+use ottla_harness::java::{self, Jars};
 
-use crate::{packages, place, program, progress};
+use crate::{demo, packages, place, program, progress};
 
 /// The arguments of `cargo xtask long`.
 #[derive(clap::Args)]
@@ -65,6 +66,19 @@ enum Run {
     },
     /// Flink, Spark and rust-rdkafka copy a topic through three brokers while one is killed.
     Ecosystem,
+    /// The scenarios of Kafka Connect and the mirrors in full size, with Apache Kafka's brokers and then with ours.
+    Connect {
+        /// Only these scenarios, by name or number, such as 10 or database. docs/testing.md lists them.
+        scenarios: Vec<String>,
+        /// Only with these brokers.
+        #[arg(long, value_parser = ["kafka", "ottla"])]
+        only: Option<String>,
+        /// The seed of the first random history. By default, one that no earlier run has used.
+        #[arg(long)]
+        seed: Option<u64>,
+    },
+    /// `cargo xtask demo connect`: the database example on the local Kubernetes, with three faults.
+    ConnectDemo,
     /// Upgrade a cluster on the local Kubernetes from an earlier version, and downgrade it again, while records are
     /// written.
     Upgrade {
@@ -121,6 +135,8 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::OddValues => odd_values()?,
         Run::Cluster { minutes, seed } => cluster(*minutes, *seed)?,
         Run::Ecosystem => ecosystem()?,
+        Run::Connect { scenarios, only, seed } => connect(scenarios, only.as_deref(), *seed)?,
+        Run::ConnectDemo => connect_demo(),
         Run::Upgrade { from } => upgrade(from)?,
         Run::Fuzz { minutes } => hostile::fuzz(*minutes)?,
         Run::HostileFrames => hostile::attack("hostile-frames", "frames")?,
@@ -233,6 +249,40 @@ fn ecosystem() -> Result<Finding> {
     let (figures, failure) =
         listen(&mut command, "ecosystem", "Flink, Spark and rust-rdkafka", |line| line.contains(" copied "))?;
     Ok(Finding { name: "ecosystem", seeds: "one and three nodes".to_owned(), figures: figures.join("; "), failure })
+}
+
+fn connect(scenarios: &[String], only: Option<&str>, seed: Option<u64>) -> Result<Finding> {
+    packages::ensure(&[packages::CLIENTS, &[packages::POSTGRES]].concat())?;
+    program::run(&mut cargo(&[
+        "test",
+        "--quiet",
+        "--no-run",
+        "--package",
+        "ottla-server",
+        "--package",
+        "ottla-connect",
+    ]))?;
+    java::archive_classes(Jars::Kafka)?;
+    let seed = seed.unwrap_or_else(now);
+    let mut command = cargo(&["test", "--package", "ottla-test-connect", "--test", "scenarios", "--"]);
+    command.args(["--ignored", "--nocapture"]).envs(only.map(|broker| ("OTTLA_CONNECT_BROKER", broker)));
+    command.env("OTTLA_CONNECT_SCENARIOS", scenarios.join(",")).env("OTTLA_CONNECT_SEED", seed.to_string());
+    let is_row = |line: &str| line.starts_with('|');
+    let (lines, failure) = listen(&mut command, "connect", &format!("Connect and mirrors of seed {seed}"), |line| {
+        is_row(line) || line.contains(" scenarios passed with ") || line.starts_with("database with Ottla")
+    })?;
+    let (table, figures): (Vec<String>, Vec<String>) = lines.into_iter().partition(|line| is_row(line));
+    println!("{}\n", table.join("\n"));
+    let selection = if scenarios.is_empty() { String::new() } else { format!(", only {}", scenarios.join(" ")) };
+    Ok(Finding { name: "connect", seeds: format!("{seed}{selection}"), figures: figures.join("; "), failure })
+}
+
+fn connect_demo() -> Finding {
+    let (figures, failure) = match demo::connect::run() {
+        Ok(figures) => (figures, None),
+        Err(error) => (String::new(), Some(format!("{error:#}"))),
+    };
+    Finding { name: "connect-demo", seeds: "one example".to_owned(), figures, failure }
 }
 
 fn upgrade(from: &str) -> Result<Finding> {

@@ -74,12 +74,15 @@ pub const TESTSSL: Package = package("testssl.sh", "testssl");
 /// For images, here and in `cargo xtask images`.
 pub const IMAGES: &[Package] = &[package("buildah", "buildah")];
 
+/// A shell and small tools for images, and a web server.
+pub const BUSYBOX: Package = package("busybox-static", "busybox");
+
 /// The contents of the image `connect`, and the tools that assemble it. jlink strips libraries with objcopy.
 pub const CONNECT_IMAGE: &[Package] = &[
     package("maven", "mvn"),
     package("default-jdk-headless", "jlink"),
     package("binutils", "objcopy"),
-    package("busybox-static", "busybox"),
+    BUSYBOX,
     package("ca-certificates", "/usr/share/ca-certificates/mozilla"),
     package("curl", "/usr/bin/curl"),
 ];
@@ -95,7 +98,7 @@ const NODES: &[Package] = &[
     package("iptables", "iptables"),
     package("conntrack", "conntrack"),
     package("catatonit", "catatonit"),
-    package("busybox-static", "busybox"),
+    BUSYBOX,
 ];
 
 /// Returns everything that a cluster with nodes needs.

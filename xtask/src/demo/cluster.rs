@@ -1,6 +1,7 @@
-//! The demo's cluster: the operator from its chart, a Kafka of one broker, and a KafkaTopic for each data set. When
+//! A demo's cluster: the operator from its chart, a Kafka, and a KafkaTopic for each data set. When
 //! something does not come up, the error includes Kubernetes' diagnostics.
 
+use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -20,24 +21,36 @@ pub const MANIFEST: &str = "deploy/examples/kafka-persistent.yaml";
 /// Partitions of each topic: three for each of the two consumers.
 pub const PARTITIONS: usize = 6;
 
-/// Everything is ready within seconds; a machine that compiles meanwhile may need minutes.
-const TIMEOUT: Duration = Duration::from_secs(180);
+/// Brokers are ready within seconds. On a machine that compiles meanwhile, a worker needs minutes to get its plugins and
+/// start, and a failed task may wait two minutes for its second restart.
+pub const TIMEOUT: Duration = Duration::from_secs(420);
 /// The polling interval.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The demo's cluster on a Kubernetes.
 pub struct Cluster {
     access: Access,
+    /// The name of the Kafka resource.
+    name: &'static str,
+}
+
+/// How a pod ends.
+#[derive(Clone, Copy)]
+pub enum End {
+    /// Without a grace period.
+    Kill,
+    /// With its grace period.
+    Stop,
 }
 
 impl Cluster {
     /// Creates a handle; nothing is installed yet.
-    pub fn new(access: Access) -> Self {
-        Self { access }
+    pub fn new(access: Access, name: &'static str) -> Self {
+        Self { access, name }
     }
 
-    /// Installs or upgrades the CRDs and the operator, with images from this repository.
-    pub fn install(&self, images: &Repository, operator: &Image, broker: &Image) -> Result<()> {
+    /// Installs or upgrades the CRDs and the operator, with these images of a repository.
+    pub fn install(&self, from: &Repository, images: &[Image]) -> Result<()> {
         let namespace = format!(
             "apiVersion: v1\nkind: Namespace\nmetadata: {{name: {NAMESPACE}, labels: {{pod-security.kubernetes.io/enforce: restricted}}}}\n"
         );
@@ -50,15 +63,10 @@ impl Cluster {
         ottla_harness::definitions::await_listed(|| self.access.kubectl())?;
         let mut helm = self.access.helm()?;
         helm.args(["upgrade", "--install", "ottla"]).arg(&chart).args(["--namespace", NAMESPACE, "--skip-crds"]);
-        for (value, is) in [
-            ("defaultImageRegistry", &images.registry),
-            ("defaultImageRepository", &images.repository),
-            ("image.name", &operator.name),
-            ("image.tag", &operator.tag),
-            ("kafka.image.name", &broker.name),
-            ("kafka.image.tag", &broker.tag),
-        ] {
-            helm.arg("--set-string").arg(format!("{value}={is}"));
+        let values = format!("defaultImageRegistry={},defaultImageRepository={}", from.registry, from.repository);
+        helm.arg("--set-string").arg(values);
+        for Image { values, name, tag, .. } in images {
+            helm.arg("--set-string").arg(format!("{values}.name={name},{values}.tag={tag}"));
         }
         program::run(&mut helm).context("install the operator by its chart")?;
         let waiting = ["rollout", "status", "deployment/ottla-cluster-operator", "--timeout=180s"];
@@ -68,23 +76,24 @@ impl Cluster {
     /// Applies the Kafka resource and waits until it is ready. Returns the bootstrap address.
     pub fn apply_kafka(&self) -> Result<String> {
         let manifest = place::checkout().join(MANIFEST);
-        program::run(self.access.kubectl().args(["--namespace", NAMESPACE, "apply", "-f"]).arg(&manifest))?;
-        self.wait_ready(&format!("kafka/{CLUSTER}"))?;
+        program::run(self.kubectl().args(["apply", "-f"]).arg(&manifest))?;
+        self.wait_ready(&format!("kafka/{}", self.name))?;
         let path = "--output=jsonpath={.status.listeners[?(@.name=='plain')].bootstrapServers}";
-        let bootstrap = self.ask(&["get", "kafka", CLUSTER, path])?;
+        let bootstrap = self.ask(&["get", "kafka", self.name, path])?;
         if bootstrap.is_empty() {
-            bail!("the status of kafka/{CLUSTER} names no address of its listener");
+            bail!("the status of kafka/{} names no address of its listener", self.name);
         }
         Ok(bootstrap)
     }
 
     /// Applies a KafkaTopic for each of `topics` and waits until they are ready.
     pub fn apply_topics(&self, topics: &[&str]) -> Result<()> {
+        let cluster = self.name;
         for topic in topics {
             self.access.apply(&format!(
                 "apiVersion: kafka.strimzi.io/v1\n\
                  kind: KafkaTopic\n\
-                 metadata: {{name: {topic}, namespace: {NAMESPACE}, labels: {{strimzi.io/cluster: {CLUSTER}}}}}\n\
+                 metadata: {{name: {topic}, namespace: {NAMESPACE}, labels: {{strimzi.io/cluster: {cluster}}}}}\n\
                  spec: {{partitions: {PARTITIONS}, replicas: 1}}\n"
             ))?;
         }
@@ -93,29 +102,27 @@ impl Cluster {
 
     /// Removes an existing cluster and its records, so that counts start at zero.
     pub fn clear(&self, topics: &[&str]) -> Result<()> {
+        let selector = format!("strimzi.io/cluster={}", self.name);
         let delete = ["delete", "--ignore-not-found", "--wait=true", "--timeout=60s"];
         for topic in topics {
             self.ask(&[&delete[..], &["kafkatopic", topic]].concat())?;
         }
-        self.ask(&[&delete[..], &["kafka", CLUSTER]].concat())?;
-        self.ask(&[&delete[..], &["kafkanodepool", "--selector", &format!("strimzi.io/cluster={CLUSTER}")]].concat())?;
+        self.ask(&[&delete[..], &["kafka", self.name]].concat())?;
+        self.ask(&[&delete[..], &["kafkanodepool", "--selector", &selector]].concat())?;
         let deadline = Instant::now() + TIMEOUT;
-        while !self
-            .ask(&["get", "pods", "--selector", &format!("strimzi.io/cluster={CLUSTER}"), "--output=name"])?
-            .is_empty()
-        {
+        while !self.ask(&["get", "pods", "--selector", &selector, "--output=name"])?.is_empty() {
             if Instant::now() > deadline {
                 return Err(anyhow::anyhow!(self.diagnosis("the pods of an earlier cluster do not end")));
             }
             sleep(POLL_INTERVAL);
         }
-        self.ask(&[&delete[..], &["pvc", "--selector", &format!("strimzi.io/cluster={CLUSTER}")]].concat())?;
+        self.ask(&[&delete[..], &["pvc", "--selector", &selector]].concat())?;
         Ok(())
     }
 
     /// Whether there is a cluster already.
     pub fn exists(&self) -> Result<bool> {
-        Ok(!self.ask(&["get", "kafka", CLUSTER, "--ignore-not-found", "--output=name"])?.is_empty())
+        Ok(!self.ask(&["get", "kafka", self.name, "--ignore-not-found", "--output=name"])?.is_empty())
     }
 
     /// Returns how local programs resolve the cluster's names. For a remote cluster, also returns a port forward, which
@@ -127,31 +134,34 @@ impl Cluster {
         let (host, port) = bootstrap.rsplit_once(':').with_context(|| format!("{bootstrap} has no port"))?;
         let port: u16 = port.parse().with_context(|| format!("the port of {bootstrap} is no number"))?;
         let pod = self.broker_pod()?;
-        let advertised = format!("{pod}.{CLUSTER}-kafka-brokers.{NAMESPACE}.svc");
+        let advertised = format!("{pod}.{}-kafka-brokers.{NAMESPACE}.svc", self.name);
         let names = Names::forwarded(&[host.to_owned(), advertised])?;
         Ok((names, Some(Forward::start(self.access.clone(), NAMESPACE, pod, port))))
     }
 
-    fn broker_pod(&self) -> Result<String> {
-        self.ask(&["get", "pods", "--selector", &broker_selector(), "--output=jsonpath={.items[0].metadata.name}"])
+    /// Returns the name of the first broker's pod.
+    pub fn broker_pod(&self) -> Result<String> {
+        let selector = format!("strimzi.io/cluster={},strimzi.io/broker-role=true", self.name);
+        self.ask(&["get", "pods", "--selector", &selector, "--output=jsonpath={.items[0].metadata.name}"])
     }
 
-    /// Kills the broker's pod without a grace period and waits until its replacement is ready. Returns the pod's name.
-    pub fn kill_broker(&self) -> Result<String> {
-        let name = self.broker_pod()?;
-        let uid =
-            |name: &str| self.ask(&["get", "pod", name, "--ignore-not-found", "--output=jsonpath={.metadata.uid}"]);
-        let before = uid(&name)?;
-        self.ask(&["delete", "pod", &name, "--grace-period=0", "--force"])?;
+    /// Deletes a pod, and waits until its replacement is ready.
+    pub fn replace_pod(&self, name: &str, end: End) -> Result<()> {
+        let uid = || self.ask(&["get", "pod", name, "--ignore-not-found", "--output=jsonpath={.metadata.uid}"]);
+        let before = uid()?;
+        match end {
+            End::Kill => self.ask(&["delete", "pod", name, "--grace-period=0", "--force"])?,
+            End::Stop => self.ask(&["delete", "pod", name, "--wait=false"])?,
+        };
         let deadline = Instant::now() + TIMEOUT;
         loop {
-            let now = uid(&name)?;
+            let now = uid()?;
             let ready = "--output=jsonpath={.status.conditions[?(@.type=='Ready')].status}";
             if !now.is_empty()
                 && now != before
-                && self.ask(&["get", "pod", &name, "--ignore-not-found", ready])? == "True"
+                && self.ask(&["get", "pod", name, "--ignore-not-found", ready])? == "True"
             {
-                return Ok(name);
+                return Ok(());
             }
             if Instant::now() > deadline {
                 bail!("{}", self.diagnosis(&format!("the pod {name} does not come back")));
@@ -160,12 +170,20 @@ impl Cluster {
         }
     }
 
-    /// Runs kubectl in the namespace.
-    pub fn ask(&self, arguments: &[&str]) -> Result<String> {
-        self.access.ask(&[&["--namespace", NAMESPACE], arguments].concat())
+    /// Returns kubectl for the namespace.
+    pub fn kubectl(&self) -> Command {
+        let mut kubectl = self.access.kubectl();
+        kubectl.args(["--namespace", NAMESPACE]);
+        kubectl
     }
 
-    fn wait_ready(&self, resource: &str) -> Result<()> {
+    /// Runs kubectl in the namespace.
+    pub fn ask(&self, arguments: &[&str]) -> Result<String> {
+        program::output(self.kubectl().args(arguments))
+    }
+
+    /// Waits until a resource is ready.
+    pub fn wait_ready(&self, resource: &str) -> Result<()> {
         let timeout = format!("--timeout={}s", TIMEOUT.as_secs());
         self.ask(&["wait", "--for=condition=Ready", &timeout, resource])
             .map(drop)
@@ -173,22 +191,21 @@ impl Cluster {
     }
 
     /// Returns `what` with diagnostics from Kubernetes.
-    fn diagnosis(&self, what: &str) -> String {
+    pub fn diagnosis(&self, what: &str) -> String {
         let mut message = what.to_owned();
+        let kinds = "kafka,kafkanodepool,kafkatopic,kafkaconnect,kafkaconnector,statefulset,pod,pvc";
+        let conditions = r#"--output=jsonpath={range .items[*]}{.metadata.name} {.status.conditions}{"\n"}{end}"#;
         for question in [
-            &["get", "kafka,kafkanodepool,kafkatopic,statefulset,pod,pvc"][..],
-            &["get", "kafka", CLUSTER, "--ignore-not-found", "--output=jsonpath={.status.conditions}"],
+            &["get", kinds][..],
+            &["get", "kafka,kafkaconnect,kafkaconnector", conditions],
             &["get", "events", "--sort-by=.lastTimestamp"],
             &["logs", "--selector", "strimzi.io/kind=cluster-operator", "--tail=20"],
-            &["logs", "--selector", &broker_selector(), "--tail=20"],
+            &["logs", "--selector", "strimzi.io/broker-role=true", "--tail=20"],
+            &["logs", "--selector", "strimzi.io/kind=KafkaConnect", "--tail=20"],
         ] {
             let answer = self.ask(question).unwrap_or_else(|error| format!("{error:#}"));
             message.push_str(&format!("\n── kubectl {}\n{}", question.join(" "), program::last_lines(&answer)));
         }
         message
     }
-}
-
-fn broker_selector() -> String {
-    format!("strimzi.io/cluster={CLUSTER},strimzi.io/broker-role=true")
 }

@@ -2,10 +2,11 @@
 //! between. It uses what a user would: helm, kubectl and unchanged Kafka clients.
 //!
 //! [`run_steps`] runs the steps, using [`cluster`] for Kubernetes, [`clients`] to produce and consume, [`data`] for the
-//! records and [`report`] to compare them.
+//! records and [`report`] to compare them. [`connect`] is a second demo, of Kafka Connect.
 
 mod clients;
 mod cluster;
+pub mod connect;
 mod data;
 mod forward;
 mod report;
@@ -18,7 +19,7 @@ use anyhow::{Context, Result, bail};
 use ottla_test_clients::{Client, Follower, Record};
 
 use self::clients::{Clients, Producer};
-use self::cluster::{CLUSTER, Cluster, MANIFEST, NAMESPACE};
+use self::cluster::{CLUSTER, Cluster, End, MANIFEST, NAMESPACE};
 use self::data::DataSet;
 use self::report::Comparison;
 use crate::{images, kubernetes, packages, program, progress};
@@ -33,6 +34,9 @@ const HELD_BACK: usize = 10;
 /// The arguments of `cargo xtask demo`.
 #[derive(clap::Args)]
 pub struct Arguments {
+    /// Show this example instead.
+    #[arg(conflicts_with = "context")]
+    example: Option<Example>,
     /// Takes the Kubernetes down at the end.
     #[arg(long, conflicts_with = "context")]
     down: bool,
@@ -45,8 +49,23 @@ pub struct Arguments {
     registry: Option<images::Repository>,
 }
 
+/// The other demos.
+#[derive(Clone, Copy, clap::ValueEnum)]
+enum Example {
+    /// Kafka Connect copies one PostgreSQL database into another, while its worker, a broker and the database go down.
+    Connect,
+}
+
 /// Prepares everything, runs the demo, and prints what to do next.
 pub fn run(arguments: &Arguments) -> Result<()> {
+    if let Some(Example::Connect) = arguments.example {
+        println!(
+            "This shows Kafka Connect copying a database on a real Kubernetes. The first time it compiles and downloads for\n\
+             about 30 minutes on two cores, later it takes about four. It needs root."
+        );
+        connect::run()?;
+        return if arguments.down { kubernetes::down() } else { connect::print_next_steps() };
+    }
     println!(
         "This shows a real Kubernetes, Ottla on it, and Kafka clients of five languages. The first time it compiles and\n\
          downloads for 20 to 30 minutes on two cores, later it takes about two. It needs root. Downloads come from Debian,\n\
@@ -57,26 +76,26 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     let step = progress::step("Kafka clients for Java, Python, JavaScript and Go");
     let folder = clients::install()?;
     step.done();
-    let (broker, operator) = (images::broker()?, images::operator()?);
+    let images = [images::broker()?, images::operator()?];
     match &arguments.registry {
         Some(registry) => {
-            for image in [&broker, &operator] {
+            for image in &images {
                 image.push(registry, &image.tag, false)?;
             }
         }
         None => {
             let step = progress::step("load the images");
-            for image in [&broker, &operator] {
+            for image in &images {
                 kubernetes::load(&access, &image.archive)?;
             }
             step.done();
         }
     }
-    let cluster = Cluster::new(access.clone());
+    let cluster = Cluster::new(access.clone(), CLUSTER);
     let step = progress::step("install the operator with helm");
     let place = arguments.registry.clone().unwrap_or_else(images::Repository::local);
-    cluster.install(&place, &operator, &broker)?;
-    step.done_with(&operator.reference());
+    cluster.install(&place, &images)?;
+    step.done_with(&images[1].reference());
 
     run_steps(&cluster, &data::read(&folder)?)?;
 
@@ -137,7 +156,8 @@ fn run_steps(cluster: &Cluster, sets: &[DataSet]) -> Result<()> {
 
     let step = progress::step("kill the broker's pod");
     let marks = [0, 1].map(|member: usize| group[member].ask(|seen| seen.records.len()));
-    let pod = cluster.kill_broker()?;
+    let pod = cluster.broker_pod()?;
+    cluster.replace_pod(&pod, End::Kill)?;
     step.done_with(&format!("another {pod} is ready"));
 
     read_again(&clients, &parts)?;

@@ -10,21 +10,22 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use ottla_harness::process::Process;
 use ottla_harness::{cache, ports};
 use serde_json::Value;
 
-use super::contents;
+use super::{contents, debian};
 use crate::{build, packages, place, program, progress};
 
 /// The files of the checkout that determine the result.
-const RECIPE: [&str; 6] = [
+const RECIPE: [&str; 7] = [
     "connect/program/java/pom.xml",
     "connect/program/src/distribution.rs",
     "connect/program/src/training.rs",
     "images/connect/TrustStore.java",
     "xtask/src/images/contents.rs",
+    "xtask/src/images/debian.rs",
     "xtask/src/images/java.rs",
 ];
 
@@ -34,8 +35,8 @@ const MODULES: &str = "java.se,java.smartcardio,jdk.charsets,jdk.crypto.cryptoki
     jdk.jcmd,jdk.jdwp.agent,jdk.jfr,jdk.localedata,jdk.management,jdk.management.agent,jdk.management.jfr,jdk.naming.dns,\
     jdk.naming.rmi,jdk.net,jdk.nio.mapmode,jdk.random,jdk.security.auth,jdk.security.jgss,jdk.unsupported,jdk.xml.dom,jdk.zipfs";
 
-/// The programs for Maven's script and for users' Dockerfiles. BusyBox provides sh, tar, unzip and the other small tools.
-const PROGRAMS: [&str; 3] = ["/usr/bin/busybox", "/usr/bin/bash", "/usr/bin/curl"];
+/// The programs for Maven's script and for users' Dockerfiles. BusyBox is added to them.
+const PROGRAMS: [&str; 2] = ["/usr/bin/bash", "/usr/bin/curl"];
 /// The libraries that the native code in plugins expects, whether or not the JVM links them.
 const LIBRARIES: [&str; 8] = [
     "libdl.so.2",
@@ -51,13 +52,7 @@ const LIBRARIES: [&str; 8] = [
 const DESKTOP: [&str; 5] = ["font", "jawt", "jsound", "splash", "xawt"];
 /// Debian's own CAs. The machine's bundle in /etc may also have private ones, which must not be shipped.
 const AUTHORITIES: &str = "/usr/share/ca-certificates/mozilla";
-const LOCALE: &str = "/usr/lib/locale/C.utf8";
-
-const TEXTS: [(&str, &str); 3] = [
-    ("etc/passwd", "root:x:0:0:root:/root:/bin/bash\nkafka:x:1001:0:kafka:/var/lib/kafka:/bin/bash\n"),
-    ("etc/group", "root:x:0:\n"),
-    ("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"),
-];
+const USER: &str = "kafka:x:1001:0:kafka:/var/lib/kafka:/bin/bash";
 
 /// The assembled file system.
 pub(super) struct Root {
@@ -102,16 +97,9 @@ fn inputs(root: &Path, jdk: &Path) -> Result<String> {
 }
 
 fn assemble(root: &Path, jdk: &Path, connect: &Path) -> Result<()> {
-    for folder in
-        ["etc/ssl/certs", "var/lib/kafka", "opt", "root", "tmp", "usr/bin", "usr/lib/locale", "usr/lib64", "var/tmp"]
-    {
+    debian::create(root, USER)?;
+    for folder in ["etc/ssl/certs", "opt", "var/lib/kafka"] {
         fs::create_dir_all(root.join(folder))?;
-    }
-    for name in ["bin", "lib", "lib64"] {
-        symlink(format!("usr/{name}"), root.join(name))?;
-    }
-    for (file, text) in TEXTS {
-        fs::write(root.join(file), text)?;
     }
     let (jre, home) = (root.join("opt/java"), root.join("opt/kafka"));
     let available = program::output(Command::new(jdk.join("bin/java")).arg("--list-modules"))?;
@@ -125,7 +113,7 @@ fn assemble(root: &Path, jdk: &Path, connect: &Path) -> Result<()> {
     )?;
     add_authorities(root, jdk)?;
     let mut copied = add_programs(root, &jre)?;
-    copied.extend([AUTHORITIES.into(), LOCALE.into(), jdk.join("bin/java")]);
+    copied.extend([AUTHORITIES.into(), debian::LOCALE.into(), jdk.join("bin/java")]);
     contents::record_packages(root, &copied)?;
 
     program::run(Command::new(connect).arg("install").arg(&home))?;
@@ -134,12 +122,8 @@ fn assemble(root: &Path, jdk: &Path, connect: &Path) -> Result<()> {
     program::run(Command::new("find").arg(home.join("libs")).args(["-exec", "touch", "--date=@0", "{}", "+"]))?;
     archive_classes(&home, &jre, connect)?;
 
-    let chmod = |mode: &str, paths: &[&str]| {
-        program::run(Command::new("chmod").args(["-R", mode]).args(paths).current_dir(root))
-    };
-    chmod("u+w,go-w,a+rX", &["."])?;
-    chmod("g+w", &["var/lib/kafka"])?;
-    chmod("1777", &["tmp", "var/tmp"])
+    debian::set_permissions(root)?;
+    debian::chmod(root, "g+w", &["var/lib/kafka"])
 }
 
 fn add_authorities(root: &Path, jdk: &Path) -> Result<()> {
@@ -164,29 +148,12 @@ fn add_programs(root: &Path, jre: &Path) -> Result<BTreeSet<PathBuf>> {
         name.ends_with(".so") && !DESKTOP.iter().any(|part| name.contains(part))
     };
     let native = [list(&jre.join("lib"))?, list(&jre.join("lib/server"))?].concat().into_iter().filter(is_needed);
-    let mut files: BTreeSet<PathBuf> = PROGRAMS.iter().map(PathBuf::from).collect();
-    for file in native.chain(PROGRAMS.map(PathBuf::from)) {
-        // ldd fails for a static program, which needs nothing.
-        let linked = program::output(Command::new("ldd").arg(file)).unwrap_or_default();
-        let paths = linked.lines().filter(|line| line.starts_with('\t')).flat_map(str::split_whitespace).map(Path::new);
-        files.extend(paths.filter(|path| path.is_absolute() && !path.starts_with(root)).map(Path::to_owned));
-    }
+    let mut files = debian::libraries(root, native.chain(PROGRAMS.map(PathBuf::from)));
     let libc =
         files.iter().find(|file| file.ends_with("libc.so.6")).context("ldd does not report the C library")?.clone();
     files.extend(LIBRARIES.map(|name| libc.with_file_name(name)));
-    files.insert("/etc/os-release".into());
-    for file in &files {
-        let copy = root.join(file.strip_prefix("/")?);
-        fs::create_dir_all(copy.parent().context("a file is in a folder")?)?;
-        fs::copy(file, copy).with_context(|| format!("copy {}", file.display()))?;
-    }
-    program::run(Command::new("cp").args(["--recursive", "--dereference", LOCALE]).arg(root.join("usr/lib/locale")))?;
-    let tools = program::output(Command::new(PROGRAMS[0]).arg("--list"))?;
-    ensure!(tools.lines().any(|tool| tool == "sh"), "this BusyBox has no shell");
-    for tool in tools.lines().map(|tool| root.join("usr/bin").join(tool)).filter(|tool| !tool.exists()) {
-        symlink("busybox", tool)?;
-    }
-    Ok(files)
+    files.extend(PROGRAMS.map(PathBuf::from));
+    debian::install(root, files)
 }
 
 /// Lets a worker run against a temporary broker, to archive the classes that it loads.

@@ -78,6 +78,8 @@ fn api_server(layout: &Layout) -> Result<Process> {
             flag("kubelet-client-key", file("admin.key")),
             flag("kubelet-certificate-authority", file("ca.crt")),
             flag("kubelet-preferred-address-types", "InternalIP"),
+            // For the plugins of Kafka Connect. Image volumes are off by default before Kubernetes 1.35.
+            flag("feature-gates", "ImageVolume=true"),
         ]),
         Shape::ControlPlane => arguments.extend([
             // A Service's endpoint cannot be a loopback address, and no controller creates default service accounts

@@ -163,6 +163,11 @@ pub fn control_plane_down() -> Result<()> {
     down::down(&Layout::new(Shape::ControlPlane)?)
 }
 
+/// Returns the address at which the pods of the local cluster reach this machine. Other machines cannot reach it.
+pub fn host_address() -> String {
+    layout::node_address(1)
+}
+
 /// Returns name resolution for the local cluster, which must exist.
 pub fn names() -> Result<Names> {
     let layout = Layout::new(Shape::Whole)?;

@@ -183,6 +183,7 @@ fn kubelet_settings(layout: &Layout, node: u8) -> String {
          address: {address}\n\
          healthzPort: 0\n\
          syncFrequency: 15s\n\
+         featureGates: {{ImageVolume: true}}\n\
          cgroupDriver: cgroupfs\n\
          cgroupRoot: /{cgroup}\n\
          failCgroupV1: false\n\
