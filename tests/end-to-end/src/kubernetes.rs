@@ -107,6 +107,21 @@ impl Kubernetes {
         feed(&mut helm, &values).map(drop)
     }
 
+    /// Builds the Dockerfile in `context`, and loads the image into every node as `reference`.
+    ///
+    /// # Errors
+    /// When the build or the import fails.
+    pub fn build_image(&self, context: &Path, reference: &str) -> Result<()> {
+        let buildah = |arguments: &[&str]| {
+            let mut buildah = Command::new("buildah");
+            buildah.arg("--root").arg(context.join("storage")).arg("--runroot").arg(context.join("run"));
+            run(buildah.args(["--storage-driver", "vfs"]).args(arguments).current_dir(context))
+        };
+        buildah(&["build", "--isolation", "chroot", "--quiet", "--tag", reference, "."])?;
+        buildah(&["push", "--quiet", reference, &format!("oci-archive:image.tar:{reference}")])?;
+        run(xtask(["kubernetes", "load"]).arg(context.join("image.tar"))).map(drop)
+    }
+
     /// Returns a kubectl or helm command for this cluster.
     #[must_use]
     pub fn command(&self, program: &str) -> Command {

@@ -153,6 +153,16 @@ impl Namespace {
         Ok(pods.remove(0))
     }
 
+    /// Returns the metrics that a pod serves on port 9404.
+    ///
+    /// # Errors
+    /// When the pod does not answer.
+    pub fn metrics(&self, pod: &str) -> Result<String> {
+        let pod = self.get(&format!("pod/{pod}"))?;
+        let address = pod["status"]["podIP"].as_str().context("the pod has no address")?;
+        Ok(ottla_harness::http::call(&format!("{address}:9404"), "GET", "/metrics", "", TIMEOUT)?.1)
+    }
+
     /// Writes records with librdkafka.
     ///
     /// # Errors
@@ -213,9 +223,10 @@ impl Namespace {
     /// Returns diagnostics for a failed test: objects, conditions, events, and the logs of its pods and of the operator.
     pub(crate) fn diagnosis(&self) -> String {
         let pods = "--selector=strimzi.io/cluster";
+        let resources = "kafka,kafkatopic,kafkauser,kafkaconnect,kafkaconnector,kafkamirrormaker2";
         let questions: [&[&str]; 5] = [
-            &["get", "kafka,kafkanodepool,kafkatopic,statefulset,pod,pvc,service", "--output=wide"],
-            &["get", "kafka,kafkatopic", "--output=jsonpath={.items[*].status.conditions}"],
+            &["get", &format!("{resources},kafkanodepool,statefulset,pod,pvc,service"), "--output=wide"],
+            &["get", resources, "--output=jsonpath={.items[*].status.conditions}"],
             &["get", "events", "--sort-by=.lastTimestamp"],
             &["logs", pods, "--all-containers", "--prefix", "--ignore-errors", "--tail=25"],
             &["logs", pods, "--all-containers", "--prefix", "--ignore-errors", "--tail=10", "--previous"],

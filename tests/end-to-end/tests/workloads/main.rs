@@ -5,6 +5,8 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+mod connect;
 mod disruptions;
 mod listeners;
+mod mirror;
 mod scenarios;
