@@ -117,7 +117,8 @@ impl Kubernetes {
             buildah.arg("--root").arg(context.join("storage")).arg("--runroot").arg(context.join("run"));
             run(buildah.args(["--storage-driver", "vfs"]).args(arguments).current_dir(context))
         };
-        buildah(&["build", "--isolation", "chroot", "--quiet", "--tag", reference, "."])?;
+        // Every run must give the same image, because containerd cannot mount one whose tag was imported with other contents.
+        buildah(&["build", "--isolation", "chroot", "--quiet", "--timestamp", "0", "--tag", reference, "."])?;
         buildah(&["push", "--quiet", reference, &format!("oci-archive:image.tar:{reference}")])?;
         run(xtask(["kubernetes", "load"]).arg(context.join("image.tar"))).map(drop)
     }
