@@ -8,15 +8,21 @@ mod rest;
 mod tests;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use futures::future::{join, join_all};
+use futures::future::{join, join_all, select_ok};
 use ottla_connect_plan::connector::{self, Context, Outcome, Pass, Report};
 use ottla_connect_plan::model::Connector;
 use ottla_crds::{KafkaConnector, WorkerResource};
 use ottla_vocabulary::Timestamp;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 
 pub use self::rest::RestApi;
 pub use ottla_connect_plan::connector::RestError;
+
+/// The deadline for connecting to the source of a mirror. It allows for two lost packets.
+const SOURCE_CONNECT_MAX: Duration = Duration::from_secs(4);
 
 /// Makes one pass over the connector of a KafkaConnector. A paused or invalid resource causes no call.
 ///
@@ -45,10 +51,29 @@ pub async fn reconcile_mirror(
     now: impl Fn() -> Timestamp,
 ) -> Outcome {
     let wanted: BTreeSet<String> = connectors.iter().map(|connector| connector.name.clone()).collect();
-    let passes = connector::begin_mirror(resource, connectors, context).into_iter().map(|pass| drive(api, pass, &now));
-    let passes: Vec<_> = passes.collect();
+    let passes = connector::begin_mirror(resource, connectors, context).into_iter().zip(connectors);
+    let passes: Vec<_> = passes.map(|(pass, wanted)| drive_and_probe(api, pass, wanted, &now)).collect();
     let (reports, deleted) = join(join_all(passes), Box::pin(api.delete_unwanted(&wanted))).await;
     connector::conclude_mirror(resource, &reports, deleted.err().as_ref(), now())
+}
+
+/// Makes a pass over a connector of a mirror, and meanwhile tries to connect to its source.
+async fn drive_and_probe(api: &RestApi, pass: Pass, wanted: &Connector, now: &impl Fn() -> Timestamp) -> Report {
+    let addresses = connector::source_addresses(wanted);
+    let (mut report, is_down) = join(Box::pin(drive(api, pass, now)), is_unreachable(&addresses)).await;
+    if is_down {
+        report.source_unreachable(&addresses);
+    }
+    report
+}
+
+/// Returns whether there are addresses, and none of them accepts a connection in time.
+async fn is_unreachable(addresses: &[&str]) -> bool {
+    let mut attempts = Vec::new();
+    for address in addresses {
+        attempts.push(Box::pin(TcpStream::connect((*address).to_owned())));
+    }
+    !attempts.is_empty() && !matches!(timeout(SOURCE_CONNECT_MAX, select_ok(attempts)).await, Ok(Ok(_)))
 }
 
 async fn drive(api: &RestApi, mut pass: Pass, now: &impl Fn() -> Timestamp) -> Report {

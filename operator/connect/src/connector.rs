@@ -5,12 +5,14 @@
 //! the resource, so the operator can be restarted at any moment.
 //!
 //! Reading order: `call` is the vocabulary, `requests` reads the annotations, `pass` decides the calls, `restarts`
-//! decides automatic restarts, `sources` finds the Secrets of a connector, `diagnosis` explains its state, and `status`
-//! writes the statuses. `ottla-administration` sends the calls.
+//! decides automatic restarts, `sources` finds the Secrets of a connector, `diagnosis` explains its state,
+//! `reachability` adds what the operator sees of a mirror's source, and `status` writes the statuses.
+//! `ottla-administration` sends the calls.
 
 mod call;
 mod diagnosis;
 mod pass;
+mod reachability;
 mod requests;
 mod restarts;
 mod sources;
@@ -25,6 +27,7 @@ use serde_json::Value;
 
 pub use self::call::{Call, RestError};
 pub use self::pass::{Pass, Report};
+pub use self::reachability::source_addresses;
 pub use self::requests::still_answered;
 use self::requests::{OffsetsRequest, Requests};
 use self::restarts::Memory;

@@ -11,6 +11,8 @@ use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
+use ottla_connect_plan::model::State;
+use ottla_crds::Kind;
 use ottla_plan::names;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -92,6 +94,43 @@ async fn one_of_500_connectors_hangs_and_delays_no_other() {
     tokio::time::advance(Duration::from_secs(100)).await;
     let message = hanging.await["conditions"][0]["message"].to_string();
     assert!(message.contains("could not create the connector") && message.contains("within 100 s"), "{message}");
+}
+
+/// Returns the types of the conditions with the reason `SourceUnreachable`, and whether the mirror is ready.
+async fn source_conditions(source: &str, state: State, tasks: usize) -> (Vec<String>, bool) {
+    let class = "org.apache.kafka.connect.mirror.MirrorSourceConnector";
+    let config = [("name", "m"), ("connector.class", class), ("source.cluster.bootstrap.servers", source)];
+    let config: BTreeMap<String, String> = config.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+    let running = json!({"id": 0, "state": if state == State::Running { "RUNNING" } else { "PAUSED" }});
+    let (stored, status) = (json!(config), json!({"connector": running, "tasks": vec![&running; tasks]}));
+    let api = serve(move |line, _| match line {
+        "GET /connectors" => Some((200, json!(["m"]).to_string())),
+        "GET /connectors/m/config" => Some((200, stored.to_string())),
+        "GET /connectors/m/status" => Some((200, status.to_string())),
+        _ => error(403, "Topic tracking is disabled."),
+    })
+    .await;
+    let name = "m".to_owned();
+    let wanted = Connector { name, config, state, auto_restart: None, list_offsets_to: None, alter_offsets_from: None };
+    let resource = WorkerResource::new(Kind::KafkaMirrorMaker2, "streams", "m", json!({}));
+    let outcome = reconcile_mirror(&api, &resource, &[wanted], &Context::default(), || Timestamp(0)).await;
+    let all = outcome.status["conditions"].as_array().unwrap();
+    let found = all.iter().filter(|one| one["reason"] == "SourceUnreachable");
+    let types = found.map(|one| one["type"].as_str().unwrap().to_owned()).collect();
+    (types, all.iter().any(|one| one["type"] == "Ready" && one["status"] == "True"))
+}
+
+#[tokio::test]
+async fn an_unreachable_source_is_a_warning_while_tasks_run_and_otherwise_makes_the_mirror_unready() {
+    let (listener, closed) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), "127.0.0.1:1");
+    assert_eq!(source_conditions(closed, State::Running, 1).await, (vec!["Warning".to_owned()], true));
+    let (types, is_ready) = source_conditions(closed, State::Running, 0).await;
+    assert!(!is_ready && types.contains(&"NotReady".to_owned()), "{types:?}");
+
+    let one_open = format!("{closed}, PLAINTEXT://{}", listener.local_addr().unwrap());
+    for (source, state) in [(&*one_open, State::Running), ("${env:SOURCE}", State::Running), (closed, State::Paused)] {
+        assert_eq!(source_conditions(source, state, 0).await, (Vec::new(), true), "{source}");
+    }
 }
 
 #[tokio::test]

@@ -192,7 +192,7 @@ fn source_hint(wanted: &Connector) -> String {
     source(wanted).map(hint).unwrap_or_default()
 }
 
-fn source(wanted: &Connector) -> Option<&str> {
+pub(super) fn source(wanted: &Connector) -> Option<&str> {
     setting(wanted, "source.cluster.bootstrap.servers")
 }
 
