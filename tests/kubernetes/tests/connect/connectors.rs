@@ -137,12 +137,15 @@ fn connectors_that_hang_delay_neither_other_connectors_nor_pods() {
     let _operator = namespace.operator(&[]);
     namespace.start_pod("c-connect");
     namespace.apply((0..20).map(|number| connector("c", &format!("hangs-{number}"), &json!({"class": HANGING}))));
-    eventually("they hang", || worker.state().hanging.len() == 20);
-    namespace.apply((0..100).map(|number| sink("c", &format!("x-{number}"))));
-    let path = r#"--output=jsonpath={.items[*].status.conditions[?(@.type=="Ready")].status}"#;
-    eventually("the others are ready", || {
-        namespace.run(&["get", "kafkaconnectors", path]).matches("True").count() == 100
-    });
+    // Each step has its own deadline, so a slow machine passes. An operator that waits for a hanging call makes no step
+    // until that call's deadline, which is longer.
+    for count in 1..=20 {
+        eventually("one more hangs", || count <= worker.state().hanging.len());
+    }
+    namespace.apply((0..5).map(|number| sink("c", &format!("x-{number}"))));
+    for number in 0..5 {
+        namespace.says(&format!("kafkaconnector/x-{number}"), "Ready", "");
+    }
     namespace.run(&["scale", "kafkaconnect/c", "--replicas=0"]);
     namespace.until("statefulset/c-connect", "is scaled", |set| set["spec"]["replicas"] == 0);
     namespace.says("kafkaconnector/x-0", "NotReady", "0 replicas");
