@@ -20,9 +20,8 @@ const PROVIDERS: [(&str, &str); 3] = [
     ("strimzifile", "org.apache.kafka.common.config.provider.FileConfigProvider"),
     ("strimzidir", "org.apache.kafka.common.config.provider.DirectoryConfigProvider"),
 ];
-/// The settings that confine the providers that read files. Kafka refuses to start if a listed path does not exist.
-const ALLOWED_PATHS: [&str; 2] =
-    ["config.providers.strimzidir.param.allowed.paths", "config.providers.strimzifile.param.allowed.paths"];
+/// The setting that confines the directory provider.
+const ALLOWED_PATHS: &str = "config.providers.strimzidir.param.allowed.paths";
 
 /// The class of Strimzi's metrics reporter.
 const REPORTER: &str = "io.strimzi.kafka.metrics.prometheus.ClientMetricsReporter";
@@ -67,9 +66,7 @@ pub(super) fn of(workers: &Workers) -> Properties {
         add_to_list(&mut all, "config.providers", alias);
         set(&mut all, &format!("config.providers.{alias}.class"), class);
     }
-    for key in ALLOWED_PATHS {
-        set(&mut all, key, "/opt/kafka");
-    }
+    set(&mut all, ALLOWED_PATHS, "/opt/kafka");
     if workers.runtime == Runtime::Java {
         set(&mut all, "plugin.path", names::PLUGINS_PATH);
         add_metrics(workers, &mut all);
@@ -96,7 +93,7 @@ pub(crate) fn for_machine(of_pod: &Properties, rest_port: u16, metrics_port: u16
     set(&mut all, "rest.advertised.host.name", LOOPBACK.to_string());
     set(&mut all, "rest.advertised.port", rest_port.to_string());
     // Kafka allows a relative path only if no paths are listed.
-    all.retain(|key, _| !ALLOWED_PATHS.contains(&key.as_str()));
+    all.remove(ALLOWED_PATHS);
     for (key, value) in &mut all {
         if key == "plugin.path" {
             plugins.clone_into(value);
