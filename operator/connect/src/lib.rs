@@ -11,9 +11,9 @@
 //!   `status` report.
 //! - [`connector`] decides the REST calls for one connector, and builds its status.
 
-pub mod model;
 pub mod client;
 pub mod connector;
+pub mod model;
 pub mod names;
 pub mod validate;
 
