@@ -1,23 +1,24 @@
 //! Reconciles connectors with KafkaConnector and KafkaMirrorMaker2 resources, through Connect's REST API.
 //!
-//! `ottla-connect-plan` decides every call. The functions here share no lock and no queue, so a connector whose calls
-//! hang delays no other. They never fail: every error ends up in the status.
+//! `ottla-connect-plan` decides every call. Passes share no lock and no queue, so a connector whose calls hang delays
+//! no other; see [`MirrorPasses`] for those of one mirror. They never fail: every error ends up in the status.
 
+mod mirror;
 mod rest;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures::future::{join, join_all, select_ok};
+use futures::future::{join, select_ok};
 use ottla_connect_plan::connector::{self, Context, Outcome, Pass, Report};
 use ottla_connect_plan::model::Connector;
-use ottla_crds::{KafkaConnector, WorkerResource};
+use ottla_crds::KafkaConnector;
 use ottla_vocabulary::Timestamp;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+pub use self::mirror::MirrorPasses;
 pub use self::rest::RestApi;
 pub use ottla_connect_plan::connector::RestError;
 
@@ -40,21 +41,6 @@ pub async fn reconcile_connector(
         }
         Err(outcome) => *outcome,
     }
-}
-
-/// Makes one pass over each connector of a mirror, and deletes all other connectors of its workers.
-pub async fn reconcile_mirror(
-    api: &RestApi,
-    resource: &WorkerResource,
-    connectors: &[Connector],
-    context: &Context,
-    now: impl Fn() -> Timestamp,
-) -> Outcome {
-    let wanted: BTreeSet<String> = connectors.iter().map(|connector| connector.name.clone()).collect();
-    let passes = connector::begin_mirror(resource, connectors, context).into_iter().zip(connectors);
-    let passes: Vec<_> = passes.map(|(pass, wanted)| drive_and_probe(api, pass, wanted, &now)).collect();
-    let (reports, deleted) = join(join_all(passes), Box::pin(api.delete_unwanted(&wanted))).await;
-    connector::conclude_mirror(resource, &reports, deleted.err().as_ref(), now())
 }
 
 /// Makes a pass over a connector of a mirror, and meanwhile tries to connect to its source.

@@ -124,14 +124,29 @@ pub fn begin_mirror(resource: &WorkerResource, connectors: &[Connector], context
     connectors.iter().map(begin).collect()
 }
 
-/// Concludes the passes over a mirror's connectors. `deletion` is the error of deleting the unwanted ones, if any.
+/// Concludes a round of passes over a mirror's connectors.
+///
+/// The status describes `latest`, which has a report for each wanted connector. The rest of the outcome comes from
+/// `finished`, the passes that have ended since the last round. `deletion` is the error of deleting the unwanted
+/// connectors, if any.
 pub fn conclude_mirror(
     resource: &WorkerResource,
-    reports: &[Report],
+    latest: &[Report],
+    finished: &[Report],
     deletion: Option<&RestError>,
     now: Timestamp,
 ) -> Outcome {
-    Outcome::new(status::of_mirror(resource, reports, deletion, now), reports, now)
+    let annotations = resource.metadata.annotations.clone().unwrap_or_default();
+    let mut finished = finished.to_vec();
+    // During a slow pass, its request may have been replaced by one for another connector. Only that one is answered.
+    for report in &mut finished {
+        let standing = still_answered(&report.answered.iter().cloned().collect(), &annotations);
+        report.answered.retain(|(key, _)| standing.contains_key(key));
+        if !standing.contains_key(requests::OFFSETS) {
+            report.offsets = None;
+        }
+    }
+    Outcome::new(status::of_mirror(resource, latest, deletion, now), &finished, now)
 }
 
 impl Outcome {

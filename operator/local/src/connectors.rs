@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ottla_administration::connectors::{RestApi, reconcile_connector, reconcile_mirror};
+use ottla_administration::connectors::{MirrorPasses, RestApi, reconcile_connector};
 use ottla_connect_plan::connector::{Context, Outcome};
 use ottla_connect_plan::model::Connector;
 use ottla_crds::{KafkaConnector, Kind, WorkerResource};
@@ -66,6 +66,8 @@ struct Slot {
     job: Job,
     due: Option<Instant>,
     task: Option<AbortHandle>,
+    /// The passes over a mirror's connectors, which may outlast a run of the job.
+    passes: MirrorPasses,
 }
 
 impl Jobs {
@@ -79,9 +81,10 @@ impl Jobs {
                 // With its old list, the running job would delete the connectors that were just added.
                 Some(Slot { job: Job { work: Work::Connect(_), .. }, task: Some(task), .. }) => {
                     task.abort();
-                    Slot { job, due: Some(Instant::now()), task: None }
+                    Slot { job, due: Some(Instant::now()), task: None, passes: MirrorPasses::default() }
                 }
-                other => Slot { job, due: Some(Instant::now()), task: other.and_then(|slot| slot.task) },
+                Some(slot) => Slot { job, due: Some(Instant::now()), ..slot },
+                None => Slot { job, due: Some(Instant::now()), task: None, passes: MirrorPasses::default() },
             };
             self.slots.insert(key, slot);
         }
@@ -126,7 +129,8 @@ impl Jobs {
             }
             let api = self.apis.entry(slot.job.url.clone()).or_insert_with_key(|url| RestApi::new(url)).clone();
             let work = refreshed(slot.job.work.clone(), key, manifests);
-            (slot.due, slot.task) = (None, Some(self.running.spawn(run(key.clone(), api, work))));
+            let task = self.running.spawn(run(key.clone(), api, work, slot.passes.clone()));
+            (slot.due, slot.task) = (None, Some(task));
         }
         None
     }
@@ -159,7 +163,7 @@ fn refreshed(mut work: Work, key: &Key, manifests: &Manifests) -> Work {
     work
 }
 
-async fn run(key: Key, api: RestApi, work: Work) -> Done {
+async fn run(key: Key, api: RestApi, work: Work, passes: MirrorPasses) -> Done {
     let mut done = Done { key, plugins: None, outcome: None, is_stale: false, again_after: Some(INTERVAL) };
     let mut result = Ok(());
     if !matches!(work, Work::Connector(..)) {
@@ -172,7 +176,7 @@ async fn run(key: Key, api: RestApi, work: Work) -> Done {
             done.outcome = Some(reconcile_connector(&api, resource, context, now).await);
         }
         Work::Mirror(resource, connectors, context) => {
-            done.outcome = Some(reconcile_mirror(&api, resource, connectors, context, now).await);
+            done.outcome = Some(passes.reconcile(&api, resource, connectors, context, now).await);
         }
     }
     if let Err(error) = result {

@@ -27,6 +27,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream, FuturesUnordered};
 use kube::ResourceExt;
+use ottla_administration::connectors::MirrorPasses;
 use ottla_crds::Kind;
 use ottla_plan::names;
 use serde_json::Value;
@@ -72,6 +73,8 @@ struct Cluster {
     plugins: Option<Vec<Value>>,
     /// The status of a mirror's connectors.
     mirrored: Option<mirror::Mirrored>,
+    /// The passes over a mirror's connectors, which may outlast the item that started them.
+    passes: MirrorPasses,
 }
 
 /// Reconciles the resources in the namespaces of `caches` until `stop` completes. `woken` yields the resources whose

@@ -1,6 +1,6 @@
 //! Runs the client against a scripted HTTP server.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use hyper::body::Incoming;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use ottla_connect_plan::model::State;
-use ottla_crds::Kind;
+use ottla_crds::{Kind, WorkerResource};
 use ottla_plan::names;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -96,6 +96,75 @@ async fn one_of_500_connectors_hangs_and_delays_no_other() {
     assert!(message.contains("could not create the connector") && message.contains("within 100 s"), "{message}");
 }
 
+/// Makes rounds over the connectors of a mirror, and returns the first outcome that meets a condition.
+async fn round_until(
+    passes: &MirrorPasses,
+    api: &RestApi,
+    resource: &WorkerResource,
+    connectors: &[Connector],
+    is_met: impl Fn(&Outcome) -> bool,
+) -> Outcome {
+    let mut outcome = Outcome::default();
+    for _ in 0..1000 {
+        outcome = passes.reconcile(api, resource, connectors, &Context::default(), || Timestamp(0)).await;
+        if is_met(&outcome) {
+            return outcome;
+        }
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    panic!("no outcome met the condition; the last was {outcome:?}");
+}
+
+#[tokio::test]
+async fn a_connector_of_a_mirror_hangs_and_delays_no_other_and_its_restart_is_recorded_later() {
+    let (restart, restart_task) = ("strimzi.io/restart-connector", "strimzi.io/restart-connector-task");
+    let writes = Arc::new(Mutex::new(Vec::<String>::new()));
+    let log = Arc::clone(&writes);
+    let api = serve(move |line, _| {
+        let mut log = log.lock().unwrap();
+        if line.starts_with("POST") {
+            log.push(line.to_owned());
+        }
+        // The fast connector fails only once the second call for the slow one hangs.
+        let state = if log.len() < 2 { "RUNNING" } else { "FAILED" };
+        match line.split('/').collect::<Vec<_>>()[..] {
+            ["GET ", "connectors"] => Some((200, json!(["fast", "slow"]).to_string())),
+            ["GET ", "connectors", _, "config"] => Some((200, json!({"connector.class": "a.Source"}).to_string())),
+            ["GET ", "connectors", _, "status"] => Some((200, json!({"connector": {"state": state}}).to_string())),
+            ["POST ", "connectors", "slow", "tasks", "0", "restart"] => None,
+            _ => Some((200, "{}".to_owned())),
+        }
+    })
+    .await;
+    let connectors = ["fast", "slow"].map(|name| Connector {
+        name: name.to_owned(),
+        config: BTreeMap::from([("connector.class".to_owned(), "a.Source".to_owned())]),
+        state: State::Running,
+        auto_restart: None,
+        list_offsets_to: None,
+        alter_offsets_from: None,
+    });
+    let mut resource = WorkerResource::new(Kind::KafkaMirrorMaker2, "streams", "m", json!({}));
+    resource.metadata.annotations = Some(names::keys([(restart, "slow"), (restart_task, "slow:0")]));
+    let passes = MirrorPasses::default();
+
+    let shows_failure = |outcome: &Outcome| {
+        assert!(outcome.answered.is_empty(), "the round waited for the deadline of the slow connector");
+        outcome.status.to_string().contains("fast: the connector has failed")
+    };
+    round_until(&passes, &api, &resource, &connectors, shows_failure).await;
+    let outcome = round_until(&passes, &api, &resource, &connectors, shows_failure).await;
+    assert!(outcome.status.to_string().contains("slow: waiting for the workers to respond"), "{outcome:?}");
+
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(100)).await;
+    tokio::time::resume();
+    let outcome = round_until(&passes, &api, &resource, &connectors, |outcome| !outcome.answered.is_empty()).await;
+    assert_eq!(outcome.answered, [(restart.to_owned(), "slow".to_owned())]);
+    assert!(outcome.status.to_string().contains("within 100 s"), "{outcome:?}");
+    assert_eq!(writes.lock().unwrap().len(), 2, "no second pass over the slow connector has started");
+}
+
 /// Returns the types of the conditions with the reason `SourceUnreachable`, and whether the mirror is ready.
 async fn source_conditions(source: &str, state: State, tasks: usize) -> (Vec<String>, bool) {
     let class = "org.apache.kafka.connect.mirror.MirrorSourceConnector";
@@ -113,7 +182,8 @@ async fn source_conditions(source: &str, state: State, tasks: usize) -> (Vec<Str
     let name = "m".to_owned();
     let wanted = Connector { name, config, state, auto_restart: None, list_offsets_to: None, alter_offsets_from: None };
     let resource = WorkerResource::new(Kind::KafkaMirrorMaker2, "streams", "m", json!({}));
-    let outcome = reconcile_mirror(&api, &resource, &[wanted], &Context::default(), || Timestamp(0)).await;
+    let has_responded = |outcome: &Outcome| !outcome.status.to_string().contains("respond");
+    let outcome = round_until(&MirrorPasses::default(), &api, &resource, &[wanted], has_responded).await;
     let all = outcome.status["conditions"].as_array().unwrap();
     let found = all.iter().filter(|one| one["reason"] == "SourceUnreachable");
     let types = found.map(|one| one["type"].as_str().unwrap().to_owned()).collect();

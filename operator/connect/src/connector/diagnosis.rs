@@ -57,6 +57,11 @@ impl Problem {
         }
     }
 
+    /// Returns the state of a connector whose pass has not finished.
+    pub(super) fn pending() -> Problem {
+        Problem::passing(UPDATING, "waiting for the workers to respond".to_owned())
+    }
+
     pub(super) fn of_call(call: &Call, error: &RestError) -> Problem {
         let is_stalled = matches!(error, RestError::Refused { status: 400, .. });
         Problem { reason: REST_ERROR, message: failed_call(call, error), is_stalled }

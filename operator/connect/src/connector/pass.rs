@@ -54,6 +54,14 @@ pub struct Report {
     pub(super) due: Option<Timestamp>,
 }
 
+impl Report {
+    /// Returns a report to show while this one is out of date. It is not ready, and keeps the count of restarts.
+    pub fn pending(&self) -> Report {
+        let (name, status, memory) = (self.name.clone(), self.status.clone(), self.memory.clone());
+        Report { name, status, memory, problem: Some(Problem::pending()), ..Report::default() }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
     Config,
@@ -115,6 +123,11 @@ impl Pass {
     /// Returns the name of the connector.
     pub fn name(&self) -> &str {
         &self.wanted.name
+    }
+
+    /// Returns a report to show until the pass has finished.
+    pub fn pending(&self) -> Report {
+        self.report.pending()
     }
 
     /// Returns the next call, or `None` if the pass is over.

@@ -391,7 +391,7 @@ fn a_mirror_passes_each_request_to_the_connector_that_it_names() {
         workers.iter_mut().for_each(|worker| worker.writes.clear());
         let passes = begin_mirror(mirror, &connectors, &Context::default()).into_iter().zip(workers);
         let reports: Vec<Report> = passes.map(|(pass, worker)| worker.drive(pass, Timestamp(0))).collect();
-        let outcome = conclude_mirror(mirror, &reports, None, Timestamp(0));
+        let outcome = conclude_mirror(mirror, &reports, &reports, None, Timestamp(0));
         mirror.status = merge_mirror_status(&ready, &outcome.status, &mirror.status, Timestamp(0));
         outcome
     };
@@ -434,7 +434,7 @@ fn an_unreachable_source_is_named() {
                 if call == Call::Config { json!(wanted.config) } else { json!({"connector": connector, "tasks": []}) };
             pass.on_reply(&call, Ok(body), Timestamp(0));
         }
-        let text = conditions(&conclude_mirror(&mirror, &[pass.finish(Timestamp(0))], None, Timestamp(0)).status);
+        let text = conditions(&conclude_mirror(&mirror, &[pass.finish(Timestamp(0))], &[], None, Timestamp(0)).status);
         assert_has(&text, words);
         assert_has(&text, "reach the source cluster at a:9092");
     }

@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use ottla_administration::connectors::reconcile_mirror;
 use ottla_connect_plan::connector::{merge_mirror_status, mirror_references};
 use ottla_crds::WorkerResource;
 use serde_json::Value;
@@ -61,13 +60,18 @@ impl Connect<'_> {
         }
         let mut resource = latest.workers(id.kind);
         self.hide_answered(id, &mut resource.metadata);
+        let passes = self.clusters.borrow().get(id).map(|cluster| cluster.passes.clone());
+        let Some(passes) = passes else { return Ok(None) };
         // The status of the resource may not have the last result yet, and so miss an automatic restart.
         let last = self.clusters.borrow().get(id).and_then(|cluster| cluster.mirrored.clone());
         if let Some(last) = last.filter(|last| last.version.0 == resource.metadata.uid) {
             resource.status = last.status;
+        } else {
+            // The workers may have been away, and connectors may be in any state once they are back.
+            passes.distrust_reports().await;
         }
         let objects = self.read_references(id, &mirror_references(&resource, wanted)).await?;
-        let mut outcome = reconcile_mirror(api, &resource, wanted, &link.context(objects), now).await;
+        let mut outcome = passes.reconcile(api, &resource, wanted, &link.context(objects), now).await;
         let written = self.write_outcome(id, (&resource).into(), &mut outcome).await;
         let mirrored = Some(Mirrored { version: version(&resource), status: outcome.status });
         if let Some(cluster) = self.clusters.borrow_mut().get_mut(id).filter(|cluster| cluster.mirrored != mirrored) {
