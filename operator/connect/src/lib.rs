@@ -7,8 +7,8 @@
 //! - [`validate`] builds the model from a resource, chooses the runtime of a mirror, and finds conflicts.
 //! - [`client`] turns a connection into the settings of Kafka's clients.
 //! - [`plan`] is the pipeline for workers on one page. [`names`], `references`, `credentials` and `configuration` find what
-//!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` the next restart. `trouble` and
-//!   `status` report.
+//!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` the next restart. `scale` applies
+//!   `spec.replicas` during a build. `trouble` and `status` report.
 //! - [`connector`] decides the REST calls for one connector, and builds its status.
 
 pub mod client;
@@ -26,6 +26,7 @@ mod inspect;
 mod references;
 mod render;
 mod roll;
+mod scale;
 mod status;
 mod trouble;
 

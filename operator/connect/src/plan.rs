@@ -20,7 +20,7 @@ use crate::references::{self, Entries, References};
 use crate::render::{self, Wanted, WantedWorker};
 use crate::status::{self, Report};
 use crate::trouble::{self, Trouble};
-use crate::{configuration, image, inspect, roll, validate};
+use crate::{configuration, image, inspect, roll, scale, validate};
 
 /// The interval between plans while something is awaited that no watch reports: a Secret, a Job, a deadline, or the
 /// end of another resource's workers.
@@ -185,7 +185,7 @@ fn decide(
     inspect::check(workers, &objects, build.job.as_ref(), inquiry, findings);
 
     if build.image.is_none() {
-        let objects = Vec::from_iter(build.account);
+        let objects: Vec<_> = build.account.into_iter().chain(scale::objects(workers, &objects, world)).collect();
         let mut actions = difference::changes(&objects, world).actions;
         actions.extend(build.actions.into_iter().chain(build.job.clone().map(Action::Apply)));
         let objects = objects.into_iter().chain(build.job).collect();

@@ -38,7 +38,7 @@ pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerRes
         // The other resource reports its own errors. It may run with an earlier spec despite them, so it still counts.
         let document = Document::new("spec", &other.spec);
         let theirs = super::role(other, &document.place(), &mut Findings::default());
-        // A pause, a refusal or a build keeps a resource from being scaled down.
+        // A pause or a refusal keeps a resource from being scaled down.
         let has_workers = other.status["replicas"].as_i64().is_some_and(|count| 0 < count);
         let Some(theirs) = theirs.filter(|theirs| 0 < theirs.replicas || has_workers) else { continue };
         let owner = format!("{} {}/{}", other.kind.name(), other.namespace(), other.name());

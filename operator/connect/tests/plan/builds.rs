@@ -109,10 +109,66 @@ fn a_job_that_has_lost_its_digest_runs_again() {
 }
 
 #[test]
-fn workers_that_a_build_keeps_running_are_counted() {
+fn workers_are_scaled_while_a_build_is_pending_or_has_failed() {
+    for has_failed in [false, true] {
+        let (mut namespace, mut connect) = built();
+        let kept = |namespace: &Namespace| {
+            let template = &namespace.get(ObjectKind::StatefulSet, "my-connect")["spec"]["template"];
+            let configs: Vec<_> = namespace.world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config).collect();
+            json!([template, configs])
+        };
+        let before = kept(&namespace);
+        change(&mut connect, &build(2));
+        change(&mut connect, &json!({"config": {"offset.flush.interval.ms": 1234}}));
+        namespace.converge(&mut connect);
+        if has_failed {
+            end(&mut namespace, 1, "plugin: the checksum is abc, not def");
+        }
+        for replicas in [5_usize, 2] {
+            change(&mut connect, &json!({"replicas": replicas}));
+            namespace.converge(&mut connect);
+            assert_state(&connect, if has_failed { "NotReady BuildFailed" } else { "Ready" }, "");
+            assert_eq!(images(&namespace), vec!["registry.example/connect@sha256:1"; replicas]);
+            assert_eq!(connect.status["replicas"], replicas);
+            let budget = namespace.get(ObjectKind::PodDisruptionBudget, "my-connect");
+            assert_eq!(budget["spec"]["minAvailable"], replicas - 1);
+            assert_eq!(kept(&namespace), before);
+            assert!(namespace.restarted.is_empty() && has_job(&namespace));
+        }
+
+        change(&mut connect, &build(3));
+        namespace.converge(&mut connect);
+        end(&mut namespace, 0, "registry.example/connect@sha256:3");
+        namespace.converge(&mut connect);
+        assert_state(&connect, "Ready", "");
+        assert_eq!(images(&namespace), ["registry.example/connect@sha256:3"; 2]);
+    }
+}
+
+#[test]
+fn stopped_workers_start_during_a_build_only_with_unchanged_settings() {
+    for (fields, started) in
+        [(json!({}), 2), (json!({"config": {"group.id": "other"}}), 0), (json!({"bootstrapServers": "other:9092"}), 0)]
+    {
+        let (mut namespace, mut connect) = built();
+        change(&mut connect, &build(2));
+        change(&mut connect, &json!({"replicas": 0}));
+        namespace.converge(&mut connect);
+        assert!(images(&namespace).is_empty());
+        change(&mut connect, &fields);
+        change(&mut connect, &json!({"replicas": 2}));
+        namespace.converge(&mut connect);
+        assert_eq!(images(&namespace), vec!["registry.example/connect@sha256:1"; started], "{fields}");
+    }
+}
+
+#[test]
+fn workers_that_stop_during_a_build_are_counted_until_they_are_gone() {
     let (mut namespace, mut connect) = built();
+    namespace.are_pods_slow = true;
     change(&mut connect, &build(2));
     change(&mut connect, &json!({"replicas": 0}));
     namespace.converge(&mut connect);
+    assert_eq!(namespace.get(ObjectKind::StatefulSet, "my-connect")["spec"]["replicas"], 0);
     assert_eq!((images(&namespace).len(), &connect.status["replicas"]), (3, &json!(3)));
 }
