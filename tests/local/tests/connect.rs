@@ -176,8 +176,10 @@ fn connectors_follow_their_resources() {
     files.save();
     let names = || ottla_harness::http::get(url.trim_start_matches("http://"), "/connectors").unwrap();
     files.until("the sink is deleted", || names().contains(r#"["source"]"#));
-    let status = files.local.said(&["status"]).unwrap();
-    assert!(status.contains("source     RUNNING  1/1") && status.contains("my-connect-0"), "{status}");
+    files.until("the status shows the resumed task", || {
+        let status = files.local.said(&["status"]).unwrap();
+        status.contains("source     RUNNING  1/1") && status.contains("my-connect-0")
+    });
     files.local.down(&["--delete"]).unwrap();
     assert!(!files.local.state().exists());
 }
