@@ -28,7 +28,7 @@ fn debezium_keeps_two_databases_identical() {
 
 /// Runs the lanes in parallel, each first with Apache Kafka's brokers and then with ours. docs/testing.md lists the variables.
 #[test]
-#[ignore = "takes 20 minutes; run by `cargo xtask long connect`"]
+#[ignore = "takes half an hour; run by `cargo xtask long connect`"]
 fn every_scenario_passes_with_apache_kafkas_brokers_and_with_ours() {
     let names = variable("OTTLA_CONNECT_SCENARIOS").unwrap_or_default();
     let names: Vec<&str> = names.split(',').filter(|name| !name.is_empty()).collect();
