@@ -34,6 +34,17 @@ pub(super) enum Part {
     Connector(String),
 }
 
+impl Item {
+    /// Returns whether two items may write the same resource. A KafkaConnector whose label has changed has an item in
+    /// both clusters, and a late status from the old one must not replace that of the new one.
+    fn overlaps(&self, other: &Item) -> bool {
+        match self.part {
+            Part::Connector(_) => self.part == other.part && self.cluster.namespace == other.cluster.namespace,
+            Part::Workers | Part::Api => self == other,
+        }
+    }
+}
+
 /// The items that wait or run.
 #[derive(Default)]
 pub(super) struct Queue {
@@ -101,7 +112,7 @@ impl Queue {
                 self.running_connectors.get(&item.cluster).is_none_or(|count| *count < CONNECTORS_MAX)
             }
         };
-        self.order.iter().find(|(_, item)| has_room(item) && !self.running.contains(item))
+        self.order.iter().find(|(_, item)| has_room(item) && !self.running.iter().any(|other| other.overlaps(item)))
     }
 }
 
@@ -135,12 +146,24 @@ mod tests {
     }
 
     #[test]
+    fn a_connector_that_moves_is_not_reconciled_in_both_clusters_at_once() {
+        let (mut queue, now) = (Queue::default(), Instant::now());
+        let [old, new] = ["old", "new"].map(|cluster| item(cluster, Part::Connector("x".to_owned())));
+        queue.schedule(old.clone(), now);
+        assert_eq!(queue.start(now), Some(old.clone()));
+        queue.schedule(new.clone(), now);
+        assert_eq!(queue.start(now), None);
+        queue.finish(old, None);
+        assert_eq!(queue.start(now), Some(new));
+    }
+
+    #[test]
     fn a_cluster_whose_connectors_all_hang_delays_neither_its_pods_nor_another_cluster() {
         let (mut queue, now) = (Queue::default(), Instant::now());
         (0..500).for_each(|number| queue.schedule(item("hung", Part::Connector(number.to_string())), now));
         let mut hanging: Vec<Item> = std::iter::from_fn(|| queue.start(now)).collect();
         assert_eq!((hanging.len(), queue.next()), (CONNECTORS_MAX, None));
-        for free in [item("hung", Part::Workers), item("other", Part::Connector("0".to_owned()))] {
+        for free in [item("hung", Part::Workers), item("other", Part::Connector("x".to_owned()))] {
             queue.schedule(free.clone(), now);
             assert_eq!(queue.start(now), Some(free));
         }
