@@ -47,7 +47,7 @@ impl SettingError {
 /// The settings of a connector or a task. An interval is `None` if the activity is disabled.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Whether the connector does anything.
+    /// The setting `enabled`. A disabled connector stays idle.
     pub is_enabled: bool,
     /// The maximum number of tasks.
     pub tasks_max: usize,

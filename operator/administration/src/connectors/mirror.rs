@@ -43,7 +43,7 @@ struct Passes {
 struct Slot {
     /// What its latest pass was started for. `None` if that pass says nothing about the present.
     wanted: Option<Connector>,
-    /// Whether it has a pass that has not been collected.
+    /// True from the start of a pass until its report is collected.
     is_busy: bool,
     last: Report,
 }

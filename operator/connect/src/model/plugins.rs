@@ -117,7 +117,7 @@ pub struct MavenArtifact {
     /// The scope of the dependencies to include.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub include_scope: Option<String>,
-    /// Whether the servers' certificates are not verified.
+    /// Skips the verification of TLS certificates.
     #[serde(default)]
     pub insecure: bool,
 }

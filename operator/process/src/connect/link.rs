@@ -19,7 +19,7 @@ pub(super) struct Link {
     pub(super) kind: Kind,
     /// The version of the resource that all this was derived from.
     pub(super) resource: Arc<CompactAny>,
-    /// Whether connectors may be changed.
+    /// The operator's role for the cluster's connectors.
     pub(super) service: Service,
     /// The REST API, while a worker is ready.
     pub(super) api: Option<RestApi>,
@@ -35,7 +35,7 @@ pub(super) struct Link {
     pub(super) label_selector: String,
 }
 
-/// Whether the operator serves the connectors of a cluster.
+/// The operator's role for the connectors of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Service {
     /// It does.
