@@ -100,13 +100,16 @@ fn stop(mut process: Process, data: &Path) {
     assert!(data.join(".kafka_cleanshutdown").exists(), "it says that it stopped cleanly");
 }
 
-/// Returns the errors in a broker's log.
+/// Returns the errors in a broker's log, each with the next line, where Java prints the exception.
 fn complaints(process: &Process) -> Vec<String> {
     let output = process.output();
-    let is_complaint = |line: &&str| ["ERROR", "FATAL", "panicked"].iter().any(|word| line.contains(word));
+    let pairs = output.lines().zip(output.lines().skip(1).chain([""]));
+    let errors = pairs.filter(|(line, _)| ["ERROR", "FATAL", "panicked"].iter().any(|word| line.contains(word)));
     // The gap in its sequence that [`Idempotent`] tries.
-    let is_wanted = |line: &&str| line.contains("append operation on partition") && line.contains(Idempotent::TOPIC);
-    output.lines().filter(is_complaint).filter(|line| !is_wanted(line)).map(str::to_owned).collect()
+    let is_wanted = |error: &str| error.contains("append operation on partition") && error.contains(Idempotent::TOPIC);
+    // Apache's controller may register with itself before it is active. It logs the refusal, and tries again.
+    let is_early = |error: &str| error.contains("CONTROLLER_REGISTRATION") && error.contains("NotControllerException");
+    errors.map(|(line, next)| format!("{line}\n{next}")).filter(|error| !is_wanted(error) && !is_early(error)).collect()
 }
 
 fn no_fault_in(tools: &mut Tools, data: &Path) {
