@@ -1,0 +1,133 @@
+//! Picks the moves of a plan that may start now, within the limits of concurrency and the budget.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_vocabulary::{NodeId, TopicName, TopicPartition};
+
+use super::progress::Flight;
+use super::{Step, Wait};
+use crate::{Limits, Move, MoveKind, Partition, Reason, ReplicaState, World};
+
+/// The moves in flight, whoever started them.
+#[derive(Default)]
+struct Traffic<'a> {
+    cluster: usize,
+    leaders: usize,
+    /// The copies that each broker sends or receives.
+    brokers: BTreeMap<NodeId, usize>,
+    /// The copies between the directories of each broker.
+    directories: BTreeMap<NodeId, usize>,
+    /// For each topic, its reassignments and its number of partitions.
+    topics: BTreeMap<&'a TopicName, (usize, usize)>,
+}
+
+/// Starts the moves that fit, in order. Returns the reason if any must wait for something other than the budget.
+pub(super) fn start(
+    world: &World,
+    limits: &Limits,
+    moves: Vec<Move>,
+    mut budget: u64,
+    now_ms: i64,
+    step: &mut Step,
+) -> Option<Wait> {
+    let partitions: BTreeMap<&TopicPartition, &Partition> = world.partitions.iter().map(|p| (&p.name, p)).collect();
+    let mut traffic = Traffic::new(world);
+    traffic.leaders = step.progress.flights.values().filter(|flight| flight.is_leader_only).count();
+    // A partition without a leader cannot get any worse, and may never get better.
+    let endangered = partitions.values().find(|p| p.leader.is_some() && p.is_under_min_in_sync());
+    let (mut wait, electing) = (None, step.progress.moving().collect::<BTreeSet<_>>());
+    for one in moves {
+        let partition = partitions[&one.partition];
+        // A move that only awaits its election no longer shows in the world.
+        if budget < one.total_bytes() || electing.contains(&one.partition) {
+            continue;
+        }
+        if let Some(endangered) = endangered.filter(|_| !one.reason.is_required()) {
+            wait = Some(Wait::UnderMinInSync(endangered.name.clone()));
+        } else if traffic.admit(partition, &one, limits) {
+            budget -= one.total_bytes();
+            launch(one, now_ms, step);
+        } else {
+            // This matters only if the job has nothing in flight, and then the traffic is someone else's.
+            wait = wait.or(Some(Wait::ForeignMoves(step.foreign_moves)));
+        }
+    }
+    step.progress.batches += u64::from(step.progress.flights.values().any(|flight| flight.unseen_ms == Some(now_ms)));
+    wait
+}
+
+fn launch(one: Move, now_ms: i64, step: &mut Step) {
+    let is_election = matches!(one.reason, Reason::PreferredLeader(_));
+    let flight = Flight {
+        to: one.to.iter().map(|id| id.0).collect(),
+        relocated: one.relocated().map(|destination| (destination.broker.0, destination.path.clone())).collect(),
+        is_leader_only: one.kind() == MoveKind::Leader,
+        elects: is_election || one.from.first() != one.to.first(),
+        bytes: one.total_bytes(),
+        copied_ms: now_ms,
+        backlog: one.total_bytes(),
+        backlog_ms: now_ms,
+        unseen_ms: Some(now_ms),
+        ..Flight::default()
+    };
+    step.progress.pending_moves -= 1;
+    step.progress.pending_bytes -= flight.bytes;
+    step.progress.flights.insert(one.partition.to_string(), flight);
+    if is_election {
+        step.elect.push(one.partition);
+    } else {
+        step.start.push(one);
+    }
+}
+
+impl<'a> Traffic<'a> {
+    fn new(world: &'a World) -> Traffic<'a> {
+        let mut traffic = Traffic::default();
+        for partition in &world.partitions {
+            traffic.topics.entry(&partition.name.topic).or_default().1 += 1;
+            // A move without a leader copies nothing, and must not keep the others from starting.
+            if partition.is_reassigning() && partition.leader.is_some() {
+                let adding = partition.replicas.iter().filter(|replica| replica.state == ReplicaState::Adding);
+                traffic.count(partition, adding.map(|replica| replica.broker).collect());
+            }
+            for replica in partition.replicas.iter().filter(|replica| replica.future.is_some()) {
+                *traffic.directories.entry(replica.broker).or_default() += 1;
+            }
+        }
+        traffic
+    }
+
+    /// Counts a move if it fits into the limits. Returns whether it does.
+    fn admit(&mut self, partition: &'a Partition, one: &Move, limits: &Limits) -> bool {
+        if one.kind() == MoveKind::Leader {
+            let fits = self.leaders < limits.leader_moves;
+            self.leaders += usize::from(fits);
+            return fits;
+        }
+        let is_below = |counts: &BTreeMap<NodeId, usize>, id, limit| counts.get(&id).is_none_or(|count| *count < limit);
+        let (moving, all) = self.topics[&partition.name.topic];
+        let copies = one.added().next().is_some();
+        // Dropping a replica copies nothing and takes no time, so it is limited like a leader change.
+        let drops_only = !copies && one.kind() == MoveKind::Replicas;
+        let fits_between = self.cluster < limits.moves_per_cluster
+            && (one.reason.is_required() || moving < all.div_ceil(2))
+            && one.added().chain(partition.leader).all(|id| is_below(&self.brokers, id, limits.moves_per_broker));
+        let fits_within =
+            one.relocated().all(|to| is_below(&self.directories, to.broker, limits.directory_moves_per_broker));
+        if (copies && !fits_between) || !fits_within || (drops_only && limits.leader_moves <= self.leaders) {
+            return false;
+        }
+        self.leaders += usize::from(drops_only);
+        if copies {
+            self.count(partition, one.added().collect());
+        }
+        one.relocated().for_each(|to| *self.directories.entry(to.broker).or_default() += 1);
+        true
+    }
+
+    fn count(&mut self, partition: &'a Partition, added: Vec<NodeId>) {
+        self.cluster += 1;
+        self.topics.entry(&partition.name.topic).or_default().0 += 1;
+        added.into_iter().chain(partition.leader).for_each(|id| *self.brokers.entry(id).or_default() += 1);
+    }
+}

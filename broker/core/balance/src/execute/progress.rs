@@ -1,0 +1,130 @@
+//! The state that a job keeps between steps. It is small enough for a ConfigMap, whatever the size of the cluster.
+
+use std::collections::BTreeMap;
+
+use ottla_vocabulary::TopicPartition;
+use serde::{Deserialize, Serialize};
+
+/// The most rests that are remembered: about 150 KiB with typical names. Those that end first are dropped.
+const RESTS_MAX: usize = 2000;
+
+/// The state of a job. A new job starts with the default, or with [`Progress::next_job`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Progress {
+    /// The number of batches started.
+    pub batches: u64,
+    /// The number of finished moves, including leader changes.
+    pub finished_moves: usize,
+    /// The bytes of the finished moves.
+    pub finished_bytes: u64,
+    /// The number of moves that were cancelled or vanished.
+    pub failed_moves: usize,
+    /// The bytes that those moves had copied. They count against the budget.
+    pub wasted_bytes: u64,
+    /// The number of moves of the latest plan that have not started.
+    pub pending_moves: usize,
+    /// The bytes of those moves.
+    pub pending_bytes: u64,
+    /// The moves in flight, by partition.
+    pub(super) flights: BTreeMap<String, Flight>,
+    /// The partitions that moved or failed to move recently.
+    pub(super) rests: BTreeMap<String, Rest>,
+    /// When the latest batch started.
+    pub(super) batch_ms: i64,
+    /// The number of moves in flight at that time.
+    pub(super) batch_size: usize,
+    /// Since when the job has been waiting with nothing in flight.
+    pub(super) waiting_since_ms: Option<i64>,
+    /// The score that the job's first plan would have reached, in hundredths.
+    pub(super) promised_score: Option<u32>,
+}
+
+/// A move in flight.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct Flight {
+    pub(super) to: Vec<i32>,
+    /// The brokers and target paths of the replicas that move within their broker.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) relocated: Vec<(i32, String)>,
+    /// Whether only the leader or the order changes.
+    pub(super) is_leader_only: bool,
+    /// Whether the preferred leader should be elected at the end.
+    pub(super) elects: bool,
+    pub(super) bytes: u64,
+    pub(super) copied: u64,
+    /// When `copied` last changed.
+    pub(super) copied_ms: i64,
+    /// The smallest backlog so far.
+    pub(super) backlog: u64,
+    /// When `backlog` last fell.
+    pub(super) backlog_ms: i64,
+    /// Since when the cluster has not shown the move as in progress.
+    pub(super) unseen_ms: Option<i64>,
+    /// Since when the move has been waiting for its election.
+    pub(super) electing_ms: Option<i64>,
+    /// Since when the move is being cancelled.
+    pub(super) cancelled_ms: Option<i64>,
+    /// Why: this target is gone, or else the move is stuck, or else the job is stopping.
+    pub(super) gone: Option<i32>,
+    pub(super) is_stuck: bool,
+}
+
+/// A pause for one partition.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct Rest {
+    /// The end of the pause for optional moves.
+    pub(super) until_ms: i64,
+    /// The end of the pause for all moves.
+    pub(super) retry_ms: i64,
+    /// The number of moves that failed in this job.
+    pub(super) failures: u32,
+}
+
+impl Progress {
+    /// Returns the state for a following job. It keeps the rests, so that automatic jobs do not move a partition back
+    /// and forth, and any moves in flight, which the new job then watches.
+    pub fn next_job(&self) -> Progress {
+        let rests = self.rests.iter().map(|(name, rest)| (name.clone(), Rest { failures: 0, ..*rest }));
+        Progress { rests: rests.collect(), flights: self.flights.clone(), ..Progress::default() }
+    }
+
+    /// Iterates over the partitions of the job's moves in flight.
+    pub fn moving(&self) -> impl Iterator<Item = TopicPartition> {
+        self.flights.keys().filter_map(|name| TopicPartition::from_folder(name))
+    }
+
+    /// Returns the number of the job's moves in flight.
+    pub fn moving_count(&self) -> usize {
+        self.flights.len()
+    }
+
+    /// Returns the bytes copied so far by finished moves and by those in flight.
+    pub fn copied_bytes(&self) -> u64 {
+        self.finished_bytes + self.flights.values().map(|flight| flight.copied.min(flight.bytes)).sum::<u64>()
+    }
+
+    /// Returns the bytes of all finished, running and pending moves. It changes as the job plans again.
+    pub fn total_bytes(&self) -> u64 {
+        self.spent_bytes() - self.wasted_bytes + self.pending_bytes
+    }
+
+    /// Returns the bytes that count against the budget.
+    pub fn spent_bytes(&self) -> u64 {
+        self.finished_bytes + self.wasted_bytes + self.flights.values().map(|flight| flight.bytes).sum::<u64>()
+    }
+
+    /// Drops the rests that have ended, and the oldest ones beyond the bound. Failures are kept longest.
+    pub(super) fn trim_rests(&mut self, now_ms: i64) {
+        self.rests.retain(|_, rest| now_ms < rest.until_ms || 0 < rest.failures);
+        if let Some(surplus) = self.rests.len().checked_sub(RESTS_MAX).filter(|surplus| 0 < *surplus) {
+            let mut order: Vec<_> = self.rests.iter().map(|(name, r)| (r.failures, r.until_ms, name.clone())).collect();
+            order.sort_unstable();
+            for (_, _, name) in &order[..surplus] {
+                self.rests.remove(name);
+            }
+        }
+    }
+}

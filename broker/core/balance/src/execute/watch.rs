@@ -1,0 +1,216 @@
+//! Follows a job's moves in flight: notices which have finished or vanished, and cancels those that must not go on.
+
+use std::collections::BTreeMap;
+
+use ottla_vocabulary::{NodeId, TopicPartition};
+
+use super::progress::{Flight, Progress};
+use super::{Cancel, Cause, Event, Signals, Step, millis};
+use crate::{BrokerState, Destination, DirectoryState, Limits, Partition, Replica, ReplicaState, World};
+
+/// How long the cluster may fail to show a move, an election or a cancellation before it counts as rejected. Brokers
+/// learn of changes within milliseconds, but the shell may have crashed between storing and applying.
+const GRACE_MS: i64 = 15_000;
+/// A move that copies, but gets no closer to its leader for this many `stuck_after`, is stuck too.
+const CHASE_FACTOR: i64 = 12;
+
+/// One move in flight, with the facts about it.
+struct Watched<'a> {
+    world: &'a World,
+    limits: &'a Limits,
+    signals: &'a Signals,
+    now_ms: i64,
+    partition: &'a Partition,
+}
+
+/// How a move leaves the job.
+enum End {
+    Finished,
+    Cancelled,
+    Vanished,
+    Abandoned,
+}
+
+/// Updates the moves in flight, and adds the resulting actions and events to the step.
+pub(super) fn watch(world: &World, limits: &Limits, signals: &Signals, now_ms: i64, step: &mut Step) {
+    let flights = std::mem::take(&mut step.progress.flights);
+    let named = flights.into_iter().filter_map(|(name, flight)| Some((TopicPartition::from_folder(&name)?, flight)));
+    let mut flights: BTreeMap<_, _> = named.collect();
+    let mut ours: Vec<(&Partition, Flight)> = Vec::with_capacity(flights.len());
+    for partition in &world.partitions {
+        match flights.remove(&partition.name) {
+            Some(flight) => ours.push((partition, flight)),
+            None => step.foreign_moves += usize::from(partition.is_moving()),
+        }
+    }
+    // The flights that remain belong to deleted topics, whose moves end with them.
+    ours.sort_by_key(|(partition, _)| &partition.name);
+    for (partition, mut flight) in ours {
+        let watched = Watched { world, limits, signals, now_ms, partition };
+        match watched.follow(&mut flight, step) {
+            None => drop(step.progress.flights.insert(partition.name.to_string(), flight)),
+            Some(end) => {
+                watched.record(&flight, &end, &mut step.progress);
+                let name = partition.name.clone();
+                step.events.extend(match end {
+                    End::Finished => Some(Event::Finished(name)),
+                    End::Vanished => Some(Event::Vanished(name)),
+                    End::Abandoned => Some(Event::Abandoned(name)),
+                    End::Cancelled => None,
+                });
+            }
+        }
+    }
+}
+
+impl Watched<'_> {
+    /// Returns how a move ended, or `None` if it is still in flight.
+    fn follow(&self, flight: &mut Flight, step: &mut Step) -> Option<End> {
+        let partition = self.partition;
+        let has_target = partition.target().map(|replica| replica.broker.0).eq(flight.to.iter().copied());
+        let is_hidden = |(id, _): &(i32, String)| self.signals.silent.contains(&NodeId(*id));
+        let is_running = (has_target && partition.is_reassigning()) || self.relocating(flight).next().is_some();
+        if is_running {
+            flight.unseen_ms = None;
+            return self.supervise(flight, step);
+        }
+        if flight.relocated.iter().any(is_hidden) && !self.signals.stop {
+            // Its state is unknown until the broker reports again, or is fenced.
+            let since_ms = *flight.unseen_ms.get_or_insert(self.now_ms);
+            return (millis(self.limits.wait_max) <= self.now_ms - since_ms).then_some(End::Vanished);
+        }
+        let has_arrived = has_target && flight.relocated.iter().all(|(id, path)| self.path(NodeId(*id)) == Some(path));
+        if flight.cancelled_ms.is_some() && !has_arrived {
+            return Some(End::Cancelled);
+        }
+        let is_overdue =
+            |since_ms: &mut Option<i64>| GRACE_MS <= (self.now_ms - *since_ms.get_or_insert(self.now_ms)).abs();
+        if !has_arrived {
+            return is_overdue(&mut flight.unseen_ms).then_some(End::Vanished);
+        }
+        (flight.copied, flight.unseen_ms) = (flight.bytes, None);
+        let first = partition.replicas.first().filter(|first| first.is_in_sync && flight.elects);
+        if first.is_none_or(|first| partition.leader == Some(first.broker)) {
+            return Some(End::Finished);
+        }
+        if is_overdue(&mut flight.electing_ms) {
+            // The controller elects preferred leaders by itself, sooner or later.
+            return Some(if flight.is_leader_only { End::Vanished } else { End::Finished });
+        }
+        step.elect.push(partition.name.clone());
+        None
+    }
+
+    /// Measures a running move, and cancels it if it must not go on.
+    fn supervise(&self, flight: &mut Flight, step: &mut Step) -> Option<End> {
+        self.measure(flight);
+        let cause = match flight.cancelled_ms {
+            Some(since_ms) if millis(self.limits.stuck_after) <= self.now_ms - since_ms => return Some(End::Abandoned),
+            Some(_) if flight.is_stuck => Cause::Stuck,
+            Some(_) => flight.gone.map_or(Cause::Stop, |id| Cause::TargetGone(NodeId(id))),
+            None => self.cause(flight)?,
+        };
+        let is_reassignment = self.partition.is_reassigning();
+        if is_reassignment && !self.can_revert() {
+            // A stopping job lets such a move finish.
+            flight.cancelled_ms = None;
+            return (cause != Cause::Stop).then_some(End::Abandoned);
+        }
+        let partition = self.partition.name.clone();
+        if flight.cancelled_ms.is_none() {
+            (flight.cancelled_ms, flight.is_stuck) = (Some(self.now_ms), cause == Cause::Stuck);
+            flight.gone = if let Cause::TargetGone(id) = cause { Some(id.0) } else { None };
+            step.events.push(Event::Cancelled(partition.clone(), cause));
+        }
+        let current =
+            |replica: &Replica| Some(Destination { broker: replica.broker, path: self.path(replica.broker)?.clone() });
+        let directories = self.relocating(flight).filter_map(current).collect();
+        step.cancel.push(Cancel { partition, is_reassignment, directories, cause });
+        None
+    }
+
+    /// Updates the bytes copied, and the times of the last progress.
+    fn measure(&self, flight: &mut Flight) {
+        let size = self.partition.bytes();
+        let added = self.adding().map(|replica| if replica.is_in_sync { size } else { replica.bytes });
+        let copies = added.chain(self.relocating(flight).filter_map(|replica| Some(replica.future?.bytes)));
+        let (copied, backlog) = copies.fold((0u64, 0u64), |(copied, backlog), bytes| {
+            (copied.saturating_add(bytes), backlog.saturating_add(size.saturating_sub(bytes)))
+        });
+        // A restart of a broker interrupts its copies, which then go on by themselves.
+        if copied != flight.copied || self.signals.is_rolling {
+            (flight.copied, flight.copied_ms) = (copied, self.now_ms);
+        }
+        if backlog < flight.backlog {
+            (flight.backlog, flight.backlog_ms) = (backlog, self.now_ms);
+        }
+    }
+
+    /// Returns why a running move should be cancelled, if it should.
+    fn cause(&self, flight: &Flight) -> Option<Cause> {
+        let patience_ms = millis(self.limits.stuck_after);
+        let is_stuck = patience_ms <= self.now_ms - flight.copied_ms
+            || patience_ms.saturating_mul(CHASE_FACTOR) <= self.now_ms - flight.backlog_ms;
+        let is_gone = |replica: &&Replica| {
+            let Some(broker) = self.world.broker(replica.broker) else { return true };
+            let directory = replica.directory.and_then(|index| broker.directories.get(index));
+            matches!(broker.state, BrokerState::Leaving | BrokerState::Lost)
+                || directory.is_some_and(|directory| directory.state == DirectoryState::Lost)
+                || (broker.is_fenced && is_stuck)
+        };
+        let percent = u128::from(self.limits.finish_percent);
+        let is_early = u128::from(flight.copied) * 100 < u128::from(flight.bytes.max(1)) * percent;
+        match self.adding().find(is_gone) {
+            Some(replica) => Some(Cause::TargetGone(replica.broker)),
+            None if is_stuck => Some(Cause::Stuck),
+            None => (self.signals.stop && is_early).then_some(Cause::Stop),
+        }
+    }
+
+    /// Returns whether dropping the added replicas leaves the ISR at its minimum, or at least no smaller.
+    fn can_revert(&self) -> bool {
+        let original = self.partition.replicas.iter().filter(|replica| replica.state != ReplicaState::Adding);
+        let needed = self.partition.in_sync_min.min(original.clone().count()).min(self.partition.in_sync_count());
+        needed.max(1) <= original.filter(|replica| replica.is_in_sync).count()
+    }
+
+    /// Counts a move that has ended, and lets its partition rest.
+    fn record(&self, flight: &Flight, end: &End, progress: &mut Progress) {
+        let (rest_ms, retry_ms) = (millis(self.limits.rest), millis(self.limits.stuck_after));
+        // The pause for optional moves, the pause for all moves, and whether the partition is to blame.
+        let (optional_ms, all_ms, has_failed) = match end {
+            End::Finished if flight.is_leader_only => (0, 0, false),
+            End::Finished => (rest_ms, 0, false),
+            End::Cancelled if !flight.is_stuck => (0, 0, flight.gone.is_some()),
+            End::Cancelled | End::Abandoned => (rest_ms.max(retry_ms), retry_ms, true),
+            End::Vanished => (0, 0, true),
+        };
+        if matches!(end, End::Finished) {
+            progress.finished_moves += 1;
+            progress.finished_bytes += flight.bytes;
+        } else {
+            progress.failed_moves += 1;
+            progress.wasted_bytes += flight.copied.min(flight.bytes);
+        }
+        let rest = progress.rests.entry(self.partition.name.to_string()).or_default();
+        rest.until_ms = rest.until_ms.max(self.now_ms + optional_ms);
+        rest.retry_ms = self.now_ms + all_ms;
+        rest.failures += u32::from(has_failed);
+    }
+
+    fn adding(&self) -> impl Iterator<Item = &Replica> {
+        self.partition.replicas.iter().filter(|replica| replica.state == ReplicaState::Adding)
+    }
+
+    /// Iterates over the replicas that this move is copying within their brokers.
+    fn relocating(&self, flight: &Flight) -> impl Iterator<Item = &Replica> {
+        let replicas = flight.relocated.iter().filter_map(|(id, _)| self.partition.replica(NodeId(*id)));
+        replicas.filter(|replica| replica.future.is_some())
+    }
+
+    /// Returns the current directory of the replica on a broker.
+    fn path(&self, id: NodeId) -> Option<&String> {
+        let index = self.partition.replica(id)?.directory?;
+        Some(&self.world.broker(id)?.directories.get(index)?.path)
+    }
+}
