@@ -11,6 +11,7 @@ pub mod brokers;
 pub mod configs;
 pub mod credentials;
 pub mod directories;
+mod elections;
 pub mod features;
 pub mod groups;
 pub mod members;
@@ -45,6 +46,8 @@ pub struct Settings {
     pub tls: Option<Tls>,
     /// The SASL credentials, if the listener requires them.
     pub login: Option<Login>,
+    /// The counters of all connections with these settings.
+    pub traffic: std::sync::Arc<crate::traffic::Traffic>,
 }
 
 impl Default for Settings {
@@ -56,6 +59,7 @@ impl Default for Settings {
             answer_bytes_max: 100 * 1024 * 1024,
             tls: None,
             login: None,
+            traffic: std::sync::Arc::default(),
         }
     }
 }
@@ -95,6 +99,8 @@ pub struct Partition {
     pub replicas: Vec<NodeId>,
     /// Its in-sync replicas.
     pub in_sync: Vec<NodeId>,
+    /// Its replicas whose broker is down or whose directory has failed.
+    pub offline: Vec<NodeId>,
 }
 
 /// A topic to create.
@@ -146,10 +152,14 @@ pub enum Effect {
     ValidateOnly,
 }
 
+/// The result of a request for each broker that it was sent to.
+pub type ByBroker<T> = BTreeMap<NodeId, Result<T, ClientError>>;
+
 /// An administrator's connection to a cluster.
 #[derive(Debug)]
 pub struct Admin {
     pub(crate) connection: Connection,
+    bootstrap: Vec<String>,
     leaders: Box<Leaders>,
     coordinators: Coordinators,
 }
@@ -164,7 +174,7 @@ impl Admin {
         let coordinators = Coordinators::new(settings.timeout);
         let mut connection = Connection::new(bootstrap.to_vec(), settings);
         connection.socket().await?;
-        Ok(Admin { connection, leaders, coordinators })
+        Ok(Admin { connection, bootstrap: bootstrap.to_vec(), leaders, coordinators })
     }
 
     /// Returns the cluster's id, controller and brokers.
@@ -180,6 +190,14 @@ impl Admin {
             controller: NodeId(response.controller_id),
             brokers: response.brokers.iter().map(|broker| NodeId(broker.broker_id)).collect(),
         })
+    }
+
+    /// Returns the certificates that the connected broker presented, in DER and its own first; none without TLS.
+    ///
+    /// # Errors
+    /// If the broker cannot be reached.
+    pub async fn certificates(&mut self) -> Result<Vec<Vec<u8>>, ClientError> {
+        Ok(self.connection.socket().await?.certificates().to_vec())
     }
 
     /// Returns all topics.

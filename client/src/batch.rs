@@ -58,6 +58,7 @@ impl Admin {
                 leader_epoch: LeaderEpoch(partition.leader_epoch),
                 replicas: nodes(&partition.replica_nodes),
                 in_sync: nodes(&partition.isr_nodes),
+                offline: nodes(&partition.offline_replicas),
             });
             let topic = Topic {
                 name: name.clone(),

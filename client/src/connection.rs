@@ -34,6 +34,11 @@ impl Connection {
         &self.addresses
     }
 
+    /// Replaces the addresses. An open socket stays open.
+    pub(crate) fn set_addresses(&mut self, addresses: Vec<String>) {
+        self.addresses = addresses;
+    }
+
     /// Returns the timeout to put into requests. It is shorter than the client's, so that the broker responds first.
     pub(crate) fn server_timeout(&self) -> i32 {
         i32::try_from(self.settings.timeout.as_millis() * 3 / 4).unwrap_or(i32::MAX)

@@ -76,10 +76,24 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn topic_values(&mut self, topics: &[&str], key: &str) -> Result<BTreeMap<String, String>, ClientError> {
+        let found = self.topic_settings(topics, &[key]).await?.into_iter();
+        Ok(found.filter_map(|(topic, mut values)| Some((topic, values.remove(key)?))).collect())
+    }
+
+    /// Returns the values of some configuration keys for each topic, in one request. Topics that no longer exist are
+    /// omitted.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn topic_settings(
+        &mut self,
+        topics: &[&str],
+        keys: &[&str],
+    ) -> Result<BTreeMap<String, BTreeMap<String, String>>, ClientError> {
         let resources = topics.iter().map(|name| DescribeConfigsResource {
             resource_type: ResourceType::Topic as i8,
             resource_name: (*name).into(),
-            configuration_keys: Some(vec![key.into()].into()),
+            configuration_keys: Some(keys.iter().map(|key| Cow::from(*key)).collect()),
         });
         let request = DescribeConfigsRequest { resources: resources.collect(), ..Default::default() };
         let answer = self.connection.call(&request).await?;
@@ -90,9 +104,9 @@ impl Admin {
                 continue;
             }
             check("DescribeConfigs", result.error_code, result.error_message.as_deref())?;
-            let found = result.configs.iter().find(|config| config.name == key);
-            let value = found.and_then(|config| Some((result.resource_name.to_string(), config.value?.into_owned())));
-            values.extend(value);
+            let found = result.configs.iter();
+            let found = found.filter_map(|config| Some((config.name.into_owned(), config.value?.into_owned())));
+            values.insert(result.resource_name.to_string(), found.collect());
         }
         Ok(values)
     }

@@ -2,17 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_vocabulary::NodeId;
 use ottla_wire::alter_replica_log_dirs_request::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
 };
-use ottla_wire::{AlterReplicaLogDirsResponse, DescribeLogDirsRequest, DescribeLogDirsResponse};
+use ottla_wire::describe_log_dirs_response::DescribeLogDirsLoad;
+use ottla_wire::{AlterReplicaLogDirsResponse, Array, DescribeLogDirsRequest, DescribeLogDirsResponse};
 
 use super::members::PartitionName;
-use super::{Admin, check};
+use super::{Admin, ByBroker, check};
+use crate::connection::Answer;
+use crate::consumer::numbers_by_topic;
 use crate::error::ClientError;
 
 /// A log directory of the connected broker.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct LogDirectory {
     /// Its path.
     pub path: String,
@@ -26,6 +30,52 @@ pub struct LogDirectory {
     pub replicas: BTreeMap<PartitionName, u64>,
     /// The future replicas being copied to this directory, with the bytes copied so far.
     pub arriving: BTreeMap<PartitionName, u64>,
+    /// The load of the current replicas that have been in sync since the broker started. Empty for Apache's brokers.
+    pub loads: BTreeMap<PartitionName, ReplicaLoad>,
+    /// The bytes per second that the broker now allows for moves between brokers. `None` for Apache's brokers, which do
+    /// not throttle by themselves.
+    pub move_rate: Option<u64>,
+}
+
+/// The moving averages of a replica's load. Both cover less time if the broker has just started.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct ReplicaLoad {
+    /// The average over 5 minutes.
+    pub recent: Load,
+    /// The average over 1 hour.
+    pub hourly: Load,
+}
+
+/// The traffic of a replica, per second. `bytes_out` and `requests` start over when it gains or loses the leadership.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Load {
+    /// Bytes appended while the replica was in sync.
+    pub bytes_in: f64,
+    /// Bytes sent to consumers. Replication is not included.
+    pub bytes_out: f64,
+    /// Appends, and fetch responses with records.
+    pub requests: f64,
+}
+
+impl Load {
+    /// Estimates the CPU cores that the load takes, from the costs in `docs/performance.md`: 25 µs for a request, 1 ms for
+    /// a MB in, and 0.3 ms for a MB out. TLS and compression cost more, so use it to compare replicas.
+    pub fn cpu_cores(&self) -> f64 {
+        self.requests * 25e-6 + self.bytes_in * 1e-9 + self.bytes_out * 0.3e-9
+    }
+}
+
+impl ReplicaLoad {
+    /// Reads the averages of a response. Returns `None` if one is missing or is not a rate.
+    fn read(loads: &Array<'_, DescribeLogDirsLoad>) -> Option<ReplicaLoad> {
+        let window = |seconds: i32| {
+            let DescribeLogDirsLoad { bytes_in, bytes_out, requests, .. } =
+                loads.iter().find(|load| load.window_seconds == seconds)?;
+            let is_valid = [bytes_in, bytes_out, requests].iter().all(|rate| rate.is_finite() && 0.0 <= *rate);
+            is_valid.then_some(Load { bytes_in, bytes_out, requests })
+        };
+        Some(ReplicaLoad { recent: window(300)?, hourly: window(3600)? })
+    }
 }
 
 impl Admin {
@@ -34,29 +84,14 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`].
     pub async fn log_directories(&mut self) -> Result<Vec<LogDirectory>, ClientError> {
-        let answer = self.connection.call(&DescribeLogDirsRequest { topics: None }).await?;
-        let response: DescribeLogDirsResponse<'_> = answer.read()?;
-        check("DescribeLogDirs", response.error_code, None)?;
-        let mut directories = Vec::new();
-        for result in &response.results {
-            let bytes = |bytes: i64| u64::try_from(bytes).ok();
-            let mut directory = LogDirectory {
-                path: result.log_dir.to_string(),
-                is_offline: result.error_code != 0,
-                is_cordoned: result.is_cordoned,
-                space: bytes(result.total_bytes).zip(bytes(result.usable_bytes)),
-                ..LogDirectory::default()
-            };
-            for topic in &result.topics {
-                for partition in &topic.partitions {
-                    let name = (topic.name.to_string(), partition.partition_index);
-                    let place = if partition.is_future_key { &mut directory.arriving } else { &mut directory.replicas };
-                    place.insert(name, bytes(partition.partition_size).unwrap_or(0));
-                }
-            }
-            directories.push(directory);
-        }
-        Ok(directories)
+        read_directories(&self.connection.call(&DescribeLogDirsRequest { topics: None, include_load: true }).await?)
+    }
+
+    /// Asks these brokers for their log directories, all at once. Uses the addresses that [`Admin::discover_brokers`] found.
+    pub async fn log_directories_of(&mut self, brokers: &BTreeSet<NodeId>) -> ByBroker<Vec<LogDirectory>> {
+        let request = |id: &NodeId| (*id, DescribeLogDirsRequest { topics: None, include_load: true });
+        let requests = brokers.iter().map(request).collect();
+        self.call_brokers(requests, read_directories).await
     }
 
     /// Moves replicas of the connected broker to these directories. Returns the replicas whose move was rejected.
@@ -67,24 +102,65 @@ impl Admin {
         &mut self,
         directories: &BTreeMap<String, BTreeSet<PartitionName>>,
     ) -> Result<BTreeMap<PartitionName, ClientError>, ClientError> {
-        let dirs = directories.iter().map(|(path, partitions)| {
-            let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-            partitions.iter().for_each(|(topic, number)| topics.entry(topic).or_default().push(*number));
-            let topics = topics
-                .into_iter()
-                .map(|(name, partitions)| AlterReplicaLogDirTopic { name: name.into(), partitions: partitions.into() });
-            AlterReplicaLogDir { path: path.into(), topics: topics.collect() }
-        });
-        let answer = self.connection.call(&AlterReplicaLogDirsRequest { dirs: dirs.collect() }).await?;
-        let response: AlterReplicaLogDirsResponse<'_> = answer.read()?;
-        let mut refused = BTreeMap::new();
-        for topic in &response.results {
+        read_refusals(&self.connection.call(&move_request(directories)).await?)
+    }
+
+    /// Like [`Admin::move_replicas`], for several brokers at once. Uses the addresses that [`Admin::discover_brokers`] found.
+    pub async fn move_replicas_of(
+        &mut self,
+        brokers: &BTreeMap<NodeId, BTreeMap<String, BTreeSet<PartitionName>>>,
+    ) -> ByBroker<BTreeMap<PartitionName, ClientError>> {
+        let requests = brokers.iter().map(|(id, directories)| (*id, move_request(directories))).collect();
+        self.call_brokers(requests, read_refusals).await
+    }
+}
+
+fn read_directories(answer: &Answer<'_>) -> Result<Vec<LogDirectory>, ClientError> {
+    let response: DescribeLogDirsResponse<'_> = answer.read()?;
+    check("DescribeLogDirs", response.error_code, None)?;
+    let mut directories = Vec::new();
+    for result in &response.results {
+        let bytes = |bytes: i64| u64::try_from(bytes).ok();
+        let mut directory = LogDirectory {
+            path: result.log_dir.to_string(),
+            is_offline: result.error_code != 0,
+            is_cordoned: result.is_cordoned,
+            space: bytes(result.total_bytes).zip(bytes(result.usable_bytes)),
+            move_rate: bytes(response.move_rate),
+            ..LogDirectory::default()
+        };
+        for topic in &result.topics {
             for partition in &topic.partitions {
-                if let Err(error) = check("AlterReplicaLogDirs", partition.error_code, None) {
-                    refused.insert((topic.topic_name.to_string(), partition.partition_index), error);
-                }
+                let name = (topic.name.to_string(), partition.partition_index);
+                directory.loads.extend(ReplicaLoad::read(&partition.loads).map(|load| (name.clone(), load)));
+                let place = if partition.is_future_key { &mut directory.arriving } else { &mut directory.replicas };
+                place.insert(name, bytes(partition.partition_size).unwrap_or(0));
             }
         }
-        Ok(refused)
+        directories.push(directory);
     }
+    Ok(directories)
+}
+
+fn move_request(directories: &BTreeMap<String, BTreeSet<PartitionName>>) -> AlterReplicaLogDirsRequest<'_> {
+    let dirs = directories.iter().map(|(path, partitions)| {
+        let topics = numbers_by_topic(partitions).into_iter();
+        let topics =
+            topics.map(|(name, numbers)| AlterReplicaLogDirTopic { name: name.into(), partitions: numbers.into() });
+        AlterReplicaLogDir { path: path.into(), topics: topics.collect() }
+    });
+    AlterReplicaLogDirsRequest { dirs: dirs.collect() }
+}
+
+fn read_refusals(answer: &Answer<'_>) -> Result<BTreeMap<PartitionName, ClientError>, ClientError> {
+    let response: AlterReplicaLogDirsResponse<'_> = answer.read()?;
+    let mut refused = BTreeMap::new();
+    for topic in &response.results {
+        for partition in &topic.partitions {
+            if let Err(error) = check("AlterReplicaLogDirs", partition.error_code, None) {
+                refused.insert((topic.topic_name.to_string(), partition.partition_index), error);
+            }
+        }
+    }
+    Ok(refused)
 }

@@ -1,6 +1,7 @@
 //! Cluster membership: lists nodes, reassigns partitions between them, and removes them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU64;
 
 use ottla_vocabulary::{Duration, NodeId, Offset, Timestamp, Uuid};
 use ottla_wire::alter_partition_reassignments_request::{
@@ -94,13 +95,31 @@ pub struct Reassignment {
     pub removing: Vec<NodeId>,
 }
 
+/// The options of a reassignment.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MoveOptions {
+    /// An upper bound in bytes per second for each broker that copies these partitions. It ends with their moves.
+    /// Apache's brokers and controllers ignore it.
+    pub rate_max: Option<NonZeroU64>,
+    /// Whether a move that would change the replication factor is rejected (KIP-860). Older clusters do not check.
+    pub keeps_factor: bool,
+}
+
 impl Admin {
+    /// Returns whether the connected broker has the protocol of Kafka 4.0 or later.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn is_at_least_kafka_4(&mut self) -> Result<bool, ClientError> {
+        Ok(self.connection.socket().await?.serves::<DescribeClusterRequest>(2))
+    }
+
     /// Returns all registered brokers. Clusters before 4.0 omit fenced brokers.
     ///
     /// # Errors
     /// See [`ClientError`].
     pub async fn registered_brokers(&mut self) -> Result<Vec<Broker>, ClientError> {
-        let include_fenced_brokers = self.connection.socket().await?.serves::<DescribeClusterRequest>(2);
+        let include_fenced_brokers = self.is_at_least_kafka_4().await?;
         let answer =
             self.connection.call(&DescribeClusterRequest { include_fenced_brokers, ..Default::default() }).await?;
         let response: DescribeClusterResponse<'_> = answer.read()?;
@@ -196,7 +215,20 @@ impl Admin {
         &mut self,
         replicas: &BTreeMap<PartitionName, Vec<NodeId>>,
     ) -> Result<BTreeMap<PartitionName, ClientError>, ClientError> {
-        self.alter_reassignments(replicas.iter().map(|(name, replicas)| (name, Some(replicas))).collect()).await
+        self.reassign_with(replicas, MoveOptions::default()).await
+    }
+
+    /// Like [`Admin::reassign`], with options.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn reassign_with(
+        &mut self,
+        replicas: &BTreeMap<PartitionName, Vec<NodeId>>,
+        options: MoveOptions,
+    ) -> Result<BTreeMap<PartitionName, ClientError>, ClientError> {
+        let targets = replicas.iter().map(|(name, replicas)| (name, Some(replicas)));
+        self.alter_reassignments(targets.collect(), options).await
     }
 
     /// Cancels the reassignment of these partitions, which keep their old replicas. Returns the partitions that were
@@ -208,13 +240,15 @@ impl Admin {
         &mut self,
         partitions: &BTreeSet<PartitionName>,
     ) -> Result<BTreeMap<PartitionName, ClientError>, ClientError> {
-        self.alter_reassignments(partitions.iter().map(|name| (name, None)).collect()).await
+        self.alter_reassignments(partitions.iter().map(|name| (name, None)).collect(), MoveOptions::default()).await
     }
 
     async fn alter_reassignments(
         &mut self,
         targets: Vec<(&PartitionName, Option<&Vec<NodeId>>)>,
+        MoveOptions { rate_max, keeps_factor }: MoveOptions,
     ) -> Result<BTreeMap<PartitionName, ClientError>, ClientError> {
+        let checks_factor = self.connection.socket().await?.serves::<AlterPartitionReassignmentsRequest<'_>>(1);
         let mut topics: BTreeMap<&str, Vec<ReassignablePartition<'_>>> = BTreeMap::new();
         for ((topic, number), replicas) in targets {
             let replicas = replicas.map(|replicas| replicas.iter().map(|id| id.0).collect());
@@ -226,7 +260,8 @@ impl Admin {
         let request = AlterPartitionReassignmentsRequest {
             timeout_ms: self.connection.server_timeout(),
             topics: topics.collect(),
-            ..Default::default()
+            move_rate_max: rate_max.map_or(0, |rate| i64::try_from(rate.get()).unwrap_or(i64::MAX)),
+            allow_replication_factor_change: !(keeps_factor && checks_factor),
         };
         let answer = self.connection.call(&request).await?;
         let response: AlterPartitionReassignmentsResponse<'_> = answer.read()?;

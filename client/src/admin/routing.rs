@@ -6,13 +6,14 @@ use ottla_vocabulary::NodeId;
 use ottla_wire::{ErrorCode, Message};
 use tokio::time::Instant;
 
-use super::Admin;
 use super::members::PartitionName;
+use super::{Admin, ByBroker};
 use crate::backoff::Backoff;
 use crate::connection::Answer;
 use crate::consumer::numbers_by_topic;
 use crate::error::ClientError;
 use crate::metadata::Missing;
+use crate::socket::Bounds;
 
 impl Admin {
     /// Connects to a specific broker, for operations that apply to the connected broker.
@@ -28,6 +29,43 @@ impl Admin {
             return Err(ClientError::Refused { request: "Metadata", code: ErrorCode::BrokerNotAvailable, message });
         };
         Admin::connect(std::slice::from_ref(address), self.leaders.settings().clone()).await
+    }
+
+    /// Looks up the running brokers, and returns their ids. From now on, any of them may replace the bootstrap brokers,
+    /// so that a long operation outlives the broker that it began with.
+    ///
+    /// # Errors
+    /// If no known broker responds.
+    pub async fn discover_brokers(&mut self) -> Result<BTreeSet<NodeId>, ClientError> {
+        self.leaders.refresh(&[], Missing::StaysMissing).await?;
+        let brokers = self.leaders.brokers();
+        let addresses = brokers.values().chain(&self.bootstrap).cloned().collect();
+        self.connection.set_addresses(addresses);
+        Ok(brokers.keys().copied().collect())
+    }
+
+    /// Sends each broker from the last lookup its own idempotent request. The requests run concurrently, so brokers that
+    /// hang cost one timeout together.
+    pub(super) async fn call_brokers<'a, Request: Message<'a>, T>(
+        &mut self,
+        requests: Vec<(NodeId, Request)>,
+        read: fn(&Answer<'_>) -> Result<T, ClientError>,
+    ) -> ByBroker<T> {
+        let bounds = Bounds { version_max: i16::MAX, timeout: self.leaders.settings().timeout };
+        let mut calls = Vec::new();
+        for (broker, request) in requests {
+            let mut connection = self.leaders.lend(broker);
+            calls.push(async move {
+                let answer = connection.call_idempotent(bounds, &request).await.and_then(|answer| read(&answer));
+                (broker, connection, answer)
+            });
+        }
+        let mut answers = ByBroker::new();
+        for (broker, connection, answer) in futures::future::join_all(calls).await {
+            self.leaders.take_back(broker, connection);
+            answers.insert(broker, answer);
+        }
+        answers
     }
 
     /// Sends a request to every running broker. Retries while a broker is still loading its coordinators.
