@@ -26,7 +26,8 @@ pub(crate) async fn connect_for_plan(access: &Access) -> Result<Admin, ClientErr
 async fn connect_within(access: &Access, timeout: Duration, answer_bytes_max: usize) -> Result<Admin, ClientError> {
     let tls = |credentials: &Arc<Credentials>| Tls::new(&credentials.authorities, Some(&credentials.identity));
     let tls = access.credentials.as_ref().map(tls).transpose()?;
-    let settings = Settings { client_id: "ottla-operator".to_owned(), timeout, answer_bytes_max, tls, login: None };
+    let client_id = "ottla-operator".to_owned();
+    let settings = Settings { client_id, timeout, answer_bytes_max, tls, ..Settings::default() };
     let addresses: Vec<String> = access.address.split(',').map(str::to_owned).collect();
     Admin::connect(&addresses, settings).await
 }

@@ -5,7 +5,7 @@
 //! Deliberately not here: decisions, which `ottla-plan` makes; Kubernetes, so that plans can be carried out without it;
 //! and the clock, which callers pass in.
 //!
-//! Reading order: [`answer`], [`execute`], [`topics`], [`users`], [`connect`], [`connectors`].
+//! Reading order: [`answer`], [`execute`], [`topics`], [`users`], [`balancing`], [`balancer`], [`connect`], [`connectors`].
 //!
 //! ```no_run
 //! # async fn example(access: ottla_plan::Access) -> Result<(), ottla_client::ClientError> {
@@ -25,6 +25,8 @@
 //! ```
 
 mod actions;
+pub mod balancer;
+pub mod balancing;
 mod connection;
 pub mod connectors;
 mod questions;
