@@ -21,6 +21,9 @@ pub const STORED_VERSION: &str = "v1";
 /// Annotation of the definitions: the release that they belong to. Strimzi's have none.
 pub const RELEASE: &str = "ottla.io/release";
 
+/// The JSONPath of the annotation that marks a KafkaRebalance as a template.
+const TEMPLATE_PATH: &str = ".metadata.annotations.strimzi\\.io/rebalance-template";
+
 /// A kind of resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
@@ -44,11 +47,13 @@ pub enum Kind {
     KafkaMirrorMaker,
     /// A former variant of KafkaConnect for OpenShift.
     KafkaConnectS2I,
+    /// A request to move replicas and leaders.
+    KafkaRebalance,
 }
 
 impl Kind {
     /// All kinds, in the order of their files.
-    pub const ALL: [Kind; 10] = [
+    pub const ALL: [Kind; 11] = [
         Kind::Kafka,
         Kind::KafkaNodePool,
         Kind::KafkaTopic,
@@ -59,6 +64,7 @@ impl Kind {
         Kind::KafkaMirrorMaker2,
         Kind::KafkaMirrorMaker,
         Kind::KafkaConnectS2I,
+        Kind::KafkaRebalance,
     ];
 
     /// The kinds that run a cluster of Connect workers.
@@ -81,6 +87,7 @@ impl Kind {
             Kind::KafkaMirrorMaker2 => "KafkaMirrorMaker2",
             Kind::KafkaMirrorMaker => "KafkaMirrorMaker",
             Kind::KafkaConnectS2I => "KafkaConnectS2I",
+            Kind::KafkaRebalance => "KafkaRebalance",
         }
     }
 
@@ -97,6 +104,7 @@ impl Kind {
             Kind::KafkaMirrorMaker2 => "kafkamirrormaker2s",
             Kind::KafkaMirrorMaker => "kafkamirrormakers",
             Kind::KafkaConnectS2I => "kafkaconnects2is",
+            Kind::KafkaRebalance => "kafkarebalances",
         }
     }
 
@@ -127,7 +135,7 @@ impl Kind {
         match self {
             Kind::KafkaNodePool => &["v1", "v1beta2"],
             Kind::KafkaAccess => &["v1alpha1"],
-            Kind::KafkaConnector | Kind::KafkaMirrorMaker2 => &["v1", "v1beta2", "v1alpha1"],
+            Kind::KafkaConnector | Kind::KafkaMirrorMaker2 | Kind::KafkaRebalance => &["v1", "v1beta2", "v1alpha1"],
             Kind::KafkaMirrorMaker | Kind::KafkaConnectS2I => &["v1beta2", "v1beta1", "v1alpha1"],
             Kind::Kafka | Kind::KafkaTopic | Kind::KafkaUser | Kind::KafkaConnect => {
                 &["v1", "v1beta2", "v1beta1", "v1alpha1"]
@@ -233,17 +241,18 @@ impl Kind {
             Kind::KafkaMirrorMaker2 => "kmm2",
             Kind::KafkaMirrorMaker => "kmm",
             Kind::KafkaConnectS2I => "kcs2i",
+            Kind::KafkaRebalance => "kr",
         }
     }
 
     fn columns(self) -> Vec<Value> {
-        let column = |name: &str, kind: &str, path: &str, description: &str| json!({"name": name, "type": kind, "jsonPath": path, "description": description});
         let condition = |kind: &str| format!(".status.conditions[?(@.type==\"{kind}\")].status");
         let cluster =
             || column("Cluster", "string", ".metadata.labels.strimzi\\.io/cluster", "The cluster that this belongs to");
         let ready = || column("Ready", "string", &condition("Ready"), "Whether the resource is ready");
         let workers = || column("Desired replicas", "integer", ".spec.replicas", "Desired number of workers");
         let runtime = || column("Runtime", "string", ".status.runtime", "Whether the native or the Java worker runs");
+        let state = || column("Status", "string", ".status.conditions[*].type", "The state of the rebalance");
         let wide = |mut column: Value| {
             column["priority"] = json!(1);
             column
@@ -297,10 +306,17 @@ impl Kind {
                 ready(),
                 runtime(),
             ],
+            Kind::KafkaRebalance => {
+                vec![cluster(), column("Template", "string", TEMPLATE_PATH, "Whether it is a template"), state()]
+            }
         };
         columns.push(age);
         columns
     }
+}
+
+fn column(name: &str, kind: &str, path: &str, description: &str) -> Value {
+    json!({"name": name, "type": kind, "jsonPath": path, "description": description})
 }
 
 static SCHEMAS: LazyLock<[Schema; Kind::ALL.len()]> = LazyLock::new(|| {
@@ -315,6 +331,7 @@ static SCHEMAS: LazyLock<[Schema; Kind::ALL.len()]> = LazyLock::new(|| {
         include_str!("../schema/workers.schema"),
         include_str!("../schema/connect.schema"),
         include_str!("../schema/mirror.schema"),
+        include_str!("../schema/rebalance.schema"),
     ])
     .expect("the schema files are part of the program, and every test reads them");
     Kind::ALL.map(|kind| kinds.remove(kind.name()).expect("each kind has a schema file"))

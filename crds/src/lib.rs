@@ -24,7 +24,7 @@ mod workers;
 pub use kind::{GROUP, Kind, RELEASE, STORED_VERSION};
 pub use resource::{
     CustomResource, Kafka, KafkaAccess, KafkaConnect, KafkaConnectS2I, KafkaConnector, KafkaMirrorMaker,
-    KafkaMirrorMaker2, KafkaNodePool, KafkaTopic, KafkaUser,
+    KafkaMirrorMaker2, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser,
 };
 pub use schema::{Fault, Leaf, Path, Problem, Schema, Step};
 pub use workers::WorkerResource;

@@ -33,6 +33,8 @@ pub type KafkaMirrorMaker2 = CustomResource<OfKafkaMirrorMaker2>;
 pub type KafkaMirrorMaker = CustomResource<OfKafkaMirrorMaker>;
 /// A former variant of KafkaConnect for OpenShift.
 pub type KafkaConnectS2I = CustomResource<OfKafkaConnectS2I>;
+/// A request to move replicas and leaders.
+pub type KafkaRebalance = CustomResource<OfKafkaRebalance>;
 
 /// A resource of one kind, in whatever version it was read.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -95,6 +97,7 @@ marker!(OfKafkaConnector, Kind::KafkaConnector, "Marks [`KafkaConnector`].");
 marker!(OfKafkaMirrorMaker2, Kind::KafkaMirrorMaker2, "Marks [`KafkaMirrorMaker2`].");
 marker!(OfKafkaMirrorMaker, Kind::KafkaMirrorMaker, "Marks [`KafkaMirrorMaker`].");
 marker!(OfKafkaConnectS2I, Kind::KafkaConnectS2I, "Marks [`KafkaConnectS2I`].");
+marker!(OfKafkaRebalance, Kind::KafkaRebalance, "Marks [`KafkaRebalance`].");
 
 impl<K: Marker> CustomResource<K> {
     /// Creates a resource with this name and spec, for tests and command-line tools.

@@ -195,6 +195,7 @@ spec:
                           enum:
                           - add-brokers
                           - remove-brokers
+                          - imbalance
                           type: string
                         template:
                           properties:
@@ -9449,6 +9450,7 @@ spec:
                           enum:
                           - add-brokers
                           - remove-brokers
+                          - imbalance
                           type: string
                       type: object
                     type: array
@@ -9457,6 +9459,7 @@ spec:
                     - Idle
                     - RebalanceOnScaleDown
                     - RebalanceOnScaleUp
+                    - RebalanceOnImbalance
                     type: string
                 type: object
               clusterId:
@@ -9716,6 +9719,7 @@ spec:
                           enum:
                           - add-brokers
                           - remove-brokers
+                          - imbalance
                           type: string
                         template:
                           properties:
@@ -18970,6 +18974,7 @@ spec:
                           enum:
                           - add-brokers
                           - remove-brokers
+                          - imbalance
                           type: string
                       type: object
                     type: array
@@ -18978,6 +18983,7 @@ spec:
                     - Idle
                     - RebalanceOnScaleDown
                     - RebalanceOnScaleUp
+                    - RebalanceOnImbalance
                     type: string
                 type: object
               clusterId:
@@ -19237,6 +19243,7 @@ spec:
                           enum:
                           - add-brokers
                           - remove-brokers
+                          - imbalance
                           type: string
                         template:
                           properties:
@@ -28491,6 +28498,7 @@ spec:
                           enum:
                           - add-brokers
                           - remove-brokers
+                          - imbalance
                           type: string
                       type: object
                     type: array
@@ -28499,6 +28507,7 @@ spec:
                     - Idle
                     - RebalanceOnScaleDown
                     - RebalanceOnScaleUp
+                    - RebalanceOnImbalance
                     type: string
                 type: object
               clusterId:
@@ -28758,6 +28767,7 @@ spec:
                           enum:
                           - add-brokers
                           - remove-brokers
+                          - imbalance
                           type: string
                         template:
                           properties:
@@ -38012,6 +38022,7 @@ spec:
                           enum:
                           - add-brokers
                           - remove-brokers
+                          - imbalance
                           type: string
                       type: object
                     type: array
@@ -38020,6 +38031,7 @@ spec:
                     - Idle
                     - RebalanceOnScaleDown
                     - RebalanceOnScaleUp
+                    - RebalanceOnImbalance
                     type: string
                 type: object
               clusterId:
