@@ -46,7 +46,12 @@ impl Names {
         let files = files.iter().chain([&("nsswitch.conf", "/etc/nsswitch.conf", SWITCH)]);
         let written = files.map(|(name, hides, text)| {
             let path = directory.join(name);
-            fs::write(&path, text).with_context(|| format!("write {}", path.display()))?;
+            // Running programs have the file mounted. If it were rewritten in place, they could find it empty.
+            if fs::read_to_string(&path).ok().as_deref() != Some(text) {
+                let draft = directory.join(format!("{name}.{}", std::process::id()));
+                let replaced = fs::write(&draft, text).and_then(|()| fs::rename(&draft, &path));
+                replaced.with_context(|| format!("write {}", path.display()))?;
+            }
             Ok((path, *hides))
         });
         Ok(Self { files: written.collect::<Result<_>>()? })
