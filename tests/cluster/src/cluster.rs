@@ -189,6 +189,11 @@ impl Cluster {
         &self.nodes[&id].addresses.brokers
     }
 
+    /// Returns the address of a node's probes and metrics.
+    pub fn metrics_address(&self, id: i32) -> &str {
+        &self.nodes[&id].addresses.http
+    }
+
     /// The processes that run.
     pub fn process_ids(&self) -> Vec<u32> {
         self.nodes.values().filter_map(|node| Some(node.process.as_ref()?.id())).collect()

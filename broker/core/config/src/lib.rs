@@ -42,7 +42,10 @@ pub mod explain;
 pub mod jaas;
 pub mod kerberos_rules;
 pub mod key;
+pub mod lag;
 pub mod layers;
+pub mod log4j;
+pub mod log_levels;
 pub mod node_name;
 pub mod ottla;
 pub mod principal_rules;
@@ -50,6 +53,7 @@ pub mod properties;
 pub mod providers;
 pub mod removed;
 pub mod topic;
+pub mod traces;
 pub mod value;
 pub mod values;
 

@@ -1,28 +1,51 @@
 //! Our own keys, which Kafka does not have. They all begin with `ottla.`.
 
-use std::num::NonZeroU32;
+use std::num::{NonZeroU32, NonZeroU64};
 
 use ottla_vocabulary::Principal;
 
 use crate::endpoint::HostPort;
 use crate::error::ConfigError;
+use crate::lag::{self, LagConfig};
+use crate::log_levels::LogLevels;
 use crate::properties::Properties;
+use crate::traces::{self, TraceConfig};
 
 /// The settings that Kafka has no key for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OttlaConfig {
     /// `ottla.metrics.listener`: where health, readiness and Prometheus metrics are served, read-only.
     pub metrics_listener: Option<HostPort>,
+    /// `ottla.metrics.rules.file`: the rules of the JMX exporter that name the metrics.
+    pub metrics_rules_file: Option<String>,
+    /// `ottla.metrics.allow.list`: if set, metrics are named and selected as by Strimzi's metrics reporter.
+    pub metrics_allow_list: Option<String>,
     /// `ottla.log.format`: the format of the process's own log.
     pub log_format: LogFormat,
+    /// `ottla.log.levels`: log levels that override those of the command line.
+    pub log_levels: LogLevels,
+    /// `ottla.tracing.*`: which requests are traced; `None` if none are.
+    pub traces: Option<TraceConfig>,
     /// `ottla.unbound.node.principals`: the principals that may act as a node without a node id in their certificate; `None` for all.
     pub unbound_nodes: Option<Vec<Principal>>,
     /// `ottla.reserved.principals`: the principals that are admitted only on the listeners between nodes.
     pub reserved_principals: Vec<Principal>,
     /// `ottla.max.connection.creation.rate.per.ip`: new connections per second from one address.
     pub connection_rate_per_ip_max: Option<NonZeroU32>,
+    /// `ottla.move.rate.min`: the lowest bytes per second to which the broker slows moves; `None` for the default.
+    pub move_rate_min: Option<NonZeroU64>,
+    /// `ottla.lag.*`: the metrics of topics and consumer lag; `None` if they are off.
+    pub lag: Option<LagConfig>,
 }
 
+/// The key of [`OttlaConfig::log_format`].
+pub const LOG_FORMAT: &str = "ottla.log.format";
+/// The key of [`OttlaConfig::log_levels`].
+pub const LOG_LEVELS: &str = "ottla.log.levels";
+/// The key of [`OttlaConfig::metrics_rules_file`].
+pub const METRICS_RULES_FILE: &str = "ottla.metrics.rules.file";
+/// The key of [`OttlaConfig::metrics_allow_list`].
+pub const METRICS_ALLOW_LIST: &str = "ottla.metrics.allow.list";
 /// The key of [`OttlaConfig::reserved_principals`].
 pub const RESERVED_PRINCIPALS: &str = "ottla.reserved.principals";
 /// The key of [`OttlaConfig::unbound_nodes`].
@@ -38,15 +61,48 @@ pub enum LogFormat {
     Json,
 }
 
+/// The default of [`OttlaConfig::move_rate_min`].
+pub const MOVE_RATE_MIN_DEFAULT: u64 = 5_000_000;
+
+const MOVE_RATE_MIN: &str = "ottla.move.rate.min";
 const RATE_PER_IP: &str = "ottla.max.connection.creation.rate.per.ip";
 
 /// Our own keys: name, allowed values, default, documentation.
 pub const KEYS: &[(&str, &str, &str, &str)] = &[
     (
-        "ottla.log.format",
+        lag::ENABLE,
+        "true, false",
+        "false",
+        "Whether to serve the metrics of kafka_exporter, and consumer lag in seconds.",
+    ),
+    (lag::GROUP_EXCLUDE_REGEX, "a regular expression", "empty", "The groups to leave out of the lag metrics."),
+    (lag::GROUP_REGEX, "a regular expression", "all groups", "The groups in the lag metrics."),
+    (lag::INTERVAL_MS, "100 or more", "10000", "The time between two measurements of the lag."),
+    (
+        lag::OFFSETS_MAX,
+        "1 or more",
+        "100000",
+        "The maximum number of pairs of a group and a partition whose lag one broker reports.",
+    ),
+    (
+        lag::SHOW_ALL_OFFSETS,
+        "true, false",
+        "true",
+        "Whether to report the lag on partitions that are assigned to no member.",
+    ),
+    (lag::TOPIC_EXCLUDE_REGEX, "a regular expression", "empty", "The topics to leave out of the lag metrics."),
+    (lag::TOPIC_REGEX, "a regular expression", "all topics", "The topics in the lag metrics."),
+    (
+        LOG_FORMAT,
         "text, json",
         "text",
-        "The format of the process's own log: human-readable text, or one JSON object per line.",
+        "The format of the process's own log: human-readable text, or one JSON object per line. A change of the file takes effect without a restart.",
+    ),
+    (
+        LOG_LEVELS,
+        "a level, and `logger=level` entries, separated by commas",
+        "empty",
+        "Log levels that override those of the option --log. A change of the file takes effect without a restart.",
     ),
     (
         RATE_PER_IP,
@@ -55,10 +111,31 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "The maximum number of connections per second from one address to the client listeners. Further connections are closed.",
     ),
     (
+        METRICS_ALLOW_LIST,
+        "regular expressions, separated by commas",
+        "empty",
+        "If not empty, Kafka's metrics have the names of Strimzi's metrics reporter, and only those that match are served. A change \
+         of the file takes effect without a restart.",
+    ),
+    (
         "ottla.metrics.listener",
         "host:port",
         "127.0.0.1:9404",
         "The address for health, readiness and Prometheus metrics, all read-only. The option --metrics overrides it.",
+    ),
+    (
+        METRICS_RULES_FILE,
+        "a path, absolute or relative to the configuration file",
+        "empty",
+        "A configuration of the JMX exporter, whose rules name Kafka's metrics. It takes precedence over the allow list. A change of \
+         either file takes effect without a restart.",
+    ),
+    (
+        MOVE_RATE_MIN,
+        "1 or more",
+        "5000000",
+        "The lowest rate in bytes per second to which the broker slows the copying of reassigned replicas. Raise it when moves \
+         matter more than produce latency.",
     ),
     (
         RESERVED_PRINCIPALS,
@@ -67,6 +144,21 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "The principals that are admitted only on the listeners between nodes. List the nodes' own here, so that no identity \
          provider or CA of clients can give a client their names. No client quota applies to them.",
     ),
+    (
+        traces::CLIENTS,
+        "prefixes, separated by commas",
+        "empty",
+        "If not empty, only requests whose client id begins with one of these prefixes are traced.",
+    ),
+    (
+        traces::ENDPOINT,
+        "an http:// or https:// URL without credentials",
+        "empty",
+        "The OpenTelemetry collector that gets spans of requests, as OTLP over HTTP. If empty, nothing is traced. A change of \
+         the file takes effect without a restart, for all keys of tracing.",
+    ),
+    (traces::DURATION_MIN, "0 or more", "0", "Spans that are shorter than this many milliseconds are dropped."),
+    (traces::ONE_IN, "1 or more", "100", "One in this many requests is traced."),
     (
         UNBOUND_NODES,
         "`*`, or `User:name` entries, separated by semicolons",
@@ -83,12 +175,12 @@ pub fn is_known(name: &str) -> bool {
 
 /// Returns whether this is one of our own keys, and changing it needs a restart.
 pub(crate) fn is_fixed(name: &str) -> bool {
-    is_known(name) && name != RATE_PER_IP
+    is_known(name) && name != RATE_PER_IP && name != MOVE_RATE_MIN
 }
 
 impl OttlaConfig {
     pub(crate) fn read(properties: &Properties, file: &Properties, problems: &mut Vec<ConfigError>) -> OttlaConfig {
-        let mut config = OttlaConfig::default();
+        let mut config = OttlaConfig { lag: LagConfig::read(properties, problems), ..OttlaConfig::default() };
         let mut refuse = |key: &str, value: &str| {
             let allowed = KEYS.iter().find(|(name, ..)| *name == key).map(|(_, allowed, ..)| (*allowed).to_owned());
             let message = format!("Invalid value {value} for configuration {key}");
@@ -100,16 +192,27 @@ impl OttlaConfig {
                 None => refuse("ottla.metrics.listener", text),
             }
         }
+        if let Some(text) = properties.get(MOVE_RATE_MIN) {
+            match text.trim().parse() {
+                Ok(rate) => config.move_rate_min = Some(rate),
+                Err(_) => refuse(MOVE_RATE_MIN, text),
+            }
+        }
+        let text = |key| properties.get(key).map(str::trim).filter(|text| !text.is_empty()).map(str::to_owned);
+        (config.metrics_rules_file, config.metrics_allow_list) = (text(METRICS_RULES_FILE), text(METRICS_ALLOW_LIST));
         if let Some(text) = properties.get(RATE_PER_IP) {
             match text.trim().parse() {
                 Ok(rate) => config.connection_rate_per_ip_max = Some(rate),
                 Err(_) => refuse(RATE_PER_IP, text),
             }
         }
-        match properties.get("ottla.log.format").map(str::trim) {
+        config.traces = TraceConfig::read(properties, &mut refuse);
+        let levels = properties.get(LOG_LEVELS).unwrap_or_default();
+        config.log_levels = levels.parse().inspect_err(|_| refuse(LOG_LEVELS, levels)).unwrap_or_default();
+        match properties.get(LOG_FORMAT).map(str::trim) {
             None | Some("text") => {}
             Some("json") => config.log_format = LogFormat::Json,
-            Some(other) => refuse("ottla.log.format", other),
+            Some(other) => refuse(LOG_FORMAT, other),
         }
         // Like super.users, these cannot be changed by a request.
         let mut principals = |key: &str, text: &str| {

@@ -12,14 +12,15 @@ use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_controller::METADATA_DISK;
 use ottla_groups::meters::Meters;
+use ottla_groups::progress::GroupProgress;
 use ottla_groups::{Action, Pattern, PatternError, Record, Reply, Request, Settings, Shard};
 use ottla_metadata::Image;
 use ottla_peers::ClusterView;
 use ottla_replicas::WallClock;
 use ottla_replicas::partition::Partition;
 use ottla_replicated::Machine;
-use ottla_vocabulary::{Instant, MemberId, Offset, PartitionIndex, TopicName, Uuid};
-use ottla_waiting::{BoxFuture, Disks, Entropy, Work, all};
+use ottla_vocabulary::{Duration, Instant, MemberId, Offset, PartitionIndex, TopicName, Uuid};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Work, all, before};
 use ottla_wire::ErrorCode;
 
 use crate::host::{Host, some_at_a_time};
@@ -71,6 +72,26 @@ impl<F: Files> GroupCoordinators<F> {
     /// Returns the metrics of the groups that are coordinated here.
     pub fn meters(&self) -> &Meters {
         &self.meters
+    }
+
+    /// Returns how far the groups that are coordinated here have read, each with its partition of `__consumer_offsets`.
+    /// Leaves out the coordinators that are loading or do not answer in time.
+    pub async fn progress(&self, timeout: Duration) -> Vec<(PartitionIndex, GroupProgress)> {
+        let asked = self.host.every().into_iter().map(|coordinator| {
+            let (index, disk) = (coordinator.partition.index(), coordinator.partition.disk());
+            // Not inline: copying many offsets would delay the connections of this thread.
+            let copied = self.disks.run_cancellable(disk, Work::Serve, move || {
+                coordinator.step(|shard, journal| {
+                    observe(shard, journal);
+                    shard.progress()
+                })
+            });
+            let deadline = self.disks.sleep(timeout);
+            Box::pin(async move { (index, before(deadline, copied).await.flatten().unwrap_or_default()) })
+                as BoxFuture<(PartitionIndex, Vec<GroupProgress>)>
+        });
+        let shards = all(asked.collect()).await.into_iter();
+        shards.flat_map(|(index, groups)| groups.into_iter().map(move |group| (index, group))).collect()
     }
 
     /// Coordinates the groups of a partition that this node leads.

@@ -14,7 +14,7 @@
 //!
 //! Reading order: [`request`], [`shard`], [`group`], `classic` (join, rebalance, sync, heartbeat, leave), [`consumer`],
 //! [`assignor`], [`pattern`], `offsets` (commit, fetch, delete, expire), [`describe`], [`record`], [`settings`],
-//! [`meters`].
+//! [`meters`], [`progress`].
 
 pub mod assignor;
 mod classic;
@@ -25,6 +25,7 @@ mod member;
 pub mod meters;
 mod offsets;
 pub mod pattern;
+pub mod progress;
 pub mod record;
 pub mod request;
 pub mod settings;

@@ -33,6 +33,12 @@ pub(crate) fn read_subscription(bytes: &[u8]) -> Option<ConsumerProtocolSubscrip
     ConsumerProtocolSubscription::read(&mut reader, version).ok()
 }
 
+fn decode_assignment(bytes: &[u8]) -> Option<ConsumerProtocolAssignment<'_>> {
+    let mut reader = Reader::new(bytes);
+    let version = reader.int16().ok()?.min(ConsumerProtocolAssignment::VERSION_MAX);
+    ConsumerProtocolAssignment::read(&mut reader, version).ok()
+}
+
 impl Cluster {
     pub(super) fn read_subscription(&self, bytes: &[u8]) -> Option<Subscription> {
         let subscription = read_subscription(bytes)?;
@@ -49,13 +55,17 @@ impl Cluster {
         if bytes.is_empty() {
             return Ok(Partitions::new());
         }
-        let mut reader = Reader::new(bytes);
-        let version = reader.int16().map_err(|_| Unusable::Malformed)?.min(ConsumerProtocolAssignment::VERSION_MAX);
-        let assignment = ConsumerProtocolAssignment::read(&mut reader, version).map_err(|_| Unusable::Malformed)?;
+        let assignment = decode_assignment(bytes).ok_or(Unusable::Malformed)?;
         if assignment.user_data.is_some_and(|data| !data.is_empty()) {
             return Err(Unusable::HasUserData);
         }
         Ok(self.existing(assignment.assigned_partitions.iter().map(|topic| (topic.topic, topic.partitions))))
+    }
+
+    /// Returns the partitions of an assignment, whatever else it contains; none if it is malformed.
+    pub(crate) fn assigned_partitions(&self, bytes: &[u8]) -> Partitions {
+        let Some(assignment) = decode_assignment(bytes) else { return Partitions::new() };
+        self.existing(assignment.assigned_partitions.iter().map(|topic| (topic.topic, topic.partitions)))
     }
 
     /// Encodes sorted partitions as an assignment, in the version of the member's subscription.

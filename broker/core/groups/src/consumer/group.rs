@@ -187,7 +187,7 @@ impl ConsumerGroup {
         self.legacy_topics.is_some()
     }
 
-    pub(super) fn members(&self) -> impl ExactSizeIterator<Item = (&MemberId, &Profile)> + Clone {
+    pub(crate) fn members(&self) -> impl ExactSizeIterator<Item = (&MemberId, &Profile)> + Clone {
         self.members.iter().map(|(id, profile)| (id, &**profile))
     }
 
@@ -226,7 +226,7 @@ impl ConsumerGroup {
         self.targets.contains_key(id)
     }
 
-    pub(super) fn current(&self, id: &MemberId) -> &Current {
+    pub(crate) fn current(&self, id: &MemberId) -> &Current {
         self.currents.get(id).unwrap_or(&JOINING)
     }
 

@@ -49,7 +49,7 @@ impl<To> Shard<To> {
 
     /// Returns whether an offset was committed for a deleted topic whose name has been reused. Such an offset remains
     /// if no coordinator was running when the topic was deleted, and would make consumers skip the new topic's records.
-    fn is_of_former_topic(&self, topic: &TopicName, committed: &Committed) -> bool {
+    pub(crate) fn is_of_former_topic(&self, topic: &TopicName, committed: &Committed) -> bool {
         let current = self.cluster.image().topics.id_of(topic);
         !committed.topic_id.0.is_zero() && current.is_some_and(|id| id != committed.topic_id)
     }

@@ -1,0 +1,80 @@
+//! A copy of each group's committed offsets and assignment, from which its lag is measured.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_metadata::image::Topic;
+use ottla_vocabulary::{GroupId, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
+
+use crate::consumer::PROTOCOL_TYPE;
+use crate::consumer::change::Partitions;
+use crate::shard::Shard;
+
+/// How far a group has read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupProgress {
+    /// The group's id.
+    pub id: GroupId,
+    /// The number of members.
+    pub members: usize,
+    /// The existing topics on which it has committed, sorted by name.
+    pub topics: Vec<TopicProgress>,
+}
+
+/// How far a group has read one topic.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TopicProgress {
+    /// The topic's name.
+    pub name: TopicName,
+    /// The topic's id.
+    pub id: TopicId,
+    /// The number of its partitions.
+    pub partition_count: usize,
+    /// The committed offsets, none of which is negative, each with the time of its commit.
+    pub commits: BTreeMap<PartitionIndex, (Offset, Timestamp)>,
+    /// The partitions that are assigned to a member.
+    pub assigned: BTreeSet<PartitionIndex>,
+}
+
+impl<To> Shard<To> {
+    /// Returns the progress of every group in [`Shard::list`].
+    pub fn progress(&self) -> Vec<GroupProgress> {
+        let classic = self.groups.iter().map(|(id, group)| {
+            let consumers = group.members.values().filter(|_| group.protocol_type.as_deref() == Some(PROTOCOL_TYPE));
+            let assigned = consumers.flat_map(|member| self.cluster.assigned_partitions(&member.assignment));
+            self.progress_of(id, group.members.len(), &assigned.collect())
+        });
+        let simple = self.simple_groups().map(|id| self.progress_of(id, 0, &Partitions::new()));
+        let consumers = self.consumers.iter().map(|(id, group)| {
+            let assigned = group.members().flat_map(|(member, _)| group.current(member).held());
+            self.progress_of(id, group.members().len(), &assigned.collect())
+        });
+        classic.chain(simple).chain(consumers).collect()
+    }
+
+    fn progress_of(&self, id: &GroupId, members: usize, assigned: &Partitions) -> GroupProgress {
+        let mut topics: Vec<TopicProgress> = Vec::new();
+        for ((name, index), committed) in self.offsets.get(id).into_iter().flatten() {
+            let Some(topic) = self.cluster.image().topics.by_name(name) else { continue };
+            if committed.offset < Offset::ZERO || self.is_of_former_topic(name, committed) {
+                continue;
+            }
+            if topics.last().is_none_or(|last| last.id != topic.id) {
+                topics.push(without_commits(topic, assigned));
+            }
+            let last = topics.last_mut().expect("it was just added");
+            last.commits.insert(*index, (committed.offset, committed.at));
+        }
+        GroupProgress { id: id.clone(), members, topics }
+    }
+}
+
+fn without_commits(topic: &Topic, assigned: &Partitions) -> TopicProgress {
+    let assigned = assigned.range((topic.id, PartitionIndex(0))..=(topic.id, PartitionIndex(i32::MAX)));
+    TopicProgress {
+        name: topic.name.clone(),
+        id: topic.id,
+        partition_count: topic.partitions.len(),
+        commits: BTreeMap::new(),
+        assigned: assigned.map(|(_, index)| *index).collect(),
+    }
+}

@@ -1,0 +1,18 @@
+//! Consumer lag in records and in seconds, and a status for each group.
+//!
+//! A broker measures the groups that it coordinates, in rounds. A [`Tracker`] takes their committed offsets, says which
+//! offsets to look up at the partitions' leaders, takes the answers, and returns a [`Report`]. Deliberately not here:
+//! sending the lookups (`node`) and naming the metrics (`server`).
+//!
+//! Reading order: `report`, `tracker`, `timeline` (when a record was written), `trend` (the status).
+
+mod report;
+mod timeline;
+mod tracker;
+mod trend;
+
+pub use report::{GroupLag, PartitionLag, Report, Status, TopicLag};
+pub use tracker::{Answer, Lookup, Tracker};
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,225 @@
+//! The rounds of measuring: [`Tracker::begin`], then lookups until [`Tracker::lookups`] has no more, then
+//! [`Tracker::finish`].
+//!
+//! The committed offsets are read before the ends, so a group that keeps up never shows a negative lag.
+
+use std::collections::BTreeMap;
+
+use ottla_config::lag::LagConfig;
+use ottla_groups::progress::{GroupProgress, TopicProgress};
+use ottla_vocabulary::{Duration, GroupId, Instant, Now, Offset, PartitionIndex, Timestamp, TopicId};
+
+use crate::report::{GroupLag, PartitionLag, Report, TopicLag};
+use crate::timeline::Timeline;
+use crate::trend::{Reading, Trend};
+
+/// The rounds over which a status is judged: five minutes by default.
+const WINDOW_ROUNDS: u32 = 30;
+
+/// For how many rounds the last known end is used while a leader does not answer. That covers an election, and keeps an
+/// alert on the lag from resolving meanwhile. A lag from an older end would be too low, and is left out.
+const STALE_ROUNDS: u32 = 6;
+
+/// The passes of searches in one round, which are enough to find one age between seconds and years.
+const PASSES_MAX: usize = 8;
+
+/// The searches in one pass. Each may read a batch from a leader's disk.
+pub(crate) const SEARCHES_MAX: usize = 1000;
+
+/// A group counts once more against the limit for each so many bytes of its id, which every one of its series repeats.
+const ID_BYTES: usize = 128;
+
+type PartitionId = (TopicId, PartitionIndex);
+
+/// An offset to look up at a partition's leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Lookup {
+    /// The topic.
+    pub topic: TopicId,
+    /// The partition.
+    pub index: PartitionIndex,
+    /// Asks for the first record at or after this time; `None` asks for the high watermark.
+    pub time: Option<Timestamp>,
+}
+
+/// A leader's answer, as in ListOffsets: an offset, which is negative if a search finds nothing, and its timestamp.
+pub type Answer = (Offset, Timestamp);
+
+/// Measures the lag of the groups that one broker coordinates.
+#[derive(Debug)]
+pub struct Tracker {
+    config: LagConfig,
+    partitions: BTreeMap<PartitionId, Partition>,
+    trends: BTreeMap<GroupId, BTreeMap<PartitionId, Trend>>,
+    /// The groups of the current round, each with its partition of `__consumer_offsets`.
+    groups: Vec<(PartitionIndex, GroupProgress)>,
+    omitted_groups: usize,
+    /// The calls of [`Tracker::lookups`] in the current round.
+    passes: usize,
+}
+
+/// A partition on which some group has committed.
+#[derive(Debug, Default)]
+struct Partition {
+    timeline: Timeline,
+    /// The last known high watermark, and when it was read.
+    end: Option<(Offset, Instant)>,
+    /// The distinct committed offsets, sorted.
+    commits: Vec<Offset>,
+    /// Whether `end` is from the current round.
+    is_current: bool,
+    /// The search that has not been answered. It prevents further searches in this round.
+    search: Option<(Timestamp, Offset)>,
+}
+
+impl Tracker {
+    /// Creates a tracker that knows nothing yet.
+    pub fn new(config: LagConfig) -> Tracker {
+        let (partitions, trends) = Default::default();
+        Tracker { config, partitions, trends, groups: Vec::new(), omitted_groups: 0, passes: 0 }
+    }
+
+    /// Begins a round with all groups that are coordinated here, each with its partition of `__consumer_offsets`.
+    pub fn begin(&mut self, mut groups: Vec<(PartitionIndex, GroupProgress)>) {
+        groups.retain(|(_, group)| self.config.groups.admits(group.id.as_str()));
+        groups.sort_by(|(_, one), (_, other)| one.id.cmp(&other.id));
+        let (mut room, selected, mut admitted) = (self.config.offsets_max, groups.len(), BTreeMap::new());
+        groups.retain_mut(|(_, group)| {
+            group.topics.retain_mut(|topic| {
+                if !self.config.shows_all_offsets {
+                    topic.commits.retain(|index, _| topic.assigned.contains(index));
+                }
+                let is_admitted =
+                    admitted.entry(topic.id).or_insert_with(|| self.config.topics.admits(topic.name.as_str()));
+                *is_admitted && !topic.commits.is_empty()
+            });
+            let offsets: usize = group.topics.iter().map(|topic| reported(&self.config, topic).count()).sum();
+            let left = room.checked_sub(offsets.max(1) * (1 + group.id.as_str().len() / ID_BYTES));
+            room = left.unwrap_or(room);
+            left.is_some()
+        });
+        for partition in self.partitions.values_mut() {
+            (partition.commits, partition.is_current, partition.search) = (Vec::new(), false, None);
+        }
+        for topic in groups.iter().flat_map(|(_, group)| &group.topics) {
+            for (index, (offset, _)) in &topic.commits {
+                self.partitions.entry((topic.id, *index)).or_default().commits.push(*offset);
+            }
+        }
+        self.partitions.retain(|_, partition| {
+            partition.commits.sort_unstable();
+            partition.commits.dedup();
+            !partition.commits.is_empty()
+        });
+        (self.omitted_groups, self.passes) = (selected - groups.len(), 0);
+        self.groups = groups;
+    }
+
+    /// Returns the next lookups, sorted and at most one for each partition: first the ends, then searches by time. The
+    /// round can finish when there are none.
+    pub fn lookups(&mut self, now: Now) -> Vec<Lookup> {
+        self.passes += 1;
+        let lookup = |(topic, index): PartitionId, time| Lookup { topic, index, time };
+        if self.passes == 1 {
+            return self.partitions.keys().map(|id| lookup(*id, None)).collect();
+        }
+        if 1 + PASSES_MAX < self.passes {
+            return Vec::new();
+        }
+        // The gap between two rounds needs no search, even if a round is late.
+        let slack = self.config.interval * 2;
+        let reachable = self.partitions.iter_mut().filter(|(_, one)| one.is_current && one.search.is_none());
+        let searches = reachable.filter_map(|(id, partition)| {
+            partition.search = partition.timeline.next_search(&partition.commits, now.wall, slack);
+            Some(lookup(*id, Some(partition.search?.0)))
+        });
+        searches.take(SEARCHES_MAX).collect()
+    }
+
+    /// Records the answer to a lookup. A lookup that has failed needs no call.
+    pub fn on_answer(&mut self, lookup: Lookup, (offset, written): Answer, now: Now) {
+        let Some(partition) = self.partitions.get_mut(&(lookup.topic, lookup.index)) else { return };
+        let found = (Offset::ZERO <= offset).then_some((offset, written));
+        if let Some(search) = partition.search.take() {
+            partition.timeline.on_found(search, found);
+        } else if found.is_some() && lookup.time.is_none() {
+            (partition.end, partition.is_current) = (Some((offset, now.instant)), true);
+            partition.timeline.on_end(offset, now.wall);
+        }
+    }
+
+    /// Ends the round.
+    pub fn finish(&mut self, now: Now) -> Report {
+        let mut earlier = std::mem::take(&mut self.trends);
+        let groups = std::mem::take(&mut self.groups).into_iter().map(|(shard, group)| {
+            let trends = earlier.remove(&group.id).unwrap_or_default();
+            self.measure_group(shard, group, &trends, now)
+        });
+        let groups = groups.collect();
+        for partition in self.partitions.values_mut() {
+            partition.timeline.thin(&partition.commits, now.wall);
+        }
+        Report { at: now.instant, groups, omitted_groups: self.omitted_groups }
+    }
+
+    fn measure_group(
+        &mut self,
+        shard: PartitionIndex,
+        group: GroupProgress,
+        earlier: &BTreeMap<PartitionId, Trend>,
+        now: Now,
+    ) -> GroupLag {
+        let GroupProgress { id, members, topics } = group;
+        let mut lag = GroupLag { id, shard, members, status: None, last_commit_age: None, topics: Vec::new() };
+        let mut trends = BTreeMap::new();
+        // A group keeps its offsets on a topic that it no longer reads. They say nothing about its members.
+        let has_assignment = topics.iter().any(|topic| !topic.assigned.is_empty());
+        for topic in topics {
+            let partitions = reported(&self.config, &topic).map(|index| {
+                let Some((committed, at)) = topic.commits.get(&index).copied() else {
+                    return PartitionLag { index, committed: None, records: None, age: None };
+                };
+                let commit_age = Duration::from_millis(now.wall.0.saturating_sub(at.0).max(0) as u64);
+                lag.last_commit_age = Some(lag.last_commit_age.map_or(commit_age, |age| age.min(commit_age)));
+                let id = (topic.id, index);
+                let (records, age) = self.measure(id, committed, now).unzip();
+                if let Some(records) = records {
+                    let reading =
+                        Reading { committed, commit_age, records, age: age.flatten(), has_members: 0 < members };
+                    let trend = Trend::after(earlier.get(&id).copied(), &reading, now.instant);
+                    if !has_assignment || topic.assigned.contains(&index) {
+                        let window = self.config.interval * WINDOW_ROUNDS;
+                        lag.status = lag.status.max(Some(trend.status(&reading, now.instant, window)));
+                    }
+                    trends.insert(id, trend);
+                }
+                PartitionLag { index, committed: Some(committed), records, age: age.flatten() }
+            });
+            let partitions = partitions.collect();
+            lag.topics.push(TopicLag { name: topic.name, partitions });
+        }
+        self.trends.insert(lag.id.clone(), trends);
+        lag
+    }
+
+    /// Returns the lag in records and in time, if the partition's end is known.
+    fn measure(&self, id: PartitionId, committed: Offset, now: Now) -> Option<(i64, Option<Duration>)> {
+        let partition = self.partitions.get(&id)?;
+        let (end, read) = partition.end?;
+        let is_usable = committed <= end && now.instant.since(read) <= self.config.interval * STALE_ROUNDS;
+        (partition.is_current || is_usable).then(|| (end.0 - committed.0, partition.timeline.age(committed, now.wall)))
+    }
+
+    /// Returns the number of points in each timeline.
+    #[cfg(test)]
+    pub(crate) fn timeline_sizes(&self) -> Vec<usize> {
+        self.partitions.values().map(|partition| partition.timeline.len()).collect()
+    }
+}
+
+/// Returns the partitions of a topic that get a series.
+fn reported<'a>(config: &LagConfig, topic: &'a TopicProgress) -> impl Iterator<Item = PartitionIndex> + use<'a> {
+    let shows_all = config.shows_all_offsets;
+    let all = (0..if shows_all { topic.partition_count as i32 } else { 0 }).map(PartitionIndex);
+    all.chain(topic.assigned.iter().copied().filter(move |_| !shows_all))
+}

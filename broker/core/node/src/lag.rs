@@ -1,0 +1,185 @@
+//! Measures the lag of the groups that this node coordinates: runs the rounds of a [`Tracker`], and sends its lookups to
+//! the partitions' leaders.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::lag::LagConfig;
+use ottla_controller::METADATA_DISK;
+use ottla_coordinators::OFFSETS_TOPIC;
+use ottla_lag::{Answer, GroupLag, Lookup, Report, Tracker};
+use ottla_metadata::Image;
+use ottla_peers::{PeerError, Peers};
+use ottla_replicas::partition::{Isolation, OffsetSpec};
+use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Now, Offset, PartitionIndex, Timestamp};
+use ottla_waiting::{BoxFuture, Disk, Work, all, before};
+use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use ottla_wire::{ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
+
+use crate::broker::Broker;
+use crate::node::Node;
+
+/// How long a round waits for a coordinator or a leader. One that hangs delays the figures of all groups by this much.
+const WAIT_MAX: Duration = Duration::from_secs(5);
+
+/// The partitions in one request, which keeps it far below a leader's limits.
+const PARTITIONS_MAX: usize = 2000;
+
+/// The timestamp by which ListOffsets asks for the high watermark.
+const LATEST: i64 = -1;
+
+type Answers = Vec<(Lookup, Answer)>;
+
+impl<F: Files> Node<F> {
+    /// Measures lag until the future is dropped, and publishes the report of each round.
+    pub async fn measure_lag(&self, config: LagConfig, mut publish: impl FnMut(Report)) {
+        let peers = Arc::new(self.broker.heartbeat_peers.another());
+        let (interval, mut tracker) = (config.interval, Box::new(Tracker::new(config)));
+        loop {
+            let (next_round, groups) = (self.broker.disks.sleep(interval), self.groups.progress(WAIT_MAX).await);
+            let begin = move |tracker: &mut Tracker, now| {
+                tracker.begin(groups);
+                tracker.lookups(now)
+            };
+            let mut lookups;
+            (tracker, lookups) = self.compute(tracker, begin).await;
+            while !lookups.is_empty() {
+                let answers = self.look_up(&peers, lookups).await;
+                let proceed = move |tracker: &mut Tracker, now| {
+                    answers.into_iter().for_each(|(lookup, answer)| tracker.on_answer(lookup, answer, now));
+                    tracker.lookups(now)
+                };
+                (tracker, lookups) = self.compute(tracker, proceed).await;
+            }
+            let report;
+            (tracker, report) = self.compute(tracker, Tracker::finish).await;
+            publish(report);
+            next_round.await;
+        }
+    }
+
+    /// Returns the groups of a report that this node still coordinates.
+    pub fn still_coordinated<'r>(&self, report: &'r Report) -> impl Iterator<Item = &'r GroupLag> + use<'r, F> {
+        let (offsets, own) = (self.image().topics.by_text(OFFSETS_TOPIC).cloned(), self.identity().node_id);
+        report.groups.iter().filter(move |group| {
+            offsets
+                .as_ref()
+                .and_then(|topic| topic.partition(group.shard))
+                .is_some_and(|shard| shard.leader == Some(own))
+        })
+    }
+
+    /// Runs a step of the tracker on a thread that serves no connections.
+    fn compute<T: Send + 'static>(
+        &self,
+        mut tracker: Box<Tracker>,
+        step: impl FnOnce(&mut Tracker, Now) -> T + Send + 'static,
+    ) -> BoxFuture<(Box<Tracker>, T)> {
+        let now = self.runtime().now();
+        self.broker.disks.run_cancellable(METADATA_DISK, Work::Compute, move || {
+            let result = step(&mut tracker, now);
+            (tracker, result)
+        })
+    }
+
+    /// Asks all leaders at once, and returns the answers that arrive.
+    async fn look_up(&self, peers: &Arc<Peers>, lookups: Vec<Lookup>) -> Answers {
+        let image = self.image();
+        let mut by_leader: BTreeMap<NodeId, Vec<Lookup>> = BTreeMap::new();
+        for lookup in lookups {
+            if let Some(leader) = image.topics.partition(lookup.topic, lookup.index).and_then(|one| one.leader) {
+                by_leader.entry(leader).or_default().push(lookup);
+            }
+        }
+        let asked = by_leader.into_iter().map(|(leader, lookups)| {
+            let (broker, peers, image) = (Arc::clone(&self.broker), Arc::clone(peers), Arc::clone(&image));
+            Box::pin(async move {
+                if leader == broker.view.identity.node_id {
+                    return broker.look_up_here(&lookups).await;
+                }
+                let mut answers = Answers::new();
+                for some in lookups.chunks(PARTITIONS_MAX) {
+                    if let Err(error) = broker.look_up_at(leader, &peers, &image, some, &mut answers).await {
+                        tracing::warn!("cannot measure the consumer lag on partitions of broker {leader}: {error}");
+                        break;
+                    }
+                }
+                answers
+            }) as BoxFuture<Answers>
+        });
+        all(asked.collect()).await.concat()
+    }
+}
+
+impl<F: Files> Broker<F> {
+    /// Answers lookups on partitions that are led here. A broker may be unable to reach its own advertised address.
+    async fn look_up_here(&self, lookups: &[Lookup]) -> Answers {
+        let mut by_disk: BTreeMap<Disk, Vec<_>> = BTreeMap::new();
+        for lookup in lookups {
+            if let Ok(partition) = self.replicas.get(lookup.topic, lookup.index) {
+                by_disk.entry(partition.disk()).or_default().push((*lookup, partition));
+            }
+        }
+        let asked = by_disk.into_iter().map(|(disk, partitions)| {
+            let answered = self.disks.run_cancellable(disk, Work::Serve, move || {
+                let answers = partitions.into_iter().filter_map(|(lookup, partition)| {
+                    let spec = lookup.time.map_or(OffsetSpec::Latest, OffsetSpec::Time);
+                    let found = partition.list_offset(Isolation::ReadUncommitted, LeaderEpoch::NONE, spec).ok()?;
+                    Some((lookup, (found.offset, found.timestamp)))
+                });
+                answers.collect::<Answers>()
+            });
+            let deadline = self.disks.sleep(WAIT_MAX);
+            Box::pin(async move { before(deadline, answered).await.unwrap_or_default() }) as BoxFuture<Answers>
+        });
+        all(asked.collect()).await.concat()
+    }
+
+    /// Sends sorted lookups to another broker, and adds its answers.
+    async fn look_up_at(
+        &self,
+        leader: NodeId,
+        peers: &Peers,
+        image: &Image,
+        lookups: &[Lookup],
+        answers: &mut Answers,
+    ) -> Result<(), PeerError> {
+        let address = self.view.address_of(leader).ok_or(PeerError::Refused(ErrorCode::BrokerNotAvailable))?;
+        let topics = lookups.chunk_by(|one, other| one.topic == other.topic).filter_map(|lookups| {
+            let partitions = lookups.iter().map(|lookup| ListOffsetsPartition {
+                partition_index: lookup.index.0,
+                timestamp: lookup.time.map_or(LATEST, |time| time.0.max(0)),
+                ..ListOffsetsPartition::default()
+            });
+            let name = image.topics.get(lookups[0].topic)?.name.as_str().into();
+            Some(ListOffsetsTopic { name, partitions: partitions.collect() })
+        });
+        let request = ListOffsetsRequest {
+            // Apache's brokers would tell a replica the log end instead of the high watermark.
+            replica_id: NodeId::NONE.0,
+            timeout_ms: WAIT_MAX.as_millis() as i32,
+            topics: topics.collect(),
+            ..ListOffsetsRequest::default()
+        };
+        let answer = peers.send(&address, &request, WAIT_MAX).await?;
+        let response: ListOffsetsResponse<'_> = answer.read()?;
+        let mut result = Ok(());
+        for topic in &response.topics {
+            let Some(id) = image.topics.by_text(&topic.name).map(|topic| topic.id) else { continue };
+            for one in &topic.partitions {
+                let key = (id, PartitionIndex(one.partition_index));
+                let place = lookups.binary_search_by_key(&key, |lookup| (lookup.topic, lookup.index));
+                match (place, ErrorCode::from_code(one.error_code)) {
+                    (Ok(place), ErrorCode::None) => {
+                        answers.push((lookups[place], (Offset(one.offset), Timestamp(one.timestamp))));
+                    }
+                    (_, code @ ErrorCode::TopicAuthorizationFailed) => result = Err(PeerError::Refused(code)),
+                    // Other errors pass when the leadership has settled.
+                    _ => {}
+                }
+            }
+        }
+        result
+    }
+}

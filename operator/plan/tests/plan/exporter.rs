@@ -1,0 +1,45 @@
+//! `spec.kafkaExporter` becomes settings of the brokers.
+
+use ottla_plan::Action;
+use serde_json::json;
+
+use crate::support::{built, messages, smallest, state};
+
+#[test]
+fn the_section_reaches_the_configuration_without_a_restart_or_a_warning() {
+    let (mut namespace, mut kafka) = built(&smallest());
+    kafka.spec["kafkaExporter"] = json!({
+        "topicRegex": "^a", "topicExcludeRegex": "b", "groupRegex": "c", "groupExcludeRegex": "d", "showAllOffsets": false,
+        "logging": "debug", "resources": {"limits": {"cpu": 1}}, "template": {"pod": {"priorityClassName": "low"}},
+    });
+    let plans = namespace.converge(&mut kafka, &mut []);
+    assert!(!plans.iter().flat_map(|plan| &plan.actions).any(|action| matches!(action, Action::RestartPod { .. })));
+    assert_eq!(messages(&kafka.status), [""; 0]);
+    let configuration = namespace.world.of_kind(ottla_plan::ObjectKind::ConfigMap).map(|(_, map)| map.to_string());
+    let configuration: String = configuration.collect();
+    for line in [
+        "enable=true",
+        "topic.regex=^a",
+        "topic.exclude.regex=b",
+        "group.regex=c",
+        "group.exclude.regex=d",
+        "show.all.offsets=false",
+    ] {
+        assert!(configuration.contains(&format!("ottla.lag.{line}")), "{line}: {configuration}");
+    }
+
+    kafka.spec["kafka"]["config"] = json!({"ottla.lag.group.regex": "x", "ottla.lag.interval.ms": 5000});
+    namespace.converge(&mut kafka, &mut []);
+    let expected = "spec.kafka.config[\"ottla.lag.group.regex\"] has no effect: spec.kafkaExporter.groupRegex sets it";
+    assert_eq!(messages(&kafka.status), [expected]);
+}
+
+#[test]
+fn an_invalid_expression_is_refused_and_changes_nothing() {
+    let (mut namespace, mut kafka) = built(&smallest());
+    kafka.spec["kafkaExporter"] = json!({"groupRegex": "*"});
+    let plan = namespace.reconcile(&mut kafka, &mut []);
+    assert!(plan.actions.is_empty() && state(&kafka.status) != "Ready", "{plan}");
+    let said = messages(&kafka.status).join("\n");
+    assert!(said.contains("spec.kafkaExporter.groupRegex must be a regular expression, and is \"*\" ("), "{said}");
+}
