@@ -70,6 +70,27 @@ impl Target {
         Ok((addresses, settings))
     }
 
+    /// Returns whether the options name a cluster by its address or by a properties file.
+    pub(crate) fn is_explicit(&self) -> bool {
+        !self.bootstrap_server.is_empty() || self.command_config.is_some()
+    }
+
+    /// Returns the local clusters that `--cluster` selects: all of them if it is not given.
+    ///
+    /// # Errors
+    /// If it names none.
+    pub(crate) fn named<'v>(&self, view: &'v View) -> Result<Vec<&'v Kafka>> {
+        let is_named = |kafka: &&Kafka| {
+            self.cluster.as_ref().is_none_or(|name| *name == kafka.name() || *name == full_name(view, kafka))
+        };
+        let named: Vec<&Kafka> = view.kafkas.iter().filter(is_named).collect();
+        if named.is_empty() && self.cluster.is_some() {
+            let names: Vec<String> = view.kafkas.iter().map(|kafka| full_name(view, kafka)).collect();
+            bail!("there is no such cluster here, only {}", names.join(", "));
+        }
+        Ok(named)
+    }
+
     /// Returns the local cluster selected by `--cluster` or by the topic.
     fn cluster(&self, state: &Path, topic: &str) -> Result<Kafka> {
         let view = view(state)?;
@@ -83,18 +104,11 @@ impl Target {
             let mut topics = view.topics.iter().filter(|one| topic_name(one) == topic);
             topics.any(|one| one.namespace() == kafka.namespace() && one.label(names::CLUSTER) == Some(kafka.name()))
         };
-        let is_named = |kafka: &&Kafka| {
-            self.cluster.as_ref().is_none_or(|name| *name == kafka.name() || *name == full_name(&view, kafka))
-        };
-        let named: Vec<&Kafka> = view.kafkas.iter().filter(is_named).collect();
+        let named = self.named(&view)?;
         let with_topic: Vec<&Kafka> = named.iter().copied().filter(is_of_topic).collect();
         let names = |kafkas: &[&Kafka]| kafkas.iter().map(|kafka| full_name(&view, kafka)).collect::<Vec<_>>();
         match (with_topic.as_slice(), named.as_slice()) {
             ([kafka], _) | ([], [kafka]) => Ok((*kafka).clone()),
-            ([], []) => bail!(
-                "there is no such cluster here, only {}",
-                names(&view.kafkas.iter().collect::<Vec<_>>()).join(", ")
-            ),
             ([], several) | (several, _) => {
                 bail!(
                     "several clusters are possible, so say which one: --cluster {}",
@@ -106,7 +120,7 @@ impl Target {
 }
 
 /// Returns the addresses and settings with which the operator connects to a local cluster.
-fn operator_connection(state: &Path, kafka: &Kafka) -> Result<(Vec<String>, Settings)> {
+pub(crate) fn operator_connection(state: &Path, kafka: &Kafka) -> Result<(Vec<String>, Settings)> {
     let access = folder::access(state, kafka)?;
     if access.address.is_empty() {
         bail!("{} has no broker: `ottla status` says why", kafka.name());

@@ -51,6 +51,11 @@ impl Output {
         }
     }
 
+    /// Prints the findings about a cluster or a group.
+    pub(crate) fn report(self, report: &ottla_advice::Report) {
+        print_line(&if self.is_json() { format!("{:#}", json!(report)) } else { report.to_string() });
+    }
+
     /// Reports a change that was made: as a sentence, or as one line of JSON.
     pub(crate) fn done(self, sentence: &str, details: &Value) {
         print_line(&if self.is_json() { details.to_string() } else { sentence.to_owned() });
@@ -75,12 +80,14 @@ impl Table {
         self.rows.is_empty()
     }
 
-    fn text(&self) -> String {
+    /// Returns the table as aligned text.
+    pub(crate) fn text(&self) -> String {
         let cells = |row: &Value| (0..self.columns.len()).map(|index| cell(&row[index])).collect::<Vec<_>>();
         aligned(self.columns.iter().map(|column| column.to_uppercase()).collect(), self.rows.iter().map(cells))
     }
 
-    fn json(&self) -> Value {
+    /// Returns the rows as JSON objects.
+    pub(crate) fn json(&self) -> Value {
         let keys: Vec<String> = self.columns.iter().map(|column| camel_case(column)).collect();
         let object =
             |row: &Value| keys.iter().enumerate().map(|(index, key)| (key, row[index].clone())).collect::<Value>();

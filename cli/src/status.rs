@@ -1,24 +1,84 @@
-//! `ottla status`: prints kubectl-style tables of the local resources, followed by errors and warnings.
+//! `ottla status`: prints the advice about a cluster. For local clusters, it also prints kubectl-style tables of their
+//! resources, with errors and warnings.
 
 use std::path::Path;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
+use clap::Args;
+use ottla_advice::{ClusterFacts, Report, inspect_cluster};
+use ottla_client::Settings;
+use ottla_crds::Kafka;
 use ottla_local::View;
-use serde_json::Value;
+use ottla_observer::{Observer, conditions, gap, now};
+use serde_json::{Value, json};
 
-use crate::clusters::{self, addresses, readiness};
+use crate::clusters::{self, Target, addresses, readiness};
 use crate::console::print_line;
+use crate::help::Examples;
+use crate::output::Output;
 
-/// Prints the status of the clusters in a folder.
+pub(crate) const EXAMPLES: Examples = &[
+    ("Show how the cluster is doing", "ottla status"),
+    ("Print the findings with their facts as JSON", "ottla status --output json"),
+];
+
+/// The timeout of each request. Somebody who asks during an outage should not wait long for nodes that are down.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Options of `ottla status`.
+#[derive(Debug, Args)]
+pub(crate) struct Arguments {
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    output: Output,
+}
+
+/// Prints the status of the cluster at an address, or of the clusters in a folder.
 ///
 /// # Errors
-/// If no cluster was ever started there.
-pub(crate) fn run(state: &Path) -> Result<()> {
+/// If no broker at the address answers, or no cluster was ever started in the folder.
+pub(crate) fn run(state: &Path, Arguments { target, output }: &Arguments) -> Result<()> {
+    if target.is_explicit() {
+        output.report(&inspect_cluster(&observe(target.connection(state, "")?)?, now()));
+        return Ok(());
+    }
     let view = clusters::view(state)?;
     let is_running = clusters::process(state)?.is_some();
+    let kafkas = target.named(&view)?.into_iter();
+    if output.is_json() {
+        let reports = kafkas.map(|kafka| {
+            let mut report = json!(inspect_local(state, kafka, is_running));
+            report["cluster"] = json!(clusters::full_name(&view, kafka));
+            report
+        });
+        print_line(&format!("{:#}", reports.collect::<Value>()));
+        return Ok(());
+    }
     print_line(&text(&view, is_running));
+    for kafka in kafkas.filter(|_| is_running) {
+        print_line(&format!("\n{}: {}", clusters::full_name(&view, kafka), inspect_local(state, kafka, true)));
+    }
     Ok(())
+}
+
+fn observe((addresses, settings): (Vec<String>, Settings)) -> Result<ClusterFacts> {
+    let settings = Settings { timeout: TIMEOUT, ..settings };
+    let observing = async { Observer::connect(&addresses, settings).await?.observe_cluster().await };
+    Ok(clusters::runtime()?.block_on(Box::pin(observing))?)
+}
+
+/// Inspects a local cluster. If its brokers do not answer, the operator may know why.
+fn inspect_local(state: &Path, kafka: &Kafka, is_running: bool) -> Report {
+    let unknown = |error: String| ClusterFacts { gaps: vec![gap("the brokers", error)], ..ClusterFacts::default() };
+    if !is_running {
+        return inspect_cluster(&unknown("the cluster is stopped".to_owned()), now());
+    }
+    let operator = conditions(&kafka.status);
+    let observed = clusters::operator_connection(state, kafka).and_then(observe);
+    let facts = observed.unwrap_or_else(|error| unknown(format!("{error:#}")));
+    inspect_cluster(&ClusterFacts { operator, ..facts }, now())
 }
 
 fn text(view: &View, is_running: bool) -> String {
@@ -87,11 +147,10 @@ fn connect_tables(view: &View, is_running: bool) -> Vec<String> {
     workers.into_iter().chain(connectors).collect()
 }
 
-/// Returns the errors and the warnings, as one paragraph each.
+/// Returns the errors and the warnings, as one paragraph each. The errors of a Kafka are part of its advice.
 fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
     let mut problem_reports = Vec::new();
     if is_running {
-        let of_kafkas = view.kafkas.iter().filter_map(|kafka| Some((kafka.name(), readiness(kafka).1?)));
         let of_pools = view.pools.iter().filter_map(|pool| Some((pool.name(), readiness(pool).1?)));
         let of_topics = view.topics.iter().filter_map(|topic| Some((topic.name(), readiness(topic).1?)));
         let of_nodes = view.nodes.iter().filter_map(|node| Some((node.name.as_str(), node.trouble.clone()?)));
@@ -99,7 +158,7 @@ fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
         let of_accesses = view.accesses.iter().filter_map(|access| Some((access.name(), readiness(access).1?)));
         let of_workers = view.workers.iter().filter_map(|workers| Some((workers.name(), readiness(workers).1?)));
         let of_connectors = view.connectors.iter().filter_map(|one| Some((one.name(), readiness(one).1?)));
-        let all = of_kafkas.chain(of_pools).chain(of_topics).chain(of_users).chain(of_accesses);
+        let all = of_pools.chain(of_topics).chain(of_users).chain(of_accesses);
         let all = all.chain(of_workers).chain(of_connectors).chain(of_nodes);
         problem_reports = all.map(|(name, trouble)| format!("{name}: {trouble}")).collect();
     }
@@ -128,8 +187,6 @@ fn age(since: i64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ottla_crds::Kafka;
-    use serde_json::json;
 
     #[test]
     fn tables_have_what_kubectl_would_show_and_troubles_follow() {
@@ -144,7 +201,7 @@ mod tests {
         });
         let view = View { kafkas: vec![kafka], ..View::default() };
         let expected = "KAFKA       STATUS    BROKERS  ADDRESSES\nmy-cluster  Creating  1/3      127.0.0.1:9092\n\n\
-                        my-cluster: one node starts\n\nwarning about my-cluster: no TLS yet";
+                        warning about my-cluster: no TLS yet";
         assert_eq!(text(&view, true), expected);
         assert!(text(&view, false).contains("Stopped"));
     }

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 
 use crate::admin::Settings;
 use crate::error::ClientError;
+use crate::traffic::Counted;
 use ottla_wire::exchange::{Asked, Exchange, ReadError};
 
 /// The buffer capacity that an idle connection keeps, so that typical responses need no allocation.
@@ -49,6 +50,9 @@ pub struct Socket {
     login: Option<Login>,
     /// When the login has to be renewed.
     renew_at: Option<Instant>,
+    /// The certificates that the broker presented, in DER.
+    certificates: Vec<Vec<u8>>,
+    counted: Counted,
 }
 
 impl Socket {
@@ -61,12 +65,23 @@ impl Socket {
         let timeout = settings.timeout;
         let unreachable = |error| ClientError::Unreachable { address: address.to_owned(), error };
         let connecting = tokio::time::timeout(timeout, open(address, settings));
-        let stream = connecting.await.map_err(|late| unreachable(late.into()))?.map_err(unreachable)?;
+        let (stream, certificates) = connecting.await.map_err(|late| unreachable(late.into()))?.map_err(unreachable)?;
         let exchange = Exchange::new(&settings.client_id);
         let answer_bytes_max = settings.answer_bytes_max;
         let (address, login) = (address.to_owned(), settings.login.clone());
-        let (answer, renew_at) = (Vec::new(), None);
-        let mut socket = Socket { stream, address, exchange, timeout, answer_bytes_max, answer, login, renew_at };
+        let (answer, renew_at, counted) = (Vec::new(), None, Counted::open(&settings.traffic));
+        let mut socket = Socket {
+            stream,
+            address,
+            exchange,
+            timeout,
+            answer_bytes_max,
+            answer,
+            login,
+            renew_at,
+            certificates,
+            counted,
+        };
         let request = "ApiVersionsRequest";
         let (frame, asked) = socket.exchange.introduce().map_err(|error| socket.too_old(request, error))?;
         socket.round(request, &frame, timeout).await?;
@@ -103,6 +118,11 @@ impl Socket {
     /// Returns the `host:port` that was connected to.
     pub fn address(&self) -> &str {
         &self.address
+    }
+
+    /// Returns the certificates that the broker presented, in DER and its own first; none without TLS.
+    pub fn certificates(&self) -> &[Vec<u8>] {
+        &self.certificates
     }
 
     /// Returns whether a request would be sent in this version or a newer one.
@@ -213,6 +233,7 @@ impl Socket {
 
     async fn write(&mut self, frame: &[u8]) -> std::io::Result<()> {
         self.stream.write_all(frame).await?;
+        self.counted.on_sent(frame.len());
         // The TLS layer may buffer writes.
         self.stream.flush().await
     }
@@ -227,6 +248,7 @@ impl Socket {
         // Grow the buffer as bytes arrive instead of trusting the announced length.
         self.answer.clear();
         let received = (&mut self.stream).take(length as u64).read_to_end(&mut self.answer).await?;
+        self.counted.on_received(size_of::<u32>() + received);
         if received < length {
             return Err(std::io::ErrorKind::UnexpectedEof.into());
         }
@@ -242,17 +264,18 @@ impl Socket {
     }
 }
 
-async fn open(address: &str, settings: &Settings) -> std::io::Result<Box<dyn Stream>> {
+/// Connects, and returns the stream with the broker's certificates.
+async fn open(address: &str, settings: &Settings) -> std::io::Result<(Box<dyn Stream>, Vec<Vec<u8>>)> {
     let stream = TcpStream::connect(address).await?;
     stream.set_nodelay(true)?;
     sockopt::set_socket_keepalive(&stream, true)?;
     sockopt::set_tcp_keepidle(&stream, KEEPALIVE_IDLE)?;
     sockopt::set_tcp_keepintvl(&stream, KEEPALIVE_INTERVAL)?;
     sockopt::set_tcp_keepcnt(&stream, KEEPALIVE_COUNT)?;
-    Ok(match &settings.tls {
-        Some(tls) => Box::new(tls.connect(stream, address).await?),
-        None => Box::new(stream),
-    })
+    let Some(tls) = &settings.tls else { return Ok((Box::new(stream), Vec::new())) };
+    let stream = tls.connect(stream, address).await?;
+    let certificates = stream.get_ref().1.peer_certificates().into_iter().flatten().map(|one| one.to_vec()).collect();
+    Ok((Box::new(stream), certificates))
 }
 
 #[cfg(test)]

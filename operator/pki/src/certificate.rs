@@ -48,7 +48,11 @@ impl Certificate {
         if certificates.is_empty() { Err(Problem::NoCertificate) } else { Ok(certificates) }
     }
 
-    pub(crate) fn from_der(der: Vec<u8>) -> Result<Certificate, String> {
+    /// Reads one certificate in DER.
+    ///
+    /// # Errors
+    /// Why it cannot be read.
+    pub fn from_der(der: Vec<u8>) -> Result<Certificate, String> {
         let (rest, parsed) = x509_parser::parse_x509_certificate(&der).map_err(|error| error.to_string())?;
         if !rest.is_empty() {
             return Err(format!("{} bytes follow it", rest.len()));

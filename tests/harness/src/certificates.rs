@@ -24,10 +24,18 @@ impl Certificates {
     /// # Errors
     /// When OpenSSL is missing or fails.
     pub fn create(folder: &Path) -> Result<Certificates> {
+        Certificates::valid_for(folder, 365)
+    }
+
+    /// Like [`Certificates::create`], with the days for which the broker's and the client's certificates are valid.
+    ///
+    /// # Errors
+    /// When OpenSSL is missing or fails.
+    pub fn valid_for(folder: &Path, days: u32) -> Result<Certificates> {
         const SIGNED: &str = "-CA authority.crt -CAkey authority.key -addext basicConstraints=critical,CA:FALSE \
              -addext subjectAltName=IP:127.0.0.1,DNS:localhost -addext extendedKeyUsage=serverAuth,clientAuth";
-        issue(folder, "authority", "-addext keyUsage=critical,keyCertSign,cRLSign")?;
-        let (broker, client) = (issue(folder, "broker", SIGNED)?, issue(folder, "client", SIGNED)?);
+        issue(folder, "authority", 365, "-addext keyUsage=critical,keyCertSign,cRLSign")?;
+        let (broker, client) = (issue(folder, "broker", days, SIGNED)?, issue(folder, "client", days, SIGNED)?);
         Ok(Certificates { authority: folder.join("authority.crt"), broker, client })
     }
 
@@ -43,9 +51,9 @@ impl Certificates {
 }
 
 /// Creates a key and its certificate, and returns a file with both.
-fn issue(folder: &Path, name: &str, options: &str) -> Result<PathBuf> {
+fn issue(folder: &Path, name: &str, days: u32, options: &str) -> Result<PathBuf> {
     let arguments = format!(
-        "req -x509 -newkey rsa:2048 -nodes -days 365 -subj /CN={name} -keyout {name}.key -out {name}.crt {options}"
+        "req -x509 -newkey rsa:2048 -nodes -days {days} -subj /CN={name} -keyout {name}.key -out {name}.crt {options}"
     );
     let output = Command::new("openssl").args(arguments.split_whitespace()).current_dir(folder).output();
     let output = output.context("run openssl; install it with: apt-get install openssl")?;

@@ -1,0 +1,208 @@
+//! The facts about a cluster, and the findings that follow from them.
+
+mod availability;
+mod capacity;
+mod settings;
+
+use std::collections::BTreeMap;
+
+use ottla_vocabulary::{Duration, NodeId, Timestamp};
+
+use crate::report::{Finding, Gap, Kind, Report, Seen, Severity, Since};
+use crate::words;
+
+/// What is known about a cluster. A part that could not be read is empty, and has a gap.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ClusterFacts {
+    /// The registered brokers.
+    pub brokers: Option<Seen<BTreeMap<NodeId, Broker>>>,
+    /// The topics by name.
+    pub topics: Option<Seen<BTreeMap<String, Topic>>>,
+    /// The metadata quorum.
+    pub quorum: Option<Seen<Quorum>>,
+    /// The error of the request for the quorum, if a broker took it but no active controller answered.
+    pub controller_silence: Option<Seen<String>>,
+    /// The log directories of the brokers that answered.
+    pub directories: Vec<Seen<Directory>>,
+    /// The certificates in use.
+    pub certificates: Vec<Seen<Certificate>>,
+    /// What the operator has not finished, if one runs the cluster.
+    pub operator: Vec<Seen<Condition>>,
+    /// The planner's assessment.
+    pub skew: Option<Seen<Skew>>,
+    /// What could not be read.
+    pub gaps: Vec<Gap>,
+}
+
+/// A registered broker.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Broker {
+    /// Whether it is down, starting or shutting down.
+    pub is_fenced: bool,
+    /// Its rack.
+    pub rack: Option<String>,
+}
+
+/// A topic.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Topic {
+    /// Its partitions, by number.
+    pub partitions: Vec<Partition>,
+    /// Its settings, if they could be read.
+    pub settings: Option<TopicSettings>,
+}
+
+/// The effective settings of a topic.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct TopicSettings {
+    /// `min.insync.replicas`.
+    pub in_sync_min: usize,
+    /// `unclean.leader.election.enable`.
+    pub allows_unclean_election: bool,
+    /// Whether `cleanup.policy` includes `compact`.
+    pub is_compacted: bool,
+    /// `retention.ms`; `None` if it is unlimited or the topic is only compacted.
+    pub retention: Option<Duration>,
+    /// `retention.bytes`, likewise.
+    pub retention_bytes: Option<u64>,
+    /// `segment.bytes`.
+    pub segment_bytes: u64,
+}
+
+/// A partition.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Partition {
+    /// Its leader.
+    pub leader: Option<NodeId>,
+    /// Its replicas, without those that a reassignment is adding.
+    pub replicas: Vec<NodeId>,
+    /// Its in-sync replicas.
+    pub in_sync: Vec<NodeId>,
+}
+
+/// The metadata quorum, as its leader sees it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Quorum {
+    /// The voters, each with the time since it was last caught up; `None` if it never was under this leader.
+    pub voters: BTreeMap<NodeId, Option<Duration>>,
+    /// When each node last fetched metadata, where the leader knows it.
+    pub last_fetches: BTreeMap<NodeId, Timestamp>,
+}
+
+/// A log directory.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Directory {
+    /// Its broker.
+    pub broker: NodeId,
+    /// Its path.
+    pub path: String,
+    /// Whether it has failed.
+    pub is_offline: bool,
+    /// The total and the free bytes of its volume.
+    pub space: Option<(u64, u64)>,
+    /// The replicas that are being written to.
+    pub growing: Vec<Growth>,
+    /// The time over which their growth was measured.
+    pub measured_over: Duration,
+}
+
+/// A replica that is being written to.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Growth {
+    /// Its topic.
+    pub topic: String,
+    /// Its size.
+    pub bytes: u64,
+    /// The bytes that are appended per second.
+    pub bytes_per_second: f64,
+}
+
+/// A certificate.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Certificate {
+    /// Its subject.
+    pub subject: String,
+    /// The broker that presented it.
+    pub broker: NodeId,
+    /// The end of its validity.
+    pub expires: Timestamp,
+}
+
+/// A condition of the cluster's Kafka resource.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Condition {
+    /// Its type, such as `NotReady`.
+    pub kind: String,
+    /// The operator's typed reason, such as `Creating`.
+    pub reason: String,
+    /// Its explanation.
+    pub message: String,
+    /// What it means for the operator's work.
+    pub progress: Progress,
+    /// When it last changed.
+    pub since: Option<Timestamp>,
+}
+
+/// The state of the operator's work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Progress {
+    /// It carries out a change, and the cluster serves meanwhile.
+    Working,
+    /// It waits for something that it does not control.
+    Waiting,
+    /// It cannot continue until a person acts.
+    Blocked,
+}
+
+/// The shares that are outside the planner's tolerance, worst first.
+pub type Skew = Vec<Share>;
+
+/// A broker's load in one dimension.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Share {
+    /// The dimension, such as "disk usage".
+    pub dimension: String,
+    /// The broker.
+    pub broker: NodeId,
+    /// Its load in percent of its fair share.
+    pub percent: u32,
+}
+
+/// Returns the findings about a cluster, worst first.
+pub fn inspect_cluster(facts: &ClusterFacts, now: Timestamp) -> Report {
+    let mut findings = availability::inspect(facts);
+    findings.extend(capacity::inspect(facts, now));
+    findings.extend(facts.operator.iter().map(operator_waits));
+    findings.extend(settings::inspect(facts));
+    findings.extend(Finding::of_gaps(&facts.gaps));
+    findings.sort_by_key(|finding| (finding.severity, finding.kind));
+    let summary =
+        match (findings.first().filter(|worst| worst.severity < Severity::Note), &facts.brokers, &facts.topics) {
+            (Some(worst), ..) => worst.what.clone(),
+            (None, Some(brokers), Some(topics)) => {
+                let partitions = topics.value.values().map(|topic| topic.partitions.len()).sum();
+                let (brokers, partitions) =
+                    (words::count(brokers.value.len(), "broker"), words::count(partitions, "partition"));
+                format!("The cluster is healthy: {brokers}, {partitions}, all replicas in sync.")
+            }
+            (None, ..) => "The state of the brokers is not known.".to_owned(),
+        };
+    Report { summary, as_of: now, findings }
+}
+
+fn operator_waits(seen: &Seen<Condition>) -> Finding {
+    let Condition { kind, reason, message, progress, since } = &seen.value;
+    let (severity, what, remedy) = match progress {
+        Progress::Working => (Severity::Note, "is changing the cluster", "Wait."),
+        Progress::Waiting => (
+            Severity::Look,
+            "waits",
+            "It continues by itself once that is resolved. If it lasts, read the nodes' logs.",
+        ),
+        Progress::Blocked => (Severity::Look, "is blocked", "Correct the cause. What ran before keeps running."),
+    };
+    let texts = [format!("The operator {what} ({reason})."), message.clone(), remedy.to_owned()];
+    let since = since.map(|at| Since { at, event: "when the condition last changed".to_owned() });
+    let fact = seen.fact(format!("the Kafka resource has the condition {kind}"));
+    Finding::new(Kind::OperatorWaits, severity, texts).since(since).with([fact])
+}

@@ -1,0 +1,154 @@
+//! The facts about a consumer group, and the reasons why it is behind.
+//!
+//! Kafka keeps no history of a group, so its movement comes from several samples, taken some seconds apart.
+
+mod blocked;
+mod measure;
+mod pace;
+mod retention;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_vocabulary::{NodeId, Offset, ProducerId, Timestamp};
+
+use self::measure::Group;
+use crate::PartitionName;
+use crate::cluster::TopicSettings;
+use crate::report::{Finding, Gap, Kind, Report, Seen};
+use crate::words::{count, duration};
+
+/// What is known about a group. A part that could not be read is empty, and has a gap.
+#[derive(Clone, Debug, PartialEq)]
+pub struct GroupFacts {
+    /// The group's id.
+    pub id: String,
+    /// The earlier samples, oldest first.
+    pub earlier: Vec<Seen<Sample>>,
+    /// The latest sample.
+    pub latest: Seen<Sample>,
+    /// The first unread record of partitions with lag; `None` if only transaction markers are left.
+    pub unread: BTreeMap<PartitionName, Seen<Option<Unread>>>,
+    /// The settings of the group's topics.
+    pub topics: Option<Seen<BTreeMap<String, TopicSettings>>>,
+    /// The oldest open transaction of partitions that have one.
+    pub transactions: BTreeMap<PartitionName, Seen<OpenTransaction>>,
+    /// The cluster's quotas on consuming.
+    pub quotas: Option<Seen<Vec<Quota>>>,
+    /// What could not be read.
+    pub gaps: Vec<Gap>,
+}
+
+/// A group at one moment.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Sample {
+    /// Kafka's name of its state, such as `Stable`.
+    pub state: String,
+    /// Its members by member id.
+    pub members: BTreeMap<String, Member>,
+    /// The partitions that it has committed on or is assigned, as far as their leaders answered.
+    pub partitions: BTreeMap<PartitionName, Position>,
+}
+
+/// A member of a group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Member {
+    /// Its client id.
+    pub client_id: String,
+    /// The address that it connects from.
+    pub host: String,
+    /// The partitions that it is assigned.
+    pub partitions: BTreeSet<PartitionName>,
+}
+
+/// A group's place in a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Position {
+    /// The partition's leader.
+    pub leader: NodeId,
+    /// The committed offset.
+    pub committed: Option<Offset>,
+    /// The log start offset.
+    pub start: Offset,
+    /// The last stable offset.
+    pub stable: Offset,
+    /// The high watermark.
+    pub end: Offset,
+}
+
+/// The first record that a group has not committed.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Unread {
+    /// Its offset.
+    pub offset: Offset,
+    /// Its timestamp, if it has one.
+    pub written: Option<Timestamp>,
+    /// The mean size of the records that were fetched with it, as they are stored.
+    pub bytes_per_record: f64,
+}
+
+/// A transaction that is open in a partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OpenTransaction {
+    /// Its producer.
+    pub producer: ProducerId,
+    /// Its transactional id, if a coordinator lists the producer.
+    pub transactional_id: Option<String>,
+    /// When it began, if its coordinator says so.
+    pub started: Option<Timestamp>,
+}
+
+/// A `consumer_byte_rate` quota. In both names, `Some(None)` is the default entity.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Quota {
+    /// The user that it applies to.
+    pub user: Option<Option<String>>,
+    /// The client id that it applies to.
+    pub client_id: Option<Option<String>>,
+    /// The limit at each broker.
+    pub bytes_per_second: f64,
+}
+
+impl GroupFacts {
+    /// Returns whether further samples could tell more, because the group is behind or is rebalancing.
+    pub fn is_worth_watching(&self) -> bool {
+        !self.latest.value.is_settled() || Group::measure(self).partitions.iter().any(|one| one.is_behind)
+    }
+}
+
+impl Sample {
+    fn is_settled(&self) -> bool {
+        matches!(self.state.as_str(), "Stable" | "Empty" | "Dead")
+    }
+}
+
+/// Returns the reasons why a group is behind. The first one is the cause; the others hold as well.
+pub fn inspect_group(facts: &GroupFacts, now: Timestamp) -> Report {
+    let group = Group::measure(facts);
+    let mut findings: Vec<Finding> = retention::inspect(&group, now).into_iter().collect();
+    findings.extend(blocked::inspect(&group));
+    // The pace of a group that keeps rebalancing says nothing about its members.
+    if findings.iter().all(|finding| finding.kind != Kind::MembersChurn) {
+        findings.extend(pace::inspect(&group, now));
+    }
+    findings.sort_by_key(|finding| finding.kind);
+    let lag: usize = group.partitions.iter().map(|one| one.lag).sum();
+    let waited = group.partitions.iter().filter_map(|one| one.age).max_by(f64::total_cmp);
+    let amount =
+        format!("{}{}", count(lag, "record"), waited.map(|age| format!(" and {}", duration(age))).unwrap_or_default());
+    let is_partial = if facts.gaps.is_empty() { "" } else { ", as far as it could be checked" };
+    let state = match findings.first() {
+        Some(cause) if 0 < lag => format!("is {amount} behind. {}", cause.what),
+        Some(cause) => format!("has no lag{is_partial}. {}", cause.what),
+        None if group.partitions.is_empty() => {
+            format!("has committed no offsets{is_partial}, so its lag is not known.")
+        }
+        None if lag == 0 => format!("has read everything{is_partial}."),
+        None if group.partitions.iter().any(|one| one.is_behind) => {
+            format!("is {amount} behind. The facts do not show why.")
+        }
+        None if facts.latest.value.members.is_empty() => format!("is only {amount} behind, but has no members."),
+        None => format!("keeps up{is_partial}: it is {amount} behind."),
+    };
+    findings.extend(Finding::of_gaps(&facts.gaps));
+    Report { summary: format!("Group {} {state}", facts.id), as_of: now, findings }
+}

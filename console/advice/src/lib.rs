@@ -1,0 +1,19 @@
+//! Says how a cluster or a consumer group is doing: what is wrong, since when, why, and what to do.
+//!
+//! [`inspect_cluster`] and [`inspect_group`] take facts and return a [`Report`]. Every fact carries the time at which
+//! it was read. A fact that could not be read is a [`Gap`], which the report names, so that "nothing was found" is never
+//! mistaken for "all is well". Deliberately not here: reading the facts (`console/observer`).
+//!
+//! Reading order: `report`, [`cluster`], [`group`], `words`.
+
+pub mod cluster;
+pub mod group;
+mod report;
+mod words;
+
+pub use cluster::{ClusterFacts, inspect_cluster};
+pub use group::{GroupFacts, inspect_group};
+pub use report::{Fact, Finding, Gap, Kind, Report, Seen, Severity, Since};
+
+/// A partition by its topic and number.
+pub type PartitionName = (String, i32);

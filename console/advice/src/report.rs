@@ -1,0 +1,238 @@
+//! Findings and the facts that they stand on, as values, as text and as JSON.
+
+use std::fmt::{self, Write};
+
+use ottla_vocabulary::Timestamp;
+use serde::{Serialize, Serializer};
+
+use crate::words;
+
+/// The facts that one finding lists. The rest are counted.
+const FACTS_MAX: usize = 6;
+
+/// A value, and when it was read.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Seen<T> {
+    /// When it was read.
+    pub as_of: Timestamp,
+    /// The value.
+    pub value: T,
+}
+
+/// Something that could not be read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Gap {
+    /// What is missing, such as "the metadata quorum".
+    pub what: String,
+    /// The error.
+    pub error: String,
+    /// When the attempt failed.
+    pub as_of: Timestamp,
+}
+
+/// How a cluster or a group is doing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Report {
+    /// The answer in one sentence.
+    pub summary: String,
+    /// When the report was made.
+    #[serde(serialize_with = "as_text")]
+    pub as_of: Timestamp,
+    /// The findings, worst first.
+    pub findings: Vec<Finding>,
+}
+
+/// One thing that deserves attention.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Finding {
+    /// Its kind, for programs.
+    pub kind: Kind,
+    /// How urgent it is.
+    pub severity: Severity,
+    /// What is the matter, in one sentence.
+    pub what: String,
+    /// Since when; `None` if the facts do not show it.
+    pub since: Option<Since>,
+    /// Why it is so, or why it matters.
+    pub why: String,
+    /// What to do.
+    pub remedy: String,
+    /// The facts that it stands on.
+    pub facts: Vec<Fact>,
+    /// The number of further facts that are not listed.
+    pub more_facts: usize,
+}
+
+/// The kinds of findings. Those of a cluster are listed worst first, and those of a group in the order in which they
+/// explain its lag.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Kind {
+    /// Partitions have no leader.
+    NoLeader,
+    /// Partitions refuse writes with `acks=all`.
+    BelowMinIsr,
+    /// The metadata quorum cannot lose another voter.
+    QuorumAtRisk,
+    /// A log directory has failed.
+    DirectoryOffline,
+    /// A volume is nearly full, or will be full within a day.
+    DiskFull,
+    /// A certificate expires within 14 days.
+    CertificateExpiry,
+    /// Replicas are out of sync.
+    ReplicasMissing,
+    /// A node is away, and no worse finding follows from that.
+    NodeAway,
+    /// The operator waits or has refused something.
+    OperatorWaits,
+    /// The load is uneven.
+    Skew,
+    /// Settings promise less than they seem to.
+    WeakSettings,
+    /// Records were or will be deleted before the group reads them.
+    DeletedUnread,
+    /// No member reads.
+    NobodyReads,
+    /// Members come and go.
+    MembersChurn,
+    /// An offset does not move although its partition has a reader.
+    PartitionStuck,
+    /// An open transaction holds the group back.
+    OpenTransaction,
+    /// The group reads as fast as a quota allows.
+    Quota,
+    /// The group has too few members, or more than it can use.
+    MemberCount,
+    /// The group reads no faster than records arrive.
+    TooSlow,
+    /// The group is behind, but reads faster than records arrive.
+    CatchingUp,
+    /// Something could not be checked.
+    Unchecked,
+}
+
+/// How urgent a finding is, most urgent first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Severity {
+    /// Clients fail or data is lost, now or soon.
+    ActNow,
+    /// Somebody should look at it.
+    Look,
+    /// The facts are missing.
+    Unknown,
+    /// It needs no action now.
+    Note,
+}
+
+/// When a finding began, as far as the facts show.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Since {
+    /// The time.
+    #[serde(serialize_with = "as_text")]
+    pub at: Timestamp,
+    /// What happened then, such as "when broker 2 last fetched metadata".
+    pub event: String,
+}
+
+/// A statement that was read from the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Fact {
+    /// The statement.
+    pub text: String,
+    /// When it was read.
+    #[serde(serialize_with = "as_text")]
+    pub as_of: Timestamp,
+}
+
+impl<T> Seen<T> {
+    pub(crate) fn fact(&self, text: String) -> Fact {
+        Fact { text, as_of: self.as_of }
+    }
+}
+
+impl Finding {
+    pub(crate) fn new(kind: Kind, severity: Severity, [what, why, remedy]: [String; 3]) -> Finding {
+        Finding { kind, severity, what, since: None, why, remedy, facts: Vec::new(), more_facts: 0 }
+    }
+
+    pub(crate) fn since(self, since: Option<Since>) -> Finding {
+        Finding { since, ..self }
+    }
+
+    /// Adds facts, as far as there is room.
+    pub(crate) fn with(mut self, facts: impl IntoIterator<Item = Fact>) -> Finding {
+        let mut facts = facts.into_iter();
+        self.facts.extend(facts.by_ref().take(FACTS_MAX - self.facts.len()));
+        self.more_facts += facts.count();
+        self
+    }
+
+    /// Returns the finding that names the gaps, if there are any.
+    pub(crate) fn of_gaps(gaps: &[Gap]) -> Option<Finding> {
+        let texts = [
+            format!("Could not check {}.", words::list(gaps.iter().map(|gap| &gap.what))),
+            "The requests failed, so problems there would not be reported.".to_owned(),
+            "Correct the errors below, and ask again.".to_owned(),
+        ];
+        let facts = gaps.iter().map(|gap| Fact { text: format!("{}: {}", gap.what, gap.error), as_of: gap.as_of });
+        (!gaps.is_empty()).then(|| Finding::new(Kind::Unchecked, Severity::Unknown, texts).with(facts))
+    }
+}
+
+impl Severity {
+    /// Returns a shape and a word, so that no state depends on color.
+    pub fn label(self) -> &'static str {
+        match self {
+            Severity::ActNow => "■ act now",
+            Severity::Look => "▲ look",
+            Severity::Unknown => "○ unknown",
+            Severity::Note => "· note",
+        }
+    }
+}
+
+/// Writes the summary, and then a paragraph for each finding.
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let time = |at| words::time(at, self.as_of);
+        write!(f, "{} (as of {})", Escaped(&self.summary), words::date_and_time(self.as_of))?;
+        for finding in &self.findings {
+            write!(f, "\n\n{}: {}", finding.severity.label(), Escaped(&finding.what))?;
+            match &finding.since {
+                Some(since) => write!(f, "\n  since  {}, {}", time(since.at), Escaped(&since.event))?,
+                None if finding.severity <= Severity::Look => write!(f, "\n  since  not known")?,
+                None => {}
+            }
+            write!(f, "\n  why    {}\n  do     {}", Escaped(&finding.why), Escaped(&finding.remedy))?;
+            for (place, fact) in finding.facts.iter().enumerate() {
+                let heading = if place == 0 { "facts" } else { "" };
+                write!(f, "\n  {heading:5}  {} (as of {})", Escaped(&fact.text), time(fact.as_of))?;
+            }
+            if 0 < finding.more_facts {
+                write!(f, "\n         and {} more", finding.more_facts)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Text without control characters. Clients choose their ids, and must not be able to send commands to a terminal.
+struct Escaped<'a>(&'a str);
+
+impl fmt::Display for Escaped<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.chars().try_for_each(|one| match one.is_control() {
+            true => write!(f, "{}", one.escape_default()),
+            false => f.write_char(one),
+        })
+    }
+}
+
+fn as_text<S: Serializer>(time: &Timestamp, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(&words::calendar(*time))
+}

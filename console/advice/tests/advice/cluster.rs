@@ -1,0 +1,213 @@
+//! A healthy cluster of three nodes, and one problem after another.
+
+use ottla_advice::Kind::*;
+use ottla_advice::cluster::*;
+use ottla_advice::{Kind, Seen};
+use ottla_vocabulary::{Duration, NodeId};
+
+use crate::{Cases, at, gap, seen};
+
+const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
+const GIB: u64 = 1 << 30;
+
+fn healthy() -> ClusterFacts {
+    let partition = |leader| Partition { leader: Some(leader), replicas: NODES.into(), in_sync: NODES.into() };
+    let settings = TopicSettings {
+        in_sync_min: 2,
+        retention: Some(Duration::from_secs(7 * 86_400)),
+        segment_bytes: GIB,
+        ..TopicSettings::default()
+    };
+    let directory = |broker| {
+        let (path, space, measured_over) = ("/data".to_owned(), Some((100 * GIB, 50 * GIB)), Duration::from_secs(300));
+        seen(Directory { broker, path, is_offline: false, space, growing: Vec::new(), measured_over })
+    };
+    let orders = Topic { partitions: NODES.map(partition).into(), settings: Some(settings) };
+    let voters = NODES.map(|id| (id, Some(Duration::ZERO))).into();
+    ClusterFacts {
+        brokers: Some(seen(NODES.map(|id| (id, Broker::default())).into())),
+        topics: Some(seen([("orders".to_owned(), orders)].into())),
+        quorum: Some(seen(Quorum { voters, last_fetches: NODES.map(|id| (id, at(0))).into() })),
+        directories: NODES.map(directory).into(),
+        ..ClusterFacts::default()
+    }
+}
+
+fn orders(facts: &mut ClusterFacts) -> &mut Topic {
+    facts.topics.as_mut().unwrap().value.get_mut("orders").unwrap()
+}
+
+fn settings(facts: &mut ClusterFacts) -> &mut TopicSettings {
+    orders(facts).settings.as_mut().unwrap()
+}
+
+fn broker(facts: &mut ClusterFacts, id: i32) -> &mut Broker {
+    facts.brokers.as_mut().unwrap().value.entry(NodeId(id)).or_default()
+}
+
+fn drop_from_isr(facts: &mut ClusterFacts, id: i32) {
+    for partition in &mut orders(facts).partitions {
+        partition.in_sync.retain(|one| one.0 != id);
+        partition.leader = partition.in_sync.first().copied();
+    }
+}
+
+/// Takes a broker down some seconds ago.
+fn stop(facts: &mut ClusterFacts, id: i32, seconds: i64) {
+    broker(facts, id).is_fenced = true;
+    facts.quorum.as_mut().unwrap().value.last_fetches.insert(NodeId(id), at(-seconds));
+    drop_from_isr(facts, id);
+}
+
+fn lose_voter(facts: &mut ClusterFacts, id: i32) {
+    facts.quorum.as_mut().unwrap().value.voters.insert(NodeId(id), Some(Duration::from_secs(120)));
+}
+
+fn write(facts: &mut ClusterFacts, mib_per_second: f64) {
+    let growth = Growth { topic: "orders".to_owned(), bytes: 40 * GIB, bytes_per_second: mib_per_second * 1_048_576.0 };
+    facts.directories[1].value.growing.push(growth);
+}
+
+fn certificate(days: i64) -> Seen<Certificate> {
+    seen(Certificate { subject: "CN=kafka".to_owned(), broker: NodeId(1), expires: at(days * 86_400) })
+}
+
+fn condition(kind: &str, reason: &str, message: &str, progress: Progress) -> Seen<Condition> {
+    let [kind, reason, message] = [kind, reason, message].map(str::to_owned);
+    seen(Condition { kind, reason, message, progress, since: Some(at(-400)) })
+}
+
+impl Cases {
+    #[track_caller]
+    fn cluster(&mut self, title: &str, kinds: &[Kind], change: impl FnOnce(&mut ClusterFacts)) {
+        let mut facts = healthy();
+        change(&mut facts);
+        self.add(title, &inspect_cluster(&facts, at(1)), kinds);
+    }
+}
+
+#[test]
+fn outages() {
+    let mut cases = Cases::default();
+    cases.cluster("healthy", &[], |_| ());
+    cases.cluster("one broker is down", &[ReplicasMissing], |facts| stop(facts, 2, 120));
+    cases.cluster("it was a voter too", &[QuorumAtRisk, ReplicasMissing], |facts| {
+        stop(facts, 2, 120);
+        lose_voter(facts, 2);
+    });
+    cases.cluster("two brokers are down", &[BelowMinIsr], |facts| {
+        [(2, 120), (3, 30)].into_iter().for_each(|(id, ago)| stop(facts, id, ago));
+    });
+    cases.cluster("the only replica is down", &[NoLeader, WeakSettings], |facts| {
+        stop(facts, 2, 90_000);
+        orders(facts).partitions =
+            vec![Partition { leader: None, replicas: vec![NodeId(2)], in_sync: vec![NodeId(2)] }; 9];
+    });
+    cases.cluster("a running broker is out of sync", &[ReplicasMissing], |facts| drop_from_isr(facts, 3));
+    cases.cluster("a disk has failed", &[DirectoryOffline, ReplicasMissing], |facts| {
+        drop_from_isr(facts, 3);
+        facts.directories[2].value.is_offline = true;
+    });
+    cases.cluster("an empty broker is fenced", &[NodeAway], |facts| broker(facts, 4).is_fenced = true);
+    cases.cluster("one of five voters is down", &[NodeAway], |facts| {
+        facts.quorum.as_mut().unwrap().value.voters.extend([(NodeId(4), Some(Duration::ZERO)), (NodeId(5), None)]);
+    });
+    cases.cluster("no controller answers", &[QuorumAtRisk], |facts| {
+        (facts.quorum, facts.controller_silence) = (None, Some(seen("no response within 5 s".to_owned())));
+    });
+    insta::assert_snapshot!(cases.0);
+}
+
+#[test]
+fn what_runs_out() {
+    let mut cases = Cases::default();
+    cases.cluster("a disk fills", &[DiskFull], |facts| write(facts, 2.0));
+    cases.cluster("it takes more than a day", &[], |facts| write(facts, 0.5));
+    cases.cluster("retention by time keeps up", &[], |facts| {
+        write(facts, 2.0);
+        settings(facts).retention = Some(Duration::from_secs(6 * 3600));
+    });
+    cases.cluster("retention by size keeps up", &[], |facts| {
+        write(facts, 2.0);
+        settings(facts).retention_bytes = Some(60 * GIB);
+    });
+    cases.cluster("the topic is compacted", &[], |facts| {
+        write(facts, 2.0);
+        settings(facts).is_compacted = true;
+    });
+    cases.cluster("a quiet disk is nearly full", &[DiskFull], |facts| {
+        facts.directories[0].value.space = Some((100 * GIB, 4 * GIB));
+    });
+    cases.cluster("a certificate has 15 days", &[], |facts| facts.certificates.push(certificate(15)));
+    cases.cluster("a certificate has 13 days", &[CertificateExpiry], |facts| facts.certificates.push(certificate(13)));
+    cases.cluster("a certificate has expired", &[CertificateExpiry], |facts| facts.certificates.push(certificate(-1)));
+    cases.cluster("skew", &[Skew], |facts| {
+        let share = |id, percent| Share { dimension: "disk usage".to_owned(), broker: NodeId(id), percent };
+        facts.skew = Some(seen(vec![share(3, 0), share(1, 150)]));
+    });
+    insta::assert_snapshot!(cases.0);
+}
+
+#[test]
+fn settings_operator_and_gaps() {
+    let mut cases = Cases::default();
+    cases.cluster("one in-sync replica suffices", &[WeakSettings], |facts| settings(facts).in_sync_min = 1);
+    cases.cluster("all are needed, and elections are unclean", &[WeakSettings, WeakSettings], |facts| {
+        (settings(facts).in_sync_min, settings(facts).allows_unclean_election) = (3, true);
+    });
+    cases.cluster("one rack holds everything", &[WeakSettings], |facts| {
+        (1..=4).for_each(|id| broker(facts, id).rack = Some(if id < 4 { "a" } else { "b" }.to_owned()));
+    });
+    cases.cluster("one controller for three brokers", &[QuorumAtRisk], |facts| {
+        facts.quorum.as_mut().unwrap().value.voters.retain(|id, _| id.0 == 1);
+    });
+    cases.cluster("a single node", &[], |facts| {
+        facts.quorum.as_mut().unwrap().value.voters.retain(|id, _| id.0 == 1);
+        facts.brokers.as_mut().unwrap().value.retain(|id, _| id.0 == 1);
+        orders(facts).partitions =
+            vec![Partition { leader: Some(NodeId(1)), replicas: vec![NodeId(1)], in_sync: vec![NodeId(1)] }];
+    });
+    cases.cluster("the operator works and waits", &[OperatorWaits, OperatorWaits], |facts| {
+        facts.operator.push(condition("Scaling", "NodesJoining", "pod a-3 is starting", Progress::Working));
+        facts.operator.push(condition(
+            "RestartPending",
+            "ReplicasNeeded",
+            "orders-0 needs broker 2",
+            Progress::Waiting,
+        ));
+    });
+    cases.cluster("a gap is not health", &[Unchecked], |facts| {
+        facts.gaps.push(gap("the disks of broker 2", "not authorized"));
+    });
+    cases.cluster("nothing is known", &[], |facts| *facts = ClusterFacts::default());
+    insta::assert_snapshot!(cases.0);
+}
+
+#[test]
+fn the_worst_comes_first_and_json_has_everything() {
+    let mut facts = healthy();
+    facts.gaps.push(gap("the balance", "not authorized"));
+    facts.operator.push(condition("NotReady", "InvalidResourceException", "spec.kafka is missing", Progress::Blocked));
+    facts.certificates.push(certificate(10));
+    write(&mut facts, 2.0);
+    stop(&mut facts, 2, 120);
+    lose_voter(&mut facts, 2);
+    settings(&mut facts).allows_unclean_election = true;
+    orders(&mut facts).partitions[0].in_sync.pop();
+    orders(&mut facts).partitions[1].leader = None;
+    let mut report = inspect_cluster(&facts, at(1));
+    let kinds = [
+        NoLeader,
+        BelowMinIsr,
+        QuorumAtRisk,
+        DiskFull,
+        CertificateExpiry,
+        ReplicasMissing,
+        OperatorWaits,
+        Unchecked,
+        WeakSettings,
+    ];
+    Cases::default().add("everything", &report, &kinds);
+    report.findings.retain(|finding| matches!(finding.kind, ReplicasMissing | Unchecked));
+    insta::assert_snapshot!(serde_json::to_string_pretty(&report).unwrap());
+}

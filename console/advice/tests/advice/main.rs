@@ -1,0 +1,36 @@
+//! Golden tests: facts in, and the text that people read out.
+
+#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
+
+mod cluster;
+mod group;
+
+use ottla_advice::{Gap, Kind, Report, Seen};
+use ottla_vocabulary::Timestamp;
+
+/// Returns the time that is some seconds after 2026-03-01 14:00:00 UTC.
+fn at(seconds: i64) -> Timestamp {
+    Timestamp((1_772_373_600 + seconds) * 1000)
+}
+
+fn seen<T>(value: T) -> Seen<T> {
+    Seen { as_of: at(0), value }
+}
+
+fn gap(what: &str, error: &str) -> Gap {
+    Gap { what: what.to_owned(), error: error.to_owned(), as_of: at(0) }
+}
+
+/// The reports of several cases, as one text.
+#[derive(Default)]
+struct Cases(String);
+
+impl Cases {
+    /// Adds a report, which must have exactly these findings.
+    #[track_caller]
+    fn add(&mut self, title: &str, report: &Report, kinds: &[Kind]) {
+        assert_eq!(report.findings.iter().map(|finding| finding.kind).collect::<Vec<_>>(), kinds, "{title}: {report}");
+        assert!(report.findings.iter().all(|finding| !finding.facts.is_empty()), "{title}: {report}");
+        self.0 += &format!("──── {title}\n{report}\n\n");
+    }
+}
