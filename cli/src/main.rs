@@ -4,7 +4,7 @@
 //! This file parses the command line; each command has its own module. `ottla-local` supervises the clusters, and each
 //! node is this same executable, run as `ottla broker`. Each Connect worker is started as `ottla connect`.
 
-mod advice;
+mod balance;
 mod clusters;
 mod configs;
 mod console;
@@ -15,6 +15,7 @@ mod features;
 mod get;
 mod groups;
 mod help;
+mod hints;
 mod log_dirs;
 mod login;
 mod logs;
@@ -31,6 +32,7 @@ mod topics;
 mod transactions;
 mod up;
 mod values;
+mod why;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -69,8 +71,10 @@ struct Arguments {
 enum Command {
     /// Start the clusters in manifests, and apply changes to the files.
     Up(up::Arguments),
-    /// Show clusters, nodes, topics and connectors, and where clients connect.
-    Status,
+    /// Say how a cluster is doing and what to do; list the local clusters, nodes, topics and connectors.
+    Status(status::Arguments),
+    /// Say why a consumer group is behind.
+    Why(why::Arguments),
     /// Show the log output of a node or a Connect worker.
     Logs(logs::Arguments),
     /// Print resources and planned objects as YAML.
@@ -93,7 +97,9 @@ enum Command {
     Quotas(Administration<quotas::Action>),
     /// Show transactions and producers, and abort hanging transactions.
     Transactions(Administration<transactions::Action>),
-    /// Move partitions between brokers.
+    /// Show how evenly the brokers are loaded, and even them out.
+    Balance(balance::Arguments),
+    /// Move partitions between brokers, by a plan in a file.
     #[command(alias = "reassign-partitions")]
     Reassign(Administration<reassign::Action>),
     /// Show the disk usage of partitions.
@@ -144,7 +150,8 @@ fn main() -> ExitCode {
     let (state, command) = parse();
     let done = match command {
         Command::Up(arguments) => up::run(&state, &arguments),
-        Command::Status => status::run(&state),
+        Command::Status(arguments) => status::run(&state, &arguments),
+        Command::Why(arguments) => why::run(&state, &arguments),
         Command::Logs(arguments) => logs::run(&state, &arguments),
         Command::Get(arguments) => get::run(&state, &arguments),
         Command::Down(arguments) => down::run(&state, &arguments),
@@ -155,6 +162,7 @@ fn main() -> ExitCode {
         Command::Configs(arguments) => arguments.run(&state, configs::run),
         Command::Quotas(arguments) => arguments.run(&state, quotas::run),
         Command::Transactions(arguments) => arguments.run(&state, transactions::run),
+        Command::Balance(arguments) => balance::run(&state, arguments),
         Command::Reassign(arguments) => arguments.run(&state, reassign::run),
         Command::LogDirs(arguments) => arguments.run(&state, log_dirs::run),
         Command::Quorum(arguments) => arguments.run(&state, quorum::run),
@@ -172,8 +180,8 @@ fn main() -> ExitCode {
     };
     let Err(error) = done else { return ExitCode::SUCCESS };
     console::print_error(&format!("ottla: {error:#}"));
-    if let Some(advice) = advice::after(&error) {
-        console::print_error(&format!("hint: {advice}"));
+    if let Some(hint) = hints::after(&error) {
+        console::print_error(&format!("hint: {hint}"));
     }
     ExitCode::FAILURE
 }
@@ -196,6 +204,8 @@ fn parse() -> (PathBuf, Command) {
 fn program() -> clap::Command {
     state::with_option(Arguments::command()).mut_subcommands(|command| {
         let examples = match command.get_name() {
+            "status" => status::EXAMPLES,
+            "why" => why::EXAMPLES,
             "produce" => produce::EXAMPLES,
             "consume" => consume::EXAMPLES,
             "topics" => topics::EXAMPLES,
@@ -203,6 +213,7 @@ fn program() -> clap::Command {
             "configs" => configs::EXAMPLES,
             "quotas" => quotas::EXAMPLES,
             "transactions" => transactions::EXAMPLES,
+            "balance" => balance::EXAMPLES,
             "reassign" => reassign::EXAMPLES,
             "log-dirs" => log_dirs::EXAMPLES,
             "quorum" => quorum::EXAMPLES,

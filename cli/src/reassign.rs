@@ -3,8 +3,7 @@
 //! Plans use the JSON format of `kafka-reassign-partitions`, so either program can execute the other's plans.
 
 mod file;
-mod spread;
-mod throttle;
+mod generate;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -12,16 +11,16 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
+use ottla_administration::balancing::throttle::{self, Owner, Throttle};
 use ottla_client::admin::members::{PartitionName, Reassignment};
 use ottla_client::{Admin, ClientError};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
-use self::throttle::Cleanup;
-use crate::console::{print_error, print_line};
+use crate::console::print_error;
 use crate::help::Examples;
 use crate::output::{Output, Table, Unit, count, nodes, progress};
-use crate::{quotas, topics};
+use crate::{topics, values};
 
 pub(crate) const EXAMPLES: Examples = &[
     (
@@ -49,7 +48,7 @@ pub(crate) enum Action {
     /// Show the partitions that are moving (the default).
     List,
     /// Print a plan that spreads topics evenly over brokers and racks, and moves few replicas.
-    Generate(Generate),
+    Generate(generate::Options),
     /// Start the moves of a plan, and wait until they are complete.
     Execute(Execute),
     /// Check that a plan is complete and remove its throttle. Fails if it is not complete.
@@ -58,30 +57,13 @@ pub(crate) enum Action {
     Cancel(PlanFile),
 }
 
-/// Options of `ottla reassign generate`.
-#[derive(Debug, Args)]
-pub(crate) struct Generate {
-    /// The topics; may be repeated.
-    #[arg(long, value_delimiter = ',', required_unless_present = "topics_to_move_json_file")]
-    topic: Vec<String>,
-    /// The topics, in the file format of kafka-reassign-partitions.
-    #[arg(long, value_name = "FILE")]
-    topics_to_move_json_file: Option<PathBuf>,
-    /// The brokers that get replicas [default: all that are running].
-    #[arg(long, value_name = "ID,…", value_delimiter = ',')]
-    broker_list: Vec<i32>,
-    /// The new number of replicas [default: unchanged].
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..))]
-    replication_factor: Option<u16>,
-}
-
 /// Options of `ottla reassign execute`.
 #[derive(Debug, Args)]
 pub(crate) struct Execute {
     #[command(flatten)]
     plan: PlanFile,
     /// The bytes per second that each broker may copy for the moves, such as 50MiB.
-    #[arg(long, value_name = "RATE", value_parser = bytes_per_second)]
+    #[arg(long, value_name = "RATE", value_parser = values::bytes_per_second)]
     throttle: Option<u64>,
     /// Return once the moves have started. `ottla reassign verify` then removes the throttle.
     #[arg(long)]
@@ -109,11 +91,6 @@ impl PlanFile {
     }
 }
 
-fn bytes_per_second(text: &str) -> Result<u64> {
-    let rate = quotas::rate(text).filter(|rate| 1.0 <= *rate);
-    Ok(rate.context("expected bytes per second, such as 50000000 or 50MiB")? as u64)
-}
-
 /// Runs a subcommand.
 pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.unwrap_or(Action::List) {
@@ -125,42 +102,19 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
             output.table(&Table::new("topic partition replicas adding removing", rows), "no partition is moving");
             Ok(())
         }
-        Action::Generate(options) => generate(admin, options).await,
+        Action::Generate(options) => generate::run(admin, options).await,
         Action::Execute(options) => execute(admin, &options, output).await,
-        Action::Verify(plan) => verify(admin, &plan.read()?, Cleanup::Remove, output).await,
+        Action::Verify(plan) => verify(admin, &plan.read()?, output).await,
         Action::Cancel(plan) => {
             let (plan, moving) = (plan.read()?, admin.reassignments().await?);
             let stopped: BTreeSet<PartitionName> = plan.keys().filter(|name| moving.contains(*name)).cloned().collect();
             ensure_accepted("cancel", admin.cancel_reassignments(&stopped).await?)?;
-            throttle::clean_up(admin, &plan, Cleanup::Remove).await?;
+            remove_throttle(admin).await?;
             let sentence = format!("cancelled the moves of {}", count(stopped.len(), "partition"));
             output.done(&sentence, &json!({"cancelled": stopped.len()}));
             Ok(())
         }
     }
-}
-
-async fn generate(admin: &mut Admin, options: Generate) -> Result<()> {
-    let mut names = options.topic;
-    names.extend(options.topics_to_move_json_file.as_deref().map(file::read_topics).transpose()?.into_iter().flatten());
-    let found = topics::named(admin, &names).await?;
-    let current: Plan =
-        topics::partitions(&found).map(|(name, partition)| (name, partition.replicas.clone())).collect();
-    let current = before_moves(admin, current).await?;
-    let running = admin.registered_brokers().await?.into_iter().filter(|broker| !broker.is_fenced);
-    let mut racks: BTreeMap<NodeId, Option<String>> = running.map(|broker| (broker.id, broker.rack)).collect();
-    if let Some(id) = options.broker_list.iter().find(|id| !racks.contains_key(&NodeId(**id))) {
-        bail!("broker {id} is not running; the running brokers are {}", nodes(&racks.into_keys().collect::<Vec<_>>()));
-    }
-    racks.retain(|id, _| options.broker_list.is_empty() || options.broker_list.contains(&id.0));
-    let plan = spread::plan(&current, &racks, options.replication_factor.map(usize::from))?;
-    print_line(&file::render_plan(&plan));
-    let copies = plan.iter().map(|(name, new)| new.iter().filter(|id| !current[name].contains(id)).count()).sum();
-    print_error(&format!(
-        "this plan copies {}; save it, and run `ottla reassign execute FILE`",
-        count(copies, "replica")
-    ));
-    Ok(())
 }
 
 async fn execute(admin: &mut Admin, options: &Execute, output: Output) -> Result<()> {
@@ -177,13 +131,12 @@ async fn execute(admin: &mut Admin, options: &Execute, output: Output) -> Result
         bail!("the plan names broker {id}, which the cluster does not have");
     }
     output.remark(&format!("to undo the moves, save and execute this plan:\n{}", file::render_plan(&current)));
-    let cleanup = match options.throttle {
-        Some(rate) => throttle::set(admin, &current, &plan, rate).await.context("cannot set the throttle")?,
-        None => Cleanup::Keep,
-    };
+    if let Some(rate) = options.throttle {
+        set_throttle(admin, &current, &plan, rate).await.context("cannot set the throttle")?;
+    }
     if let Err(error) = ensure_accepted("move", admin.reassign(&plan).await?) {
-        if let Err(cause) = throttle::clean_up(admin, &plan, cleanup).await {
-            print_error(&format!("cannot remove the throttle: {cause:#}"));
+        if let Err(cause) = remove_throttle(admin).await {
+            print_error(&format!("{cause:#}"));
         }
         return Err(error);
     }
@@ -199,7 +152,22 @@ async fn execute(admin: &mut Admin, options: &Execute, output: Output) -> Result
         done = wait(admin, &plan) => done.context("the moves go on; `ottla reassign verify FILE` checks them")?,
         _ = tokio::signal::ctrl_c() => bail!("the moves go on; `ottla reassign verify FILE` checks them, `ottla reassign cancel FILE` stops them"),
     }
-    verify(admin, &plan, cleanup, output).await
+    verify(admin, &plan, output).await
+}
+
+/// Throttles the moves of a plan, and those that are already in progress.
+async fn set_throttle(admin: &mut Admin, current: &Plan, plan: &Plan, rate: u64) -> Result<()> {
+    let mut moves = admin.describe_reassignments().await?;
+    moves.extend(plan.iter().map(|(name, to)| (name.clone(), throttle::reassignment(&current[name], to))));
+    let wanted = Throttle { replication_rate: Some(rate), moves, directory_rate: None };
+    for warning in throttle::set(admin, Owner::Reassign, &wanted).await? {
+        print_error(&format!("warning: {warning}"));
+    }
+    Ok(())
+}
+
+async fn remove_throttle(admin: &mut Admin) -> Result<()> {
+    throttle::clear_if_unused(admin, Owner::Reassign).await.context("cannot remove the throttle")
 }
 
 /// Waits until no partition of the plan is moving, and shows the bytes that have been copied.
@@ -242,7 +210,7 @@ async fn bytes_left(admin: &mut Admin, moving: &BTreeMap<PartitionName, Reassign
     left.sum()
 }
 
-async fn verify(admin: &mut Admin, plan: &Plan, cleanup: Cleanup, output: Output) -> Result<()> {
+async fn verify(admin: &mut Admin, plan: &Plan, output: Output) -> Result<()> {
     let (moving, current) = (admin.reassignments().await?, replicas(admin, plan).await?);
     let state = |name: &PartitionName| match moving.contains(name) {
         true => "Moving",
@@ -253,7 +221,7 @@ async fn verify(admin: &mut Admin, plan: &Plan, cleanup: Cleanup, output: Output
         plan.iter().map(|(name, planned)| json!([name.0, name.1, state(name), nodes(&current[name]), nodes(planned)]));
     output.table(&Table::new("topic partition state replicas planned", rows), "");
     ensure!(plan.keys().all(|name| !moving.contains(name)), "partitions are still moving; verify again later");
-    throttle::clean_up(admin, plan, cleanup).await.context("cannot remove the throttle")?;
+    remove_throttle(admin).await?;
     ensure!(
         current == *plan,
         "some partitions have other replicas than planned; `ottla reassign execute FILE` moves them"

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use jiff::civil::DateTime;
@@ -111,10 +111,21 @@ pub(crate) fn duration(text: &str) -> Result<Duration> {
     span.and_then(Duration::try_from).ok().context("expected a duration such as 90s, 15m, 2h, 7d or PT2H")
 }
 
+/// Reads a rate of at least one byte per second, such as `50MiB`.
+pub(crate) fn bytes_per_second(text: &str) -> Result<u64> {
+    let rate = crate::quotas::rate(text).filter(|rate| 1.0 <= *rate);
+    Ok(rate.context("expected at least 1 byte per second, such as 50000000 or 50MiB")? as u64)
+}
+
 /// Returns the parser of a codec's name.
 pub(crate) fn compression() -> impl TypedValueParser<Value = Compression> {
     let named = |name: String| Codec::ALL.into_iter().find(|codec| codec.name() == name).expect("the name is listed");
     PossibleValuesParser::new(Codec::ALL.map(Codec::name)).map(move |name| Compression::new(named(name)))
+}
+
+/// Parses a time, or a duration that stands for so long ago.
+pub(crate) fn time_or_ago(text: &str) -> Result<Timestamp> {
+    duration(text).map(ago).or_else(|_| time(text)).map_err(|error| anyhow!("{error}, or a duration such as 10m"))
 }
 
 /// Returns the time `duration` ago.

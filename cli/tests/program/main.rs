@@ -4,6 +4,8 @@
 #![allow(clippy::unwrap_used)]
 
 mod administration;
+mod advice;
+mod balance;
 mod dump_log;
 mod examples;
 mod groups;

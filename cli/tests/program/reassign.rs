@@ -22,8 +22,9 @@ fn a_plan_is_started_cancelled_and_completed_and_leaves_no_throttle() {
         .unwrap();
     shell.run("ottla reassign --execute --reassignment-json-file second.json --no-wait --throttle 1MiB");
     assert_eq!(shell.cells("ottla reassign list", "partition adding removing"), "0 [3] [2]; 1 [3] [2]");
-    shell.await_cells("ottla configs describe --topic a", "value", "0:3,1:3; 0:2,1:2");
-    shell.await_cells("ottla configs describe --broker 2", "value", "1048576; 1048576");
+    let marked = |replicas: &str| format!("2147483646:2,{replicas},2147483647:2");
+    shell.await_cells("ottla configs describe --topic a", "value", &[marked("0:3,1:3"), marked("0:2,1:2")].join("; "));
+    shell.await_cells("ottla configs describe --broker 2", "value", "1047713; 1047713");
     shell.fails("ottla reassign verify second.json", "still moving");
     // One broker is enough: the replica that is being added does not raise the factor.
     shell.run("ottla reassign generate --topic a --broker-list 2");
