@@ -145,7 +145,11 @@ fn write(leader: &mut Leader) -> Result<()> {
     })
 }
 
-fn leader_address(cluster: &mut Cluster, topic: &str) -> Result<String> {
+/// Returns the address of the leader of a topic's first partition.
+///
+/// # Errors
+/// When no broker knows the topic.
+pub fn leader_address(cluster: &mut Cluster, topic: &str) -> Result<String> {
     let leader = cluster.partitions(topic)?[0].leader;
     cluster.brokers().remove(&leader).context("the leader is a broker of the cluster")
 }
