@@ -4,9 +4,10 @@
 //! The caller advances time, sends client requests and ends processes. Nodes are addressed by their *place*, which is
 //! the node id minus one. The invariants in `agreement` are checked after every step. [`trouble`] drives a cluster from
 //! a seed, [`records`] tracks what clients know of a replicated topic, and [`mutant`] plants bugs that the checks must
-//! find.
+//! find. [`balancing`] runs the balancer against a cluster.
 
 mod agreement;
+pub mod balancing;
 mod committed;
 pub mod consumers;
 mod copy;
@@ -127,6 +128,16 @@ impl Cluster {
     /// Starts all processes that are not running.
     pub fn start_all(&mut self) {
         (0..self.len()).for_each(|place| self.start(place));
+    }
+
+    /// Adds lines to the properties of a node, for its next start.
+    pub fn configure(&mut self, place: usize, lines: &str) {
+        self.members[place].configure(lines);
+    }
+
+    /// Begins a controlled shutdown (SIGTERM). The process ends by itself.
+    pub fn stop(&mut self, place: usize) {
+        self.members[place].stop();
     }
 
     /// Ends a process immediately.

@@ -3,13 +3,14 @@
 #![allow(clippy::print_stdout, clippy::print_stderr)] // a command prints
 
 use std::ops::Range;
-use std::panic::catch_unwind;
+use std::panic::{UnwindSafe, catch_unwind};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use ottla_simulation::cluster;
 use ottla_simulation::cluster::trouble::{self, Tally};
+use ottla_simulation::cluster::{self, balancing};
+use ottla_simulation::model::Violation;
 use ottla_simulation::run::{Summary, run};
 use ottla_simulation::scenario::Mutant;
 use tracing::Level;
@@ -35,6 +36,9 @@ struct Arguments {
     /// Simulate clusters instead of a single node.
     #[arg(long)]
     cluster: bool,
+    /// Simulate clusters in which the balancer moves replicas.
+    #[arg(long, conflicts_with = "cluster")]
+    balancing: bool,
     /// Continue after a seed fails.
     #[arg(long)]
     keep_going: bool,
@@ -54,10 +58,19 @@ fn parse_range(text: &str) -> Result<Range<u64>, String> {
 enum World {
     Node(Option<Mutant>),
     Cluster(Option<cluster::mutant::Mutant>),
+    Balancing(Option<balancing::Mutant>),
 }
 
 impl World {
     fn of(arguments: &Arguments) -> Result<World, String> {
+        if arguments.balancing {
+            let named = |name: &String| {
+                let (all, names) = (balancing::Mutant::ALL, balancing::Mutant::ALL.map(balancing::Mutant::name));
+                let found = all.into_iter().find(|mutant| mutant.name() == name);
+                found.ok_or_else(|| format!("--mutant is one of {}", names.join(", ")))
+            };
+            return arguments.mutant.as_ref().map(named).transpose().map(World::Balancing);
+        }
         let Some(name) = &arguments.mutant else {
             return Ok(if arguments.cluster { World::Cluster(None) } else { World::Node(None) });
         };
@@ -84,7 +97,7 @@ fn main() -> ExitCode {
         }
     };
     if arguments.trace {
-        let level = if arguments.cluster { Level::DEBUG } else { Level::INFO };
+        let level = if arguments.cluster || arguments.balancing { Level::DEBUG } else { Level::INFO };
         let logger = tracing_subscriber::fmt().with_max_level(level).without_time().with_ansi(false);
         logger.with_writer(std::io::stdout).init();
     }
@@ -99,6 +112,7 @@ fn main() -> ExitCode {
         }
         let outcome = match world {
             World::Cluster(mutant) => run_cluster(seed, mutant).map(|tally| total.add_cluster(&tally)),
+            World::Balancing(mutant) => run_balancing(seed, mutant).map(|tally| total.add_balancing(&tally)),
             World::Node(mutant) => run(seed, mutant, arguments.trace).map(|summary| total.add(&summary)),
         };
         match outcome {
@@ -122,9 +136,24 @@ fn main() -> ExitCode {
 
 /// Runs a cluster.
 fn run_cluster(seed: u64, mutant: Option<cluster::mutant::Mutant>) -> Result<Tally, String> {
-    let planted = mutant.map_or(String::new(), |mutant| format!(" --mutant {}", mutant.name()));
-    let again = format!("again with: cargo run -p ottla-simulation -- --cluster --seed {seed}{planted} --trace");
-    match catch_unwind(|| trouble::run(seed, mutant)) {
+    explain("--cluster", seed, mutant.map(|mutant| mutant.name()), || trouble::run(seed, mutant))
+}
+
+/// Runs the balancer on a cluster.
+fn run_balancing(seed: u64, mutant: Option<balancing::Mutant>) -> Result<balancing::Tally, String> {
+    explain("--balancing", seed, mutant.map(balancing::Mutant::name), || balancing::run(seed, mutant))
+}
+
+/// Turns the failure of a run into a message that says how to repeat it.
+fn explain<T>(
+    option: &str,
+    seed: u64,
+    mutant: Option<&str>,
+    run: impl FnOnce() -> Result<T, Violation> + UnwindSafe,
+) -> Result<T, String> {
+    let planted = mutant.map_or(String::new(), |mutant| format!(" --mutant {mutant}"));
+    let again = format!("again with: cargo run -p ottla-simulation -- {option} --seed {seed}{planted} --trace");
+    match catch_unwind(run) {
         Ok(Ok(tally)) => Ok(tally),
         Ok(Err(violation)) => Err(format!("broken: {}\n{again}", violation.0)),
         Err(_) => Err(format!("broken: a node panicked\n{again}")),
@@ -144,9 +173,20 @@ struct Totals {
     topics: u64,
     leaders: u64,
     transactions: u64,
+    /// Jobs, finished moves, cancelled moves, faults during moves, and rolled brokers.
+    balancing: [u64; 5],
 }
 
 impl Totals {
+    fn add_balancing(&mut self, tally: &balancing::Tally) {
+        self.seeds += 1;
+        self.acknowledged += tally.acknowledged;
+        let counts = [tally.jobs, tally.moves, tally.cancelled, tally.faults, tally.rolled];
+        self.balancing.iter_mut().zip(counts).for_each(|(total, more)| *total += more);
+        self.millis += tally.millis;
+        self.sum = self.sum.rotate_left(1) ^ tally.trace;
+    }
+
     fn add_cluster(&mut self, tally: &Tally) {
         self.seeds += 1;
         self.acknowledged += tally.acknowledged;
@@ -175,6 +215,16 @@ impl Totals {
 impl std::fmt::Display for Totals {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let [kills, power, stops, refused] = self.ends;
+        if let [jobs @ (1..), moves, cancelled, faults, rolled] = self.balancing {
+            let Totals { seeds, failed, acknowledged, sum, .. } = self;
+            let hours = self.millis as f64 / 3_600_000.0;
+            return write!(
+                f,
+                "{seeds} clusters kept all promises: {jobs} jobs, {moves} moves finished, {cancelled} cancelled, {faults} faults \
+                 during moves, {rolled} brokers rolled, {acknowledged} batches acknowledged, {hours:.1} virtual hours, trace \
+                 {sum:016x}, {failed} failed"
+            );
+        }
         if 0 < self.leaders {
             let Totals { seeds, topics, leaders, failed, acknowledged, transactions, .. } = self;
             let hours = self.millis as f64 / 3_600_000.0;

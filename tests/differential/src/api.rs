@@ -9,7 +9,7 @@ use ottla_wire_oracle::encode::encode;
 use ottla_wire_oracle::value::Value;
 use ottla_wire_schema::{Field, Kind, Message, Struct, Type};
 
-static MESSAGES: LazyLock<Vec<Message>> = LazyLock::new(ottla_wire_oracle::schema::messages);
+static MESSAGES: LazyLock<Vec<Message>> = LazyLock::new(ottla_wire_oracle::schema::kafkas_messages);
 
 /// The correlation id of every request: no connection has two requests in flight.
 const CORRELATION_ID: i32 = 7;

@@ -40,7 +40,7 @@ fn json_value(message: &Message, ty: &Type, version: i16, value: &Value) -> Json
     }
 }
 
-/// Renders a value like the `Debug` output of our struct.
+/// Renders a value like the `Debug` output of our struct. Extensions that the value lacks have their default.
 pub fn debug(message: &Message, value: &Value) -> String {
     let mut text = String::new();
     debug_struct(message, message.top(), value, &mut text);
@@ -49,6 +49,10 @@ pub fn debug(message: &Message, value: &Value) -> String {
 
 fn debug_struct(message: &Message, part: &Struct, value: &Value, text: &mut String) {
     text.push_str(&part.name);
+    let Value::Struct(values) = value else { panic!("{value:?} is no {}", part.name) };
+    let lacking = part.fields.iter().skip(values.len()).filter(|field| field.is_extension());
+    let defaults = lacking.map(|field| Value::default_of(message, field));
+    let value = &Value::Struct(values.iter().cloned().chain(defaults).collect());
     for (place, (field, value)) in fields(part, value).enumerate() {
         let before = if place == 0 { " { " } else { ", " };
         let _ = write!(text, "{before}{}: ", snake(&field.name));

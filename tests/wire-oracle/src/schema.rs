@@ -23,3 +23,12 @@ pub fn messages() -> Vec<Message> {
     messages.sort_by(|left, right| left.name.cmp(&right.name));
     messages
 }
+
+/// Returns the messages as Kafka knows them, without our extensions.
+pub fn kafkas_messages() -> Vec<Message> {
+    let mut messages = messages();
+    for part in messages.iter_mut().flat_map(|message| &mut message.structs) {
+        part.fields.retain(|field| !field.is_extension());
+    }
+    messages
+}

@@ -18,7 +18,7 @@ use ottla_wire_schema::{Kind, Message};
 #[test]
 fn kafkas_bytes_say_to_us_what_they_say_to_kafka_in_every_version() -> Result<()> {
     let mut values = 0;
-    for message in schema::messages() {
+    for (message, ours) in schema::kafkas_messages().into_iter().zip(schema::messages()) {
         let codec = codec_of(&message);
         for version in codec.versions() {
             for (seed, fill) in [Fill::Default, Fill::Sparse, Fill::Sparse, Fill::Dense, Fill::Dense, Fill::Dense]
@@ -33,7 +33,7 @@ fn kafkas_bytes_say_to_us_what_they_say_to_kafka_in_every_version() -> Result<()
                     .map_err(anyhow::Error::msg)
                     .with_context(told)?;
                 let shown = (codec.show)(&bytes, version).with_context(told)?;
-                ensure!(shown == render::debug(&message, &value), "{}\nwe read {shown}", told());
+                ensure!(shown == render::debug(&ours, &value), "{}\nwe read {shown}", told());
                 let written = (codec.convert)(&bytes, version, version);
                 ensure!(
                     written.as_ref() == Ok(&bytes),
@@ -51,7 +51,7 @@ fn kafkas_bytes_say_to_us_what_they_say_to_kafka_in_every_version() -> Result<()
 #[test]
 fn a_value_without_a_place_in_a_version_is_refused_exactly_where_kafka_refuses_it() -> Result<()> {
     let (mut written, mut refused) = (0, 0);
-    for message in schema::messages() {
+    for message in schema::kafkas_messages() {
         let codec = codec_of(&message);
         for (from, to) in codec.versions().flat_map(|from| codec.versions().map(move |to| (from, to))) {
             for seed in 0..6 {

@@ -1,5 +1,7 @@
 //! AlterPartitionReassignments (KIP-455): starts or cancels reassignments. Needs Alter on the cluster.
 
+use std::num::NonZeroU64;
+
 use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::reassign::{Reassignment, decide_reassign};
@@ -47,6 +49,10 @@ pub(crate) fn handle<F: Files>(
         let message = format!("A request can reassign at most {RECORDS_MAX} partitions.");
         return encode(head, &asked, &Err(Refusal::new(ErrorCode::PolicyViolation, message))).map(Decided::from);
     }
+    let Ok(rate_max) = u64::try_from(request.move_rate_max).map(NonZeroU64::new) else {
+        let message = format!("MoveRateMax must be positive, or 0 for no bound; got {}.", request.move_rate_max);
+        return encode(head, &asked, &Err(Refusal::new(ErrorCode::InvalidRequest, message))).map(Decided::from);
+    };
     let mut replicas = Vec::new();
     for topic in &request.topics {
         for partition in &topic.partitions {
@@ -57,7 +63,7 @@ pub(crate) fn handle<F: Files>(
     let partitions = asked.topics.iter().flat_map(|(topic, partitions)| partitions.iter().map(move |one| (topic, one)));
     let reassignments: Vec<Reassignment<'_>> = partitions
         .zip(replicas)
-        .map(|((topic, index), replicas)| Reassignment { topic, index: *index, replicas })
+        .map(|((topic, index), replicas)| Reassignment { topic, index: *index, replicas, rate_max })
         .collect();
 
     let decision = controller

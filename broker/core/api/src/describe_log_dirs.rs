@@ -1,4 +1,5 @@
-//! DescribeLogDirs: lists the replicas in this broker's log directories, with their sizes.
+//! DescribeLogDirs: lists the replicas in this broker's log directories, with their sizes. Our tagged field
+//! `IncludeLoad` adds their load, and the rate that the broker allows for moves.
 //!
 //! Needs Describe on the cluster. Without it the client gets an empty list.
 
@@ -6,10 +7,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
+use ottla_replicas::load::{Load, WINDOWS};
 use ottla_replicas::metrics::DirectoryMetrics;
-use ottla_vocabulary::{PartitionIndex, TopicName};
-use ottla_wire::describe_log_dirs_response::{DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic};
-use ottla_wire::{Budget, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
+use ottla_vocabulary::{Duration, PartitionIndex, TopicName};
+use ottla_wire::describe_log_dirs_response::{
+    DescribeLogDirsLoad, DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+};
+use ottla_wire::{Array, Budget, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
 
 use crate::answer::{Answered, Failure, now};
 use crate::apis::Apis;
@@ -41,11 +45,16 @@ pub(crate) fn handle<'a, F: Files>(
         }
     }
     let node = Arc::clone(&apis.node);
-    let measured = async move { node.replicas.describe_directories(asked.as_ref()).await };
+    let move_rate = request.include_load.then(|| node.replicas.move_metrics().rate);
+    let measured = async move { (node.replicas.describe_directories(asked.as_ref()).await, move_rate) };
     Ok(apis.answer_later(context, measured, answer))
 }
 
-fn answer(context: &Context<'_>, directories: Vec<DirectoryMetrics>) -> Result<Encoded, Failure> {
+/// Encodes the response. `move_rate` is given if the request asked for the load.
+fn answer(
+    context: &Context<'_>,
+    (directories, move_rate): (Vec<DirectoryMetrics>, Option<u64>),
+) -> Result<Encoded, Failure> {
     let signed = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
     let results = directories.into_iter().map(|directory| {
         let topics = directory.logs.into_iter().map(|(name, logs)| {
@@ -54,6 +63,7 @@ fn answer(context: &Context<'_>, directories: Vec<DirectoryMetrics>) -> Result<E
                 partition_size: signed(log.bytes),
                 offset_lag: log.copy_lag.unwrap_or(0),
                 is_future_key: log.copy_lag.is_some(),
+                loads: log.loads.filter(|_| move_rate.is_some()).map(encode_loads).unwrap_or_default(),
             });
             DescribeLogDirsTopic { name: name.as_str().to_owned().into(), partitions: partitions.collect() }
         });
@@ -68,5 +78,20 @@ fn answer(context: &Context<'_>, directories: Vec<DirectoryMetrics>) -> Result<E
     });
     let throttle_time_ms = context.head.throttle();
     let error_code = ErrorCode::None.code();
-    context.head.encode(&DescribeLogDirsResponse { throttle_time_ms, error_code, results: results.collect() })
+    context.head.encode(&DescribeLogDirsResponse {
+        throttle_time_ms,
+        error_code,
+        results: results.collect(),
+        move_rate: move_rate.map_or(-1, signed),
+    })
+}
+
+fn encode_loads(loads: [Load; 2]) -> Array<'static, DescribeLogDirsLoad> {
+    let encode = |(Load { bytes_in, bytes_out, requests }, window): (Load, Duration)| DescribeLogDirsLoad {
+        window_seconds: i32::try_from(window.as_secs()).unwrap_or(i32::MAX),
+        bytes_in,
+        bytes_out,
+        requests,
+    };
+    loads.into_iter().zip(WINDOWS).map(encode).collect()
 }

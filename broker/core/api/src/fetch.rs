@@ -103,7 +103,7 @@ pub(crate) fn handle<F: Files>(
         let runtime = apis.node.runtime();
         // While a disk is reading records, the fetch may wait longer than the client asked.
         let (deadline, read_deadline) = (began + fetch.wait_max, began + fetch.wait_max.max(READ_MAX));
-        let mut is_reading = progress.is_reading;
+        let (mut is_reading, mut resumes) = (progress.is_reading, progress.pause.map(|pause| began + pause));
         loop {
             let until = if is_reading && deadline <= runtime.now().instant { read_deadline } else { deadline };
             let expired = async {
@@ -113,12 +113,20 @@ pub(crate) fn handle<F: Files>(
                     runtime.sleep_until(until).await;
                 }
             };
-            let is_late = before(expired, session.changed()).await.is_none();
+            let changed = session.changed();
+            let woken = async {
+                match resumes {
+                    Some(resumes) => _ = before(runtime.sleep_until(resumes.min(until)), changed).await,
+                    None => changed.await,
+                }
+            };
+            let is_late = before(expired, woken).await.is_none();
             let known = apis.known();
             let context = late.context(runtime.now(), known.view(&apis));
             let progress = fetch.read(&apis, &context, &mut session);
             is_reading = progress.is_reading && progress.bytes == 0;
             let now = context.now.instant;
+            resumes = progress.pause.map(|pause| now + pause);
             if fetch.has_enough(progress) || read_deadline <= now || (!is_reading && (is_late || deadline <= now)) {
                 let reply = fetch.reply(&apis, &context, &mut session, progress);
                 return reply.map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::Reply);

@@ -187,6 +187,7 @@ impl<F: Files> Node<F> {
         }
         self.runtime().spawn(Box::pin(Arc::clone(broker).live()));
         self.runtime().spawn(Box::pin(Arc::clone(&self.replicas).keep_in_sync(Arc::clone(&self.controller))));
+        self.runtime().spawn(Box::pin(Arc::clone(&self.replicas).measure()));
         self.runtime().spawn(Box::pin(Arc::clone(&self.replicas).keep_assigned(Arc::clone(&self.controller))));
         let has_entered = |life: &mut Life, _| (Stage::Running <= life.stage).then_some(life.stage == Stage::Running);
         let enters = broker.life.until(Offset::ZERO, has_entered);

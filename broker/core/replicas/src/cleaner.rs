@@ -85,7 +85,7 @@ impl<F: Files> Replicas<F> {
                 Ok(progress) => {
                     let time = self.disks.runtime().now().instant.since(began);
                     let (read, written, millis) = (progress.read_bytes, progress.written_bytes, time.as_millis());
-                    tracing::info!(partition = %partition.name, read, written, millis, "compacted the log");
+                    tracing::info!(partition = %partition.name, bytes_read = read, bytes = written, millis, "compacted the log");
                     self.checkpoint(partition.directory().place, Checkpoint::Cleaned);
                     self.cleaner.with(|schedule| schedule.on_compacted(progress, time));
                     // A pass that filled its offset map has left part of the backlog.

@@ -3,11 +3,13 @@
 //! A [`Session`] holds one client's partitions. It reads those that may have new data and watches the others, so the
 //! cost of a fetch depends on the number of changed partitions. `fetch_sessions` stores it between requests.
 
+mod throttled;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use ottla_commit_log::{Files, SpanOf};
-use ottla_vocabulary::{NodeId, Offset, TopicName};
+use ottla_vocabulary::{Duration, NodeId, Offset, TopicName};
 use ottla_waiting::{Disk, Disks, Inbox};
 use ottla_wire::ErrorCode;
 
@@ -99,6 +101,8 @@ pub struct Progress {
     pub is_urgent: bool,
     /// A read is running on a disk thread.
     pub is_reading: bool,
+    /// A throttle holds records back for this long.
+    pub pause: Option<Duration>,
 }
 
 impl<F: Files> Session<F> {
@@ -217,14 +221,12 @@ impl<F: Files> Session<F> {
     }
 
     /// Reads the partitions that may have new data. `find` looks up and authorizes a partition. `near` lists the nodes
-    /// that a consumer should prefer over the leader. If `is_throttled`, out-of-sync followers get no records of
-    /// throttled partitions.
+    /// that a consumer should prefer over the leader.
     pub(crate) fn read(
         &mut self,
-        disks: &Disks,
+        replicas: &Replicas<F>,
         limits: Limits,
         near: &[NodeId],
-        is_throttled: bool,
         find: impl Fn(&Place) -> Result<Arc<Partition<F>>, ErrorCode>,
     ) -> Progress {
         if std::mem::replace(&mut self.follower, limits.follower) != limits.follower {
@@ -257,13 +259,7 @@ impl<F: Files> Session<F> {
                 break;
             }
             let before = progress.bytes;
-            let stays = position.read(
-                disks,
-                (limits, near, is_throttled),
-                &find,
-                &mut progress,
-                (&self.inbox, of_committed, key),
-            );
+            let stays = position.read(replicas, (limits, near), &find, &mut progress, (&self.inbox, of_committed, key));
             position.is_queued = stays;
             match stays {
                 true if before < progress.bytes => gave.push(key),
@@ -287,7 +283,6 @@ impl<F: Files> Session<F> {
     /// Builds the response, with all partitions or only the changed ones, and records it as sent.
     pub(crate) fn answer(&mut self, is_incremental: bool, replicas: &Replicas<F>) -> Vec<PartitionAnswer<F>> {
         let mut answers = Vec::new();
-        let mut throttled_bytes = 0;
         for position in self.positions.values_mut() {
             let found = position.found.take();
             if found.is_none() && is_incremental {
@@ -305,19 +300,12 @@ impl<F: Files> Session<F> {
             position.last_sent = (!has_error && read.diverging.is_none()).then_some(marks);
             let partition = position.partition.as_ref().and_then(|found| found.as_ref().ok());
             match partition {
-                // Replication does not count as bytes out.
-                Some(partition) if !has_error && is_of_follower => {
-                    partition.counts.fetched(0);
-                    let is_throttled = partition.settings.load().throttled_to_followers.contains(partition.index());
-                    throttled_bytes += if is_throttled { u64::from(read.length) } else { 0 };
-                }
-                Some(partition) if !has_error => partition.counts.fetched(u64::from(read.length)),
+                Some(partition) if !has_error => replicas.on_sent(partition, self.follower, u64::from(read.length)),
                 Some(partition) => partition.counts.fetch_failed(),
                 None => replicas.other_counts.fetch_failed(),
             }
             answers.push(PartitionAnswer { place: position.asked.place.clone(), read, span });
         }
-        replicas.throttles.leader.on_copied(throttled_bytes, replicas.disks.runtime().now().instant);
         answers
     }
 }
@@ -353,8 +341,8 @@ impl<F: Files> Position<F> {
     /// Reads the partition. Returns whether it stays queued, as when it has records.
     fn read(
         &mut self,
-        disks: &Disks,
-        (limits, near, is_throttled): (Limits, &[NodeId], bool),
+        replicas: &Replicas<F>,
+        (limits, near): (Limits, &[NodeId]),
         find: impl Fn(&Place) -> Result<Arc<Partition<F>>, ErrorCode>,
         progress: &mut Progress,
         (inbox, of_committed, key): (&Arc<Inbox>, &Arc<Inbox>, u32),
@@ -376,14 +364,11 @@ impl<F: Files> Position<F> {
             self.found = Some((Read { preferred: Some(preferred), ..partition.unread() }, None));
             return true;
         }
-        let must_wait = |follower: Follower| {
-            is_throttled
-                && partition.settings.load().throttled_to_followers.contains(partition.index())
-                && !partition.has_in_sync(follower.node)
-        };
-        let must_wait = limits.follower.is_some_and(must_wait);
-        let left = u32::try_from(u64::from(limits.bytes_max).saturating_sub(progress.bytes)).unwrap_or(u32::MAX);
-        let left = if must_wait { 0 } else { left };
+        let allowance = replicas.allowance(&partition, limits.follower, self.asked.offset, progress.bytes);
+        let (disks, must_wait) = (&replicas.disks, allowance.pause.is_some());
+        progress.pause = progress.pause.into_iter().chain(allowance.pause).min();
+        let left = u64::from(limits.bytes_max).saturating_sub(progress.bytes).min(allowance.bytes);
+        let left = u32::try_from(left).unwrap_or(u32::MAX);
         // The first batch is sent regardless of its size, or a large batch would block its reader forever.
         let at_least_one = progress.bytes == 0 && !must_wait;
         let Some(fetched) = self.fetch(disks, &partition, limits.scope, left, at_least_one, (inbox, key)) else {

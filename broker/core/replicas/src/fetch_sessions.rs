@@ -97,9 +97,7 @@ impl<F: Files> BorrowedSession<F> {
     ) -> Progress {
         let find = |place: &Place| replicas.get(resolve(place)?, place.partition);
         self.session.look_up(metadata_end, find);
-        let is_throttled =
-            limits.follower.is_some() && replicas.throttles.leader.is_exceeded(replicas.disks.runtime().now().instant);
-        self.session.read(&replicas.disks, limits, near, is_throttled, find)
+        self.session.read(replicas, limits, near, find)
     }
 
     /// Completes when one of the partitions may have new data. The request counts as waiting from now on.

@@ -1,4 +1,4 @@
-//! Replicates partitions from their leaders. There is one task per leading broker, with one fetch in flight for all its
+//! Replicates partitions from their leaders. There is one task per leading broker and [`Lane`], with one fetch in flight for all its
 //! partitions. It uses a fetch session (KIP-227), so a fetch names only the partitions that changed. Between scans
 //! of all local partitions, only those are checked that the leader has mentioned or that could not be fetched.
 //!
@@ -16,30 +16,43 @@ use ottla_wire::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, Repl
 use ottla_wire::fetch_response::PartitionData;
 use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
 
-use crate::partition::{Copied, Partition, Wanted};
+use crate::partition::{Copied, Lane, Partition, Wanted};
 use crate::replicas::Replicas;
 
-/// The brokers from which partitions are being replicated.
+/// The fetchers, by leader and lane.
 #[derive(Debug)]
-pub(crate) struct Fetchers(Lock<BTreeSet<NodeId>>);
+pub(crate) struct Fetchers(Lock<BTreeMap<(NodeId, Lane), Fetcher>>);
+
+#[derive(Clone, Copy, Debug)]
+enum Fetcher {
+    Running,
+    /// The next task replaces this session, so that the leader does not collect one for each move.
+    Ended {
+        session_id: i32,
+    },
+}
 
 impl Fetchers {
     pub(crate) const fn new() -> Fetchers {
-        Fetchers(Lock::new(ranks::TABLE, BTreeSet::new()))
+        Fetchers(Lock::new(ranks::TABLE, BTreeMap::new()))
     }
 }
 
 type Key = (TopicId, PartitionIndex);
 
-/// The partitions that one broker leads.
+/// The partitions of one lane that one broker leads.
 #[derive(Debug)]
 struct Followed<F: Files> {
+    leader: NodeId,
+    lane: Lane,
     /// Those that are fetched, with their positions. Only a response of the leader moves the end of a log.
     wanted: BTreeMap<Key, (Arc<Partition<F>>, Wanted)>,
     /// Those that are checked before the next fetch: they were in the last response, or cannot be fetched now.
     unsettled: BTreeMap<Key, Arc<Partition<F>>>,
     /// The end of the image at the last scan of all local partitions, and its time.
     scanned: (Offset, Instant),
+    /// How soon an unsettled partition must be checked again, because it waits for a throttle or the other lane.
+    due: Option<Duration>,
 }
 
 /// The client side of a fetch session.
@@ -61,32 +74,38 @@ struct Session {
 }
 
 impl<F: Files> Replicas<F> {
-    /// Starts a task for each broker that leads a partition with a replica here, unless one is already running.
+    /// Starts a task for each leader and lane that has a replica here, unless one is already running.
     pub fn start_fetchers(self: &Arc<Self>) {
         let own = self.view.identity.node_id;
-        let partitions = self.all();
-        let leaders: BTreeSet<NodeId> = partitions.iter().filter_map(|one| one.status().role.leader).collect();
-        for leader in leaders.into_iter().filter(|leader| *leader != own) {
-            if self.fetchers.0.with(|fetchers| fetchers.insert(leader)) {
-                self.disks.runtime().spawn(Box::pin(Arc::clone(self).replicate_from(leader)));
-            }
+        let mut needed = BTreeSet::new();
+        for partition in self.all() {
+            let Some(leader) = partition.status().role.leader.filter(|leader| *leader != own) else { continue };
+            let lanes = [Lane::Main, Lane::Moves].into_iter().filter(|lane| partition.belongs_to(leader, *lane));
+            needed.extend(lanes.map(|lane| (leader, lane)));
+        }
+        for (leader, lane) in needed {
+            let id = match self.fetchers.0.with(|fetchers| fetchers.insert((leader, lane), Fetcher::Running)) {
+                Some(Fetcher::Running) => continue,
+                Some(Fetcher::Ended { session_id }) => session_id,
+                None => 0,
+            };
+            let session = Session { id, ..Session::default() };
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).replicate_from(leader, lane, session)));
         }
     }
 
-    /// Replicates from one broker until it leads no partition with a replica here.
-    async fn replicate_from(self: Arc<Self>, leader: NodeId) {
-        let mut session = Session::default();
-        let scanned = (Offset::NONE, Instant::default());
-        let mut followed = Followed { wanted: BTreeMap::new(), unsettled: BTreeMap::new(), scanned };
+    /// Replicates from one broker until it leads no partition of the lane.
+    async fn replicate_from(self: Arc<Self>, leader: NodeId, lane: Lane, mut session: Session) {
+        let (scanned, wanted, unsettled) = ((Offset::NONE, Instant::default()), BTreeMap::new(), BTreeMap::new());
+        let mut followed = Followed { leader, lane, wanted, unsettled, scanned, due: None };
         loop {
-            self.scan_if_due(leader, &mut followed, &mut session);
-            self.check_unsettled(leader, &mut followed, &mut session);
-            if followed.wanted.is_empty() && session.paused_until.is_empty() {
+            self.scan_if_due(&mut followed, &mut session);
+            self.check_unsettled(&mut followed, &mut session);
+            if followed.wanted.is_empty() && followed.due.is_none() && session.paused_until.is_empty() {
                 let is_over = self.fetchers.0.with(|fetchers| {
-                    let follows = |one: &Arc<Partition<F>>| one.status().role.leader == Some(leader);
-                    let is_over = !self.all().iter().any(follows);
+                    let is_over = !self.all().iter().any(|one| one.belongs_to(leader, lane));
                     if is_over {
-                        fetchers.remove(&leader);
+                        fetchers.insert((leader, lane), Fetcher::Ended { session_id: session.id });
                     }
                     is_over
                 });
@@ -102,7 +121,7 @@ impl<F: Files> Replicas<F> {
                 // Logs are still being opened, or one of the two brokers is not registered. The leader needs the
                 // follower's broker epoch to detect that the follower restarted and may have lost records.
                 _ => {
-                    self.disks.sleep(IDLE).await;
+                    self.disks.sleep(followed.due.map_or(IDLE, |due| due.min(IDLE))).await;
                     continue;
                 }
             };
@@ -116,7 +135,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Marks all partitions of a leader as unsettled: for a full fetch, after new metadata, and periodically.
-    fn scan_if_due(&self, leader: NodeId, followed: &mut Followed<F>, session: &mut Session) {
+    fn scan_if_due(&self, followed: &mut Followed<F>, session: &mut Session) {
         // The partitions reflect an image before it is published, so reading it first misses no change.
         let (image_end, now) = (self.view.image().end, self.disks.runtime().now().instant);
         let (scanned_end, scanned_at) = followed.scanned;
@@ -124,23 +143,25 @@ impl<F: Files> Replicas<F> {
             return;
         }
         session.checked.extend(std::mem::take(&mut followed.wanted).into_keys());
-        let led = self.by_topic().into_iter().filter(|(_, one)| one.status().role.leader == Some(leader));
+        let led = self.by_topic().into_iter().filter(|(_, one)| one.belongs_to(followed.leader, followed.lane));
         followed.unsettled = led.map(|(topic, one)| ((topic, one.index()), one)).collect();
         followed.scanned = (image_end, now);
     }
 
     /// Updates what to fetch for the unsettled partitions. Those that cannot be fetched now stay unsettled.
-    fn check_unsettled(&self, leader: NodeId, followed: &mut Followed<F>, session: &mut Session) {
-        let (now, own) = (self.disks.runtime().now().instant, self.view.identity.node_id);
+    fn check_unsettled(&self, followed: &mut Followed<F>, session: &mut Session) {
+        let (now, leader, lane) = (self.disks.runtime().now().instant, followed.leader, followed.lane);
         session.paused_until.retain(|_, until| now < *until);
-        let is_throttled = self.throttles.follower.is_exceeded(now);
-        // In-sync replicas are never throttled, because producers would wait for them.
-        let must_wait = |one: &Partition<F>| {
-            is_throttled && one.settings.load().throttled_from_leader.contains(one.index()) && !one.has_in_sync(own)
-        };
+        followed.due = None;
         followed.unsettled.retain(|key, partition| {
-            let wanted = partition.wanted(leader);
-            let wanted = wanted.filter(|_| !session.paused_until.contains_key(key) && !must_wait(partition));
+            let is_claimed = partition.claim(leader, lane);
+            let wanted = partition.wanted(leader).filter(|_| !session.paused_until.contains_key(key));
+            let delay = match is_claimed {
+                true => wanted.and_then(|_| self.throttle_pause(partition, now)),
+                false => (lane == Lane::Main && partition.belongs_to(leader, lane)).then_some(HANDOVER_WAIT),
+            };
+            followed.due = followed.due.into_iter().chain(delay).min();
+            let wanted = wanted.filter(|_| is_claimed && delay.is_none());
             let former = match wanted {
                 Some(wanted) => followed.wanted.insert(*key, (Arc::clone(partition), wanted)),
                 None => followed.wanted.remove(key),
@@ -152,21 +173,32 @@ impl<F: Files> Replicas<F> {
         });
     }
 
+    /// Returns how long a throttle delays the next fetch of a partition. In-sync replicas are never throttled, because
+    /// producers would wait for them.
+    fn throttle_pause(&self, partition: &Partition<F>, now: Instant) -> Option<Duration> {
+        let is_configured = self.throttles.follower.rate().is_some()
+            && partition.settings.load().throttled_from_leader.contains(partition.index())
+            && !partition.has_in_sync(self.view.identity.node_id);
+        let configured = is_configured.then(|| self.throttles.follower.pause(now)).flatten();
+        configured.max(partition.is_throttled_move().then(|| self.moves.receiving.throttle.pause(now)).flatten())
+    }
+
     /// Sends one fetch, and appends what arrives.
     async fn fetch_once(
         self: &Arc<Self>,
         from: &Address,
         epoch: BrokerEpoch,
         session: &mut Session,
-        Followed { wanted, unsettled, .. }: &mut Followed<F>,
+        Followed { wanted, unsettled, due, .. }: &mut Followed<F>,
     ) -> Result<(), PeerError> {
         let config = self.view.config();
         let replication = &config.replication;
         let bytes = |bytes: u32| i32::try_from(bytes).unwrap_or(i32::MAX);
+        let wait_max = due.map_or(replication.fetch_wait_max, |due| due.min(replication.fetch_wait_max));
         let request = FetchRequest {
             cluster_id: Some(self.view.identity.cluster_id.clone().into()),
             replica_state: ReplicaState { replica_id: self.view.identity.node_id.0, replica_epoch: epoch.0 },
-            max_wait_ms: i32::try_from(replication.fetch_wait_max.as_millis()).unwrap_or(i32::MAX),
+            max_wait_ms: i32::try_from(wait_max.as_millis()).unwrap_or(i32::MAX),
             min_bytes: bytes(replication.fetch_bytes_min),
             max_bytes: bytes(replication.fetch_response_bytes_max),
             ..session.request(wanted, bytes(replication.fetch_bytes_max))
@@ -239,6 +271,9 @@ impl<F: Files> Replicas<F> {
             records,
         };
         let now = self.disks.runtime().now();
+        if let Some(charged) = partition.charge_fetched(asked.offset, &copied) {
+            self.moves.receiving.on_copied(records.len() as u64, charged, now.instant);
+        }
         match partition.now(&self.disks, |one| one.take_copies(&asked, copied, now)) {
             Some(is_healthy) => MaybeReady::Now(is_healthy),
             None => MaybeReady::Later(partition.take_copies_later(&self.disks, asked, copied, now)),
@@ -248,6 +283,10 @@ impl<F: Files> Replicas<F> {
 
 /// The polling interval while there is nothing to fetch.
 const IDLE: Duration = Duration::from_millis(50);
+
+/// The longest wait of the main lane's fetches while it takes over a replica. Producers wait that long at most, once
+/// for each move.
+const HANDOVER_WAIT: Duration = Duration::from_millis(5);
 
 /// How often all local partitions are scanned without new metadata. That finds the changes that the leader does not
 /// cause: a failed directory, or a log start that retention has moved.

@@ -7,9 +7,9 @@
 //! Reading order:
 //!
 //! - Data path: [`Replicas`], [`partition`], [`produce`], [`fetch_sessions`].
-//! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`.
+//! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
 //! - Disks: [`directory`], `directory_health`, `maintenance`, [`cleaner`], `relocations`, `assign`.
-//! - Accounting: [`counts`], [`metrics`].
+//! - Accounting: [`counts`], [`load`], [`metrics`].
 
 mod assign;
 pub mod cleaner;
@@ -21,8 +21,10 @@ mod fetch_session;
 pub mod fetch_sessions;
 mod fetcher;
 mod in_sync;
+pub mod load;
 mod maintenance;
 pub mod metrics;
+pub mod moves;
 mod new_leaderships;
 pub mod partition;
 pub mod produce;

@@ -10,6 +10,7 @@ use ottla_wire::ErrorCode;
 
 use crate::cleaner::CleanerMetrics;
 use crate::counts::Traffic;
+use crate::load::Load;
 use crate::partition::{Partition, Phase};
 use crate::replicas::Replicas;
 
@@ -30,6 +31,8 @@ pub struct PartitionMetrics {
     pub is_leader: bool,
     /// The number of replicas.
     pub replicas: usize,
+    /// How many of them a reassignment is adding.
+    pub adding: usize,
     /// The size of the ISR.
     pub in_sync: usize,
     /// `min.insync.replicas`, capped at the number of replicas.
@@ -53,7 +56,7 @@ pub struct PartitionMetrics {
 }
 
 /// The contents and state of a log directory.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct DirectoryMetrics {
     /// Its path.
     pub path: String,
@@ -68,7 +71,7 @@ pub struct DirectoryMetrics {
 }
 
 /// A partition's log in a log directory.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct LogMetrics {
     /// The partition.
     pub index: PartitionIndex,
@@ -76,6 +79,8 @@ pub struct LogMetrics {
     pub bytes: u64,
     /// For a future replica that is being copied from another directory: its lag in offsets.
     pub copy_lag: Option<i64>,
+    /// Its load in each of [`crate::load::WINDOWS`], once it has been in sync.
+    pub loads: Option<[Load; 2]>,
 }
 
 impl<F: Files> Replicas<F> {
@@ -104,6 +109,14 @@ impl<F: Files> Replicas<F> {
         measure_partition(self.get(topic, index).ok()?.as_ref())
     }
 
+    /// Returns the log start offset and the high watermark of a partition, unless they could be lower than what clients
+    /// have seen: while the log is being opened, or a new leader's followers have not confirmed its records (KIP-207).
+    pub fn served_offsets(&self, topic: TopicId, index: PartitionIndex) -> Option<(Offset, Offset)> {
+        let (status, seen) = self.get(topic, index).ok()?.read_and_mark();
+        let knows_end = status.role.replicas == 1 || status.led_from().is_some_and(|led_from| led_from <= seen.mark);
+        (status.phase == Phase::Open && knows_end).then_some((status.log_start, seen.mark))
+    }
+
     /// Returns the metrics of compaction.
     pub fn cleaner_metrics(&self) -> CleanerMetrics {
         let directories = self.directories.iter().filter(|directory| directory.keeps_partitions);
@@ -119,18 +132,23 @@ impl<F: Files> Replicas<F> {
         oldest.filter(|written| 0 < written.0 && (allowed.as_millis() as i64) < now.0 - written.0).count()
     }
 
-    /// Describes the log directories, with the given partitions or with all of them.
-    pub async fn describe_directories(
-        &self,
-        asked: Option<&BTreeSet<(TopicName, PartitionIndex)>>,
-    ) -> Vec<DirectoryMetrics> {
+    /// Returns the size and the free space of the volume of each of [`Replicas::directories`], if it can be measured.
+    pub async fn measure_volumes(&self) -> Vec<Option<(u64, u64)>> {
         let volumes = self.directories.iter().map(|directory| {
             let (volumes, path) = (self.volumes.clone(), directory.path.clone());
             let asked = self.disks.later(directory.disk, Work::Serve, move || volumes.and_then(|of| of(&path)));
             let deadline = self.disks.sleep(VOLUME_MAX);
             Box::pin(async { before(deadline, asked).await.flatten() }) as BoxFuture<Option<(u64, u64)>>
         });
-        let volumes = all(volumes.collect()).await;
+        all(volumes.collect()).await
+    }
+
+    /// Describes the log directories, with the given partitions or with all of them.
+    pub async fn describe_directories(
+        &self,
+        asked: Option<&BTreeSet<(TopicName, PartitionIndex)>>,
+    ) -> Vec<DirectoryMetrics> {
+        let volumes = self.measure_volumes().await;
         let (directories, config) = (self.directories.iter().zip(volumes), self.view.config());
         let mut directories: Vec<DirectoryMetrics> = directories
             .map(|(directory, volume)| DirectoryMetrics {
@@ -142,17 +160,19 @@ impl<F: Files> Replicas<F> {
             })
             .collect();
         let mut logs: Vec<(usize, TopicPartition, LogMetrics)> = Vec::new();
+        let now = self.disks.runtime().now().instant;
         for partition in self.all() {
             let (status, index, place) = (partition.status(), partition.index(), partition.directory().place);
             if status.phase == Phase::Open {
-                logs.push((place, partition.name.clone(), LogMetrics { index, bytes: status.bytes, copy_lag: None }));
+                let log = LogMetrics { index, bytes: status.bytes, copy_lag: None, loads: partition.sample_load(now) };
+                logs.push((place, partition.name.clone(), log));
             }
         }
         for ((topic, index), relocation) in self.relocations.all() {
             if let Ok(partition) = self.get(topic, index) {
                 let copy_lag = Some(partition.status().log_end.0 - relocation.end.0);
                 let name = partition.name.clone();
-                logs.push((relocation.to, name, LogMetrics { index, bytes: relocation.bytes, copy_lag }));
+                logs.push((relocation.to, name, LogMetrics { index, bytes: relocation.bytes, copy_lag, loads: None }));
             }
         }
         logs.retain(|(_, name, _)| asked.is_none_or(|asked| asked.contains(&(name.topic.clone(), name.partition))));
@@ -179,6 +199,7 @@ fn measure_partition<F: Files>(partition: &Partition<F>) -> Option<PartitionMetr
         index: partition.index(),
         is_leader: role.is_leader,
         replicas: role.replicas,
+        adding: role.adding,
         in_sync: role.in_sync,
         in_sync_min: partition.settings.load().in_sync_min.min(role.replicas),
         bytes: status.bytes,

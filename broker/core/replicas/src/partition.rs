@@ -8,6 +8,7 @@
 
 mod compact;
 mod followers;
+mod moving;
 mod queued_reads;
 mod read;
 mod relocate;
@@ -27,6 +28,8 @@ use ottla_wire::ErrorCode;
 
 pub use self::followers::Follower;
 pub(crate) use self::followers::Followers;
+pub(crate) use self::moving::Lane;
+use self::moving::Moving;
 pub(crate) use self::queued_reads::QueuedRead;
 use self::queued_reads::QueuedReads;
 pub(crate) use self::read::{Fetched, Watch};
@@ -38,6 +41,7 @@ pub use self::transactions::{Admission, FirstBatch, Guard as TransactionGuard, M
 pub use self::write::{Acks, Appended, NotWritten, Written};
 use crate::counts::TrafficCounts;
 use crate::directory::Directory;
+use crate::load::LoadMeter;
 use crate::settings::TopicSettings;
 
 /// A partition of which this node keeps a replica.
@@ -49,6 +53,8 @@ pub struct Partition<F: Files> {
     directory: ArcSwap<Directory<F>>,
     pub(crate) settings: ArcSwap<TopicSettings>,
     pub(crate) counts: Arc<TrafficCounts>,
+    pub(crate) load: LoadMeter,
+    moving: Moving,
     /// `None` before the log is opened, and after the partition is deleted or closed. Held during I/O.
     log: Lock<Option<LogState<F>>>,
     /// Its mark is the high watermark. Never held during I/O.
@@ -126,9 +132,13 @@ pub(crate) struct Role {
     pub(crate) epoch: LeaderEpoch,
     pub(crate) in_sync: usize,
     pub(crate) replicas: usize,
+    /// How many of the replicas a reassignment is adding.
+    pub(crate) adding: usize,
     /// The leader epoch since which this node has led without interruption. Records appended before it may have been
     /// truncated.
     pub(crate) led_since: LeaderEpoch,
+    /// A reassignment is adding the local replica, which is not in sync yet.
+    pub(crate) is_copying: bool,
 }
 
 impl Role {
@@ -151,7 +161,7 @@ impl Role {
 
 impl PartitionStatus {
     /// Returns the start offset of the current leader epoch, if it is known yet.
-    fn led_from(&self) -> Option<Offset> {
+    pub(crate) fn led_from(&self) -> Option<Offset> {
         let (epoch, offset) = self.led_from;
         (epoch == self.role.epoch).then_some(offset)
     }
@@ -259,6 +269,8 @@ impl<F: Files> Partition<F> {
             directory: ArcSwap::new(directory),
             settings: ArcSwap::from_pointee(settings),
             counts,
+            load: LoadMeter::new(followers.duty(), followers.since()),
+            moving: Moving::new(&followers),
             log: Lock::new(ranks::LOG, None),
             status: Watched::new(ranks::PUBLISHED_STATE, status, Offset::ZERO),
             followers: Lock::new(ranks::FOLLOWERS, followers),
@@ -363,6 +375,7 @@ impl<F: Files> Partition<F> {
         // The role is updated under the followers' lock, so that concurrent changes apply to both in the same order.
         let (role, woken) = self.followers.with(|followers| {
             change(followers);
+            self.moving.update(followers);
             let role = followers.role();
             (role, self.status.update_and_wake(|status| status.role = role).1)
         });
@@ -383,7 +396,7 @@ impl<F: Files> Partition<F> {
         });
     }
 
-    /// Returns whether a replica is in sync.
+    /// Returns whether a replica is in sync, or about to be.
     pub(crate) fn has_in_sync(&self, node: NodeId) -> bool {
         self.followers.with(|followers| followers.has_in_sync(node))
     }

@@ -114,7 +114,10 @@ impl<F: Files> Replicas<F> {
             Acks::All => !partition.is_committed(appended.last_offset, appended.led_since),
         };
         match appended {
-            Some(Ok(appended)) if !waits(&appended) => return Produced::now(Ok(appended.written)),
+            Some(Ok(appended)) if !waits(&appended) => {
+                self.record_latency(now);
+                return Produced::now(Ok(appended.written));
+            }
             Some(Err(refused)) => return Produced::now(Err(refused)),
             Some(Ok(_)) | None => {}
         }
@@ -143,16 +146,23 @@ impl<F: Files> Replicas<F> {
                 }
                 Ok(appended.written)
             };
-            match options.acks {
+            let written = match options.acks {
                 // A timeout would close the connection and lose the batches behind this one. As in Kafka, the producer
                 // is held back instead, for as long as its connection may be idle.
                 Acks::None => written.await,
                 Acks::Leader | Acks::All => {
                     before(deadline, written).await.unwrap_or_else(|| Err(ErrorCode::RequestTimedOut.into()))
                 }
-            }
+            };
+            this.record_latency(now);
+            written
         }));
         Produced { is_appended, outcome }
+    }
+
+    /// Tells the throttle of moves how long a batch took.
+    fn record_latency(&self, arrived: Now) {
+        self.moves.latencies.record(self.disks.runtime().now().instant.since(arrived.instant));
     }
 
     /// Appends on a disk thread, once the log is open.

@@ -22,7 +22,7 @@ const PIECE_BYTES: u32 = 1 << 20;
 /// A copy replaces the replica once it lacks less than this. Writes are blocked while the remainder is copied.
 const REMAINDER_BYTES: usize = 64 << 10;
 
-/// How often a throttled move checks whether it may continue.
+/// How often a throttled move checks whether its rate was raised.
 const THROTTLED: Duration = Duration::from_millis(100);
 
 type Key = (TopicId, PartitionIndex);
@@ -310,13 +310,13 @@ impl<F: Files> Replicas<F> {
 
     /// Waits until the throttle allows more copying, or the move is cancelled.
     async fn throttle_relocation(&self, key: Key, to: usize) {
-        while self.throttles.relocation.is_exceeded(self.disks.runtime().now().instant) {
+        while let Some(pause) = self.throttles.relocation.pause(self.disks.runtime().now().instant) {
             let ends = |moving: &mut Moving, _| {
                 let is_wanted = moving.wanted.get(&key).is_some_and(|relocation| relocation.to == to);
                 (moving.is_closing || !is_wanted).then_some(())
             };
             let ends = self.relocations.0.until(Offset::ZERO, ends);
-            if before(self.disks.sleep(THROTTLED), ends).await.is_some() {
+            if before(self.disks.sleep(pause.min(THROTTLED)), ends).await.is_some() {
                 return;
             }
         }

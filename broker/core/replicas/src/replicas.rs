@@ -29,6 +29,7 @@ use crate::cleaner::Schedule;
 use crate::counts::TrafficCounts;
 use crate::directory::{Directory, FoundDirectory, SILENCE_MAX};
 use crate::fetcher::Fetchers;
+use crate::moves::Moves;
 use crate::new_leaderships::NewLeaderships;
 use crate::partition::{Followers, Partition, Phase};
 use crate::refusal_log::RefusalLog;
@@ -76,6 +77,7 @@ pub struct Replicas<F: Files> {
     /// The requested directories of replicas that do not exist yet.
     preferred: Lock<BTreeMap<TopicPartition, usize>>,
     pub(crate) throttles: Throttles,
+    pub(crate) moves: Moves,
     pub(crate) wall_clock: Arc<WallClock>,
     pub(crate) cleaner: Lock<Schedule<F>>,
 }
@@ -109,6 +111,7 @@ impl<F: Files> Replicas<F> {
             directories.into_iter().enumerate().map(|(place, found)| Arc::new(Directory::new(place, found)));
         let throttles = Throttles::default();
         throttles.configure(&view.config());
+        let moves = Moves::new(&view.config(), disks.runtime().now().instant);
         Replicas {
             files,
             volumes,
@@ -133,6 +136,7 @@ impl<F: Files> Replicas<F> {
             relocations: Relocations::new(),
             preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
             throttles,
+            moves,
             wall_clock: Arc::default(),
             cleaner: Lock::new(ranks::TABLE, Schedule::new()),
         }
@@ -230,7 +234,7 @@ impl<F: Files> Replicas<F> {
                 let opening = partitions.iter().filter(|one| one.status().phase == Phase::Opening).count();
                 if opening == left {
                     let directory = self.directories[place].path.display();
-                    tracing::error!(%directory, logs = left, "the disk hangs; starting while requests for these logs wait");
+                    tracing::error!(%directory, partitions = left, "the disk hangs; starting while requests for these logs wait");
                     return;
                 }
                 left = opening;
@@ -263,6 +267,9 @@ impl<F: Files> Replicas<F> {
     ) -> Option<Arc<Partition<F>>> {
         let partition = self.place(config, image, topic, index, described)?;
         self.check_assigned(image, topic.id, &partition, described);
+        if let Some(rate_max) = described.move_rate_max.and_then(|_| partition.census().rate_max) {
+            self.moves.limit(rate_max);
+        }
         Some(partition)
     }
 

@@ -1,14 +1,17 @@
 //! Limits the rate of replication, so that moving partitions does not slow down clients (KIP-73).
 //!
-//! Copied bytes are a debt that shrinks at the configured rate. Nothing is copied while there is debt.
+//! Copied bytes are a debt that shrinks at the configured rate. Copying pauses while there is too much debt.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_config::BrokerConfig;
-use ottla_vocabulary::Instant;
+use ottla_vocabulary::{Duration, Instant};
 use ottla_waiting::{Lock, ranks};
 
-/// The throttles of a broker.
+/// Copying may be this far ahead of its rate. Otherwise timers and round trips would keep it below the rate.
+const BURST: Duration = Duration::from_millis(50);
+
+/// The throttles that Kafka's configuration keys control.
 #[derive(Debug, Default)]
 pub(crate) struct Throttles {
     /// Limits what this broker sends to followers.
@@ -24,6 +27,7 @@ pub(crate) struct Throttles {
 pub(crate) struct Throttle {
     /// Bytes per second; `i64::MAX` or more means unlimited.
     rate: AtomicU64,
+    bytes: AtomicU64,
     debt: Lock<Debt>,
 }
 
@@ -38,42 +42,69 @@ impl Throttles {
     /// Applies the configured rates.
     pub(crate) fn configure(&self, config: &BrokerConfig) {
         let replication = &config.replication;
-        self.leader.rate.store(replication.leader_rate_max, Ordering::Relaxed);
-        self.follower.rate.store(replication.follower_rate_max, Ordering::Relaxed);
-        self.relocation.rate.store(replication.relocation_rate_max, Ordering::Relaxed);
+        self.leader.set_rate(replication.leader_rate_max);
+        self.follower.set_rate(replication.follower_rate_max);
+        self.relocation.set_rate(replication.relocation_rate_max);
     }
 }
 
 impl Default for Throttle {
     fn default() -> Throttle {
         let debt = Debt { bytes: 0, at: Instant::from_millis(0) };
-        Throttle { rate: AtomicU64::new(u64::MAX), debt: Lock::new(ranks::TABLE, debt) }
+        Throttle { rate: AtomicU64::new(u64::MAX), bytes: AtomicU64::new(0), debt: Lock::new(ranks::TABLE, debt) }
     }
 }
 
 impl Throttle {
-    /// Returns whether copying must pause.
-    pub(crate) fn is_exceeded(&self, now: Instant) -> bool {
-        self.rate().is_some_and(|rate| self.debt.with(|debt| 0 < debt.left(rate, now)))
+    /// Returns how long copying must pause, if it must.
+    pub(crate) fn pause(&self, now: Instant) -> Option<Duration> {
+        let rate = self.rate()?;
+        let excess = self.debt.with(|debt| debt.left(rate, now)).saturating_sub(bytes_in(BURST, rate));
+        let millis = excess.saturating_mul(1000).checked_div(rate).unwrap_or(u64::MAX);
+        (0 < excess).then(|| Duration::from_millis(millis.saturating_add(1)))
     }
 
     /// Notes that bytes were copied.
     pub(crate) fn on_copied(&self, bytes: u64, now: Instant) {
-        if let Some(rate) = self.rate().filter(|_| 0 < bytes) {
-            self.debt.with(|debt| *debt = Debt { bytes: debt.left(rate, now).saturating_add(bytes), at: now });
+        if bytes == 0 {
+            return;
+        }
+        self.bytes.fetch_add(bytes, Ordering::Relaxed);
+        if let Some(rate) = self.rate() {
+            let add = |debt: &Debt| Debt { bytes: debt.left(rate, now).saturating_add(bytes), at: now.max(debt.at) };
+            self.debt.with(|debt| *debt = add(debt));
         }
     }
 
-    fn rate(&self) -> Option<u64> {
+    /// Returns the bytes that were copied since startup.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes.load(Ordering::Relaxed)
+    }
+
+    /// Returns the most that one step should copy, so that a low rate does not alternate bursts and long pauses.
+    pub(crate) fn step_bytes(&self) -> u64 {
+        self.rate().map_or(u64::MAX, |rate| bytes_in(2 * BURST, rate))
+    }
+
+    /// Returns the bytes per second, unless they are unlimited.
+    pub(crate) fn rate(&self) -> Option<u64> {
         Some(self.rate.load(Ordering::Relaxed)).filter(|rate| *rate < i64::MAX as u64)
+    }
+
+    pub(crate) fn set_rate(&self, rate: u64) {
+        self.rate.store(rate, Ordering::Relaxed);
     }
 }
 
 impl Debt {
     fn left(&self, rate: u64, now: Instant) -> u64 {
-        let millis = u64::try_from(now.since(self.at).as_millis()).unwrap_or(u64::MAX);
-        self.bytes.saturating_sub(rate.saturating_mul(millis) / 1000)
+        self.bytes.saturating_sub(bytes_in(now.since(self.at), rate))
     }
+}
+
+/// Returns the bytes that a rate allows in some time.
+fn bytes_in(time: Duration, rate: u64) -> u64 {
+    u64::try_from(time.as_nanos().saturating_mul(rate.into()) / 1_000_000_000).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]
@@ -84,18 +115,26 @@ mod tests {
     fn copied_bytes_are_paid_off_over_time() {
         let (throttle, at) = (Throttle::default(), Instant::from_millis);
         throttle.on_copied(u64::MAX, at(0));
-        assert!(!throttle.is_exceeded(at(0)), "without a rate there is no debt");
-        throttle.rate.store(1000, Ordering::Relaxed);
-        assert!(!throttle.is_exceeded(at(5)));
+        assert_eq!(throttle.pause(at(0)), None, "without a rate there is no debt");
+        throttle.set_rate(1000);
+        assert_eq!(throttle.pause(at(5)), None);
         throttle.on_copied(3000, at(10));
         throttle.on_copied(1000, at(1010));
-        assert!(throttle.is_exceeded(at(4009)));
-        assert!(!throttle.is_exceeded(at(4010)));
+        assert_eq!(throttle.pause(at(3900)), Some(Duration::from_millis(61)));
+        assert_eq!(throttle.pause(at(3960)), None);
         throttle.on_copied(1 << 40, at(5000));
-        throttle.rate.store(1 << 40, Ordering::Relaxed);
-        assert!(!throttle.is_exceeded(at(6000)), "another rate holds at once");
-        throttle.rate.store(0, Ordering::Relaxed);
+        throttle.set_rate(1 << 40);
+        assert_eq!(throttle.pause(at(6000)), None, "another rate holds at once");
+        throttle.set_rate(0);
         throttle.on_copied(1, at(6000));
-        assert!(throttle.is_exceeded(at(1 << 40)), "a rate of 0 stops everything");
+        assert!(throttle.pause(at(1 << 40)).is_some(), "a rate of 0 stops everything");
+    }
+
+    #[test]
+    fn steps_shorter_than_a_millisecond_pay_too() {
+        let throttle = Throttle::default();
+        throttle.set_rate(1_000_000);
+        (0..10_000).for_each(|step| throttle.on_copied(100, Instant { nanos: step * 100_000 }));
+        assert_eq!(throttle.pause(Instant::from_millis(1000)), None);
     }
 }

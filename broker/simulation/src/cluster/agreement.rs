@@ -64,6 +64,11 @@ impl Agreement {
         self.images.last_key_value().map(|(_, image)| image)
     }
 
+    /// Iterates over the published images that are newer than an offset, the oldest first.
+    pub(super) fn images_after(&self, end: Offset) -> impl Iterator<Item = &Arc<Image>> {
+        self.images.range(Offset(end.0 + 1)..).map(|(_, image)| image)
+    }
+
     /// Returns the offset after the last committed record of a partition.
     pub(super) fn committed_end(&self, partition: i32) -> i64 {
         self.partitions.get(&PartitionIndex(partition)).map_or(0, Committed::end)

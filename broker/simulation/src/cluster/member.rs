@@ -40,6 +40,7 @@ const VOTES: &str = "/data/__cluster_metadata-0/quorum-state";
 
 pub(super) struct Member {
     pub(super) id: i32,
+    properties: String,
     config: BrokerConfig,
     pub(super) disk: SimulatedDisk,
     pub(super) runtime: Simulated,
@@ -47,7 +48,7 @@ pub(super) struct Member {
     pub(super) apis: Option<Arc<Apis<SimulatedDisk>>>,
     opening: Option<Outcome<Result<Arc<Node<SimulatedDisk>>, BootError>>>,
     entering: Option<Outcome<Result<(), BootError>>>,
-    /// Ready when the process has ended by itself, because its disks failed.
+    /// Ready when the process has ended by itself, because its disks failed or it was told to stop.
     failing: Option<Outcome<()>>,
     is_serving: bool,
     pub(super) is_frozen: bool,
@@ -90,7 +91,8 @@ pub(super) fn all(
         .map(|id| {
             let is_controller = id <= layout.controllers as i32;
             let is_broker = if layout.is_combined { id <= layout.brokers as i32 } else { !is_controller };
-            let config = config(id, is_broker, is_controller, &controllers, layout);
+            let properties = properties(id, is_broker, is_controller, &controllers, layout);
+            let config = load(&properties);
             let runtime = Simulated::preempting(random.number());
             runtime.pass(now.instant);
             runtime.set_wall(now.wall);
@@ -102,6 +104,7 @@ pub(super) fn all(
             let disk = formatted(&config, voters, random, now);
             Member {
                 id,
+                properties,
                 config,
                 disk,
                 runtime,
@@ -129,7 +132,7 @@ fn formatted(config: &BrokerConfig, voters: InitialVoters, random: &mut Random, 
     disk
 }
 
-fn config(id: i32, is_broker: bool, is_controller: bool, controllers: &[i32], layout: Layout) -> BrokerConfig {
+fn properties(id: i32, is_broker: bool, is_controller: bool, controllers: &[i32], layout: Layout) -> String {
     let (voting, replicas) = (layout.voting, layout.brokers.min(3));
     let roles = [(is_broker, "broker"), (is_controller, "controller")];
     let roles: Vec<&str> = roles.into_iter().filter(|(is, _)| *is).map(|(_, role)| role).collect();
@@ -154,7 +157,7 @@ fn config(id: i32, is_broker: bool, is_controller: bool, controllers: &[i32], la
         }
     };
     let session_ms = super::consumers::SESSION.as_millis();
-    let text = format!(
+    format!(
         "process.roles={}\nnode.id={id}\nlisteners={}\ncontroller.listener.names=CONTROLLER\n{quorum}\n\
          log.dirs={},{}\ncontroller.quorum.fetch.max.bytes=1000\noffsets.topic.replication.factor={replicas}\n\
          offsets.topic.num.partitions=2\ntransaction.state.log.replication.factor={replicas}\n\
@@ -168,8 +171,11 @@ fn config(id: i32, is_broker: bool, is_controller: bool, controllers: &[i32], la
         listeners.join(","),
         DIRECTORIES[0],
         DIRECTORIES[1]
-    );
-    let properties = Properties::parse(&text).expect("the simulator's properties have no bad escape");
+    )
+}
+
+fn load(text: &str) -> BrokerConfig {
+    let properties = Properties::parse(text).expect("the simulator's properties have no bad escape");
     BrokerConfig::load(&properties).expect("the simulator's configuration is valid").0
 }
 
@@ -202,6 +208,19 @@ impl Member {
             network: Arc::new(Endpoint { from: self.id, network: Arc::clone(&self.network) }),
         };
         self.opening = Some(self.runtime.start(Node::open(setup)));
+    }
+
+    pub(super) fn configure(&mut self, lines: &str) {
+        self.properties = format!("{}{lines}\n", self.properties);
+        self.config = load(&self.properties);
+    }
+
+    pub(super) fn stop(&mut self) {
+        let Some(node) = self.apis.as_ref().map(|apis| Arc::clone(apis.node())) else { return };
+        self.is_serving = false;
+        self.failing = Some(self.runtime.start(async move {
+            let _closed = node.stop(LEAVE_MAX).await;
+        }));
     }
 
     pub(super) fn end(&mut self, death: Death, seed: u64) {

@@ -55,6 +55,8 @@ pub struct Faults {
     pub held: u64,
     /// A request is delivered a second time, up to a minute later.
     pub repeated: u64,
+    /// Whether latency has none of its usual outliers, for tests that measure it.
+    pub is_steady: bool,
 }
 
 /// The maximum delay of a held or repeated request.
@@ -139,7 +141,11 @@ impl SimulatedNetwork {
 
     /// Draws a latency: usually a few milliseconds, sometimes up to 300.
     fn delay(&mut self) -> Duration {
-        let millis = if self.random.percent(5) { self.random.below(300) } else { self.random.below(4) };
+        let millis = if !self.faults.is_steady && self.random.percent(5) {
+            self.random.below(300)
+        } else {
+            self.random.below(4)
+        };
         Duration::from_millis(millis)
     }
 

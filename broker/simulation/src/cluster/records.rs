@@ -85,9 +85,23 @@ impl Ledger {
     /// # Errors
     /// When the nodes contradict each other.
     pub fn reassign(cluster: &mut Cluster, asked: usize, partition: i32, to: Option<Vec<i32>>) -> Kept<bool> {
+        Ledger::reassign_throttled(cluster, asked, (TOPIC, partition), to, 0)
+    }
+
+    /// Like [`Ledger::reassign`], for any topic and with a bound in bytes per second; 0 for none.
+    ///
+    /// # Errors
+    /// When the nodes contradict each other.
+    pub fn reassign_throttled(
+        cluster: &mut Cluster,
+        asked: usize,
+        (topic, partition): (&str, i32),
+        to: Option<Vec<i32>>,
+        move_rate_max: i64,
+    ) -> Kept<bool> {
         let partition = ReassignablePartition { partition_index: partition, replicas: to.map(Into::into) };
-        let topic = ReassignableTopic { name: TOPIC.into(), partitions: vec![partition].into() };
-        let request = AlterPartitionReassignmentsRequest { topics: vec![topic].into(), ..Default::default() };
+        let topics = vec![ReassignableTopic { name: topic.into(), partitions: vec![partition].into() }].into();
+        let request = AlterPartitionReassignmentsRequest { topics, move_rate_max, ..Default::default() };
         let Some(bytes) = cluster.ask(asked, &request, 1, 1000)? else { return Ok(false) };
         let response: AlterPartitionReassignmentsResponse<'_> = cluster.read(&bytes, 1)?;
         let reported = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests fail by panicking and print their figures")]
 
+mod balancing;
 mod configs;
 mod coordinators;
 mod directories;
@@ -9,6 +10,7 @@ mod disks;
 mod fencing;
 mod forwarding;
 mod history;
+mod moves;
 mod mutants;
 mod nearest;
 mod quorum;

@@ -50,6 +50,7 @@ fn reassign(world: &mut World, topic: &'static str, to: Option<Vec<i32>>, allows
         timeout_ms: 1000,
         allow_replication_factor_change: allows_factor_change,
         topics: vec![topic].into(),
+        ..Default::default()
     };
     let bytes = world.ask(&request, 1);
     let response = read::<AlterPartitionReassignmentsResponse<'_>>(&bytes, 1);

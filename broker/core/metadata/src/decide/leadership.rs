@@ -4,6 +4,7 @@
 //! PartitionChangeRecord, or none if nothing changes.
 
 use std::collections::BTreeSet;
+use std::num::NonZeroU64;
 
 use ottla_vocabulary::{NodeId, PartitionIndex, Uuid};
 use ottla_wire::PartitionChangeRecord;
@@ -68,6 +69,8 @@ pub struct Assignment {
     pub removing: Vec<NodeId>,
     /// The replicas that the reassignment adds.
     pub adding: Vec<NodeId>,
+    /// The upper bound in bytes per second for copying to the added replicas.
+    pub rate_max: Option<NonZeroU64>,
 }
 
 impl<'a> PartitionChange<'a> {
@@ -92,6 +95,7 @@ impl<'a> PartitionChange<'a> {
                 replicas: partition.replicas.clone(),
                 removing: partition.removing.clone(),
                 adding: partition.adding.clone(),
+                rate_max: partition.move_rate_max,
             },
             recovery: partition.recovery,
             elr: partition.elr.clone(),
@@ -195,7 +199,7 @@ impl<'a> PartitionChange<'a> {
     /// reassignment that lowers the replication factor waits for all remaining replicas, so that the number of copies
     /// does not drop below the target.
     fn complete_reassignment(&mut self) {
-        let Assignment { replicas, removing, adding } = &self.assignment;
+        let Assignment { replicas, removing, adding, .. } = &self.assignment;
         if removing.is_empty() && adding.is_empty() {
             return;
         }
@@ -294,6 +298,9 @@ impl<'a> PartitionChange<'a> {
         }
         if self.assignment.adding != self.partition.adding {
             record.adding_replicas = Some(ids(&self.assignment.adding));
+        }
+        if !self.assignment.adding.is_empty() && self.assignment.rate_max != self.partition.move_rate_max {
+            record.move_rate_max = crate::image::partition::rate_code(self.assignment.rate_max);
         }
     }
 

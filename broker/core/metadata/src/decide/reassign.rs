@@ -5,6 +5,7 @@
 //! metadata log therefore holds all progress, and any controller can continue the reassignment.
 
 use std::collections::BTreeSet;
+use std::num::NonZeroU64;
 
 use ottla_vocabulary::{NodeId, PartitionIndex};
 use ottla_wire::ErrorCode;
@@ -23,6 +24,8 @@ pub struct Reassignment<'a> {
     pub index: PartitionIndex,
     /// The replicas, the preferred leader first. `None` cancels the reassignment that is in progress.
     pub replicas: Option<Vec<NodeId>>,
+    /// The upper bound in bytes per second for copying to the new replicas.
+    pub rate_max: Option<NonZeroU64>,
 }
 
 /// Begins or cancels reassignments. The reply has one result for each, in order.
@@ -64,7 +67,7 @@ fn reassign(
             }
             let mut change = PartitionChange::new(context, topic, index, partition);
             change.election = Election::Online;
-            change.assignment = towards(partition, target);
+            change.assignment = Assignment { rate_max: asked.rate_max, ..towards(partition, target) };
             change.isr.retain(|replica| change.assignment.replicas.contains(replica));
             Ok(change.record())
         }
@@ -85,7 +88,7 @@ fn towards(partition: &Partition, target: &[NodeId]) -> Assignment {
     // A cancellation removes these again. None of them is also being removed, or Apache Kafka's controllers would wait
     // for it forever.
     let added: BTreeSet<NodeId> = target.iter().filter(|replica| !original.contains(replica)).copied().collect();
-    Assignment { replicas, removing, adding: added.into_iter().collect() }
+    Assignment { replicas, removing, adding: added.into_iter().collect(), rate_max: None }
 }
 
 /// Reverts to the replicas before the reassignment.

@@ -1,5 +1,7 @@
 //! One partition as the metadata log describes it: its replicas, its leader and its ISR.
 
+use std::num::NonZeroU64;
+
 use ottla_vocabulary::{LeaderEpoch, NodeId, Uuid};
 use ottla_wire::{Array, PartitionChangeRecord, PartitionRecord};
 
@@ -47,6 +49,8 @@ pub struct Partition {
     pub removing: Vec<NodeId>,
     /// The replicas that the reassignment adds.
     pub adding: Vec<NodeId>,
+    /// The upper bound in bytes per second for copying to the added replicas. It ends with the reassignment.
+    pub move_rate_max: Option<NonZeroU64>,
     /// The leader; `None` if no replica can lead.
     pub leader: Option<NodeId>,
     /// The leader's recovery state after an unclean election.
@@ -129,6 +133,7 @@ impl Partition {
             isr: nodes(&record.isr),
             removing: nodes(&record.removing_replicas),
             adding: nodes(&record.adding_replicas),
+            move_rate_max: rate(record.move_rate_max),
             leader: leader(record.leader),
             recovery: LeaderRecovery::from_code(record.leader_recovery_state)?,
             leader_epoch: LeaderEpoch(record.leader_epoch),
@@ -159,6 +164,7 @@ impl Partition {
             directories: directories.into(),
             eligible_leader_replicas: eligible(&self.elr),
             last_known_elr: eligible(&self.last_known_elr),
+            move_rate_max: rate_code(self.move_rate_max),
         }
     }
 
@@ -177,6 +183,11 @@ impl Partition {
         merge(&mut changed.adding, &record.adding_replicas);
         merge(&mut changed.elr, &record.eligible_leader_replicas);
         merge(&mut changed.last_known_elr, &record.last_known_elr);
+        if changed.adding.is_empty() {
+            changed.move_rate_max = None;
+        } else if record.move_rate_max != NO_RATE_CHANGE {
+            changed.move_rate_max = rate(record.move_rate_max);
+        }
         changed.directories = match &record.directories {
             Some(recorded) => directories(recorded, changed.replicas.len())?,
             None if changed.replicas.len() == self.directories.len() => self.directories.clone(),
@@ -198,6 +209,17 @@ impl Partition {
 pub(crate) const NO_LEADER_CHANGE: i32 = -2;
 /// The value in a PartitionChangeRecord that leaves the recovery state unchanged.
 pub(crate) const NO_RECOVERY_CHANGE: i8 = -1;
+/// The value in a PartitionChangeRecord that leaves the bound for the rate unchanged.
+const NO_RATE_CHANGE: i64 = -1;
+
+fn rate(code: i64) -> Option<NonZeroU64> {
+    u64::try_from(code).ok().and_then(NonZeroU64::new)
+}
+
+/// Returns a bound for the rate as records have it: 0 for none.
+pub(crate) fn rate_code(rate: Option<NonZeroU64>) -> i64 {
+    rate.map_or(0, |rate| i64::try_from(rate.get()).unwrap_or(i64::MAX))
+}
 
 fn leader(id: i32) -> Option<NodeId> {
     (0 <= id).then_some(NodeId(id))
@@ -246,6 +268,19 @@ mod tests {
         assert_eq!(partition.changed(&wrong), None, "two replicas need two directories");
         let unknown = PartitionChangeRecord { leader_recovery_state: 7, ..Default::default() };
         assert_eq!(partition.changed(&unknown), None);
+    }
+
+    #[test]
+    fn the_bound_for_the_rate_ends_with_the_reassignment() {
+        let adding =
+            |nodes: Vec<i32>| PartitionChangeRecord { adding_replicas: Some(nodes.into()), ..Default::default() };
+        let moving =
+            Partition::default().changed(&PartitionChangeRecord { move_rate_max: 9, ..adding(vec![2]) }).unwrap();
+        let elected = moving.changed(&PartitionChangeRecord { leader: 1, ..Default::default() }).unwrap();
+        let features = Features { metadata_version: Some(MetadataVersion::LATEST), ..Features::default() };
+        let restored = Partition::from_record(&elected.to_record(Uuid::ONE, 0, &features)).unwrap();
+        assert_eq!(restored.move_rate_max, NonZeroU64::new(9));
+        assert_eq!(restored.changed(&adding(vec![])).unwrap().move_rate_max, None);
     }
 
     #[test]

@@ -384,7 +384,7 @@ impl Controller {
         let index = PartitionIndex(index.parse().expect("a partition"));
         let replicas =
             command.option("to").map(|to| to.split('+').filter_map(|id| id.parse().ok()).map(NodeId).collect());
-        let one = reassign::Reassignment { topic, index, replicas };
+        let one = reassign::Reassignment { topic, index, replicas, rate_max: None };
         let asked = if command.has("twice") { vec![one.clone(), one] } else { vec![one] };
         let replies =
             self.decide(|context, _, _| reassign::decide_reassign(context, &asked, !command.has("same-factor")));

@@ -4,6 +4,8 @@
 //! AlterPartition request (KIP-497), and those about to be proposed. So every replica that the controller may elect has all
 //! committed records.
 
+mod added;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_metadata::decide::alter_partition::{Altered, InSync};
@@ -11,6 +13,7 @@ use ottla_metadata::image::{LeaderRecovery, Partition as Described};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
 use ottla_wire::ErrorCode;
 
+pub(super) use self::added::Account;
 use super::{PartitionRequest, Role};
 
 /// A replica that fetches.
@@ -40,6 +43,7 @@ pub(crate) struct Followers {
     /// The leader epoch since which this node has led without interruption.
     led_since: LeaderEpoch,
     progress: BTreeMap<NodeId, Progress>,
+    accounts: BTreeMap<NodeId, Account>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -68,6 +72,7 @@ impl Followers {
             joining: BTreeSet::new(),
             committed: Offset::ZERO,
             progress: BTreeMap::new(),
+            accounts: BTreeMap::new(),
         }
     }
 
@@ -79,6 +84,7 @@ impl Followers {
         if described.leader_epoch != self.described.leader_epoch {
             (self.progress, self.since) = (BTreeMap::new(), now);
             self.joining.clear();
+            self.accounts.clear();
             self.committed = Offset::ZERO;
             // If two changes arrive together, the first may have made another broker the leader.
             let goes_on = self.described.leader == Some(self.own)
@@ -96,6 +102,7 @@ impl Followers {
         // lagging.
         self.progress.retain(|node, _| described.replicas.contains(node));
         self.joining.retain(|node| described.replicas.contains(node));
+        self.accounts.retain(|node, _| described.adding.contains(node));
     }
 
     /// Handles a fetch, when the leader's log ends at `log_end`. Fetches with another leader epoch are ignored.
@@ -221,9 +228,9 @@ impl Followers {
             Ok(altered) => {
                 (self.asked, self.is_waiting) = (None, false);
                 if self.described.partition_epoch < altered.partition_epoch {
-                    // AlterPartition responses do not contain the replicas.
-                    let replicas = std::mem::take(&mut self.described.replicas);
-                    self.described = ottla_metadata::image::Partition { replicas, ..altered.clone() };
+                    // AlterPartition responses do not contain the replicas and their reassignment.
+                    let Described { replicas, adding, move_rate_max, .. } = std::mem::take(&mut self.described);
+                    self.described = Described { replicas, adding, move_rate_max, ..altered.clone() };
                 }
             }
             // Nothing was changed.
@@ -256,9 +263,10 @@ impl Followers {
         starts.fold(own, Offset::min)
     }
 
-    /// Returns whether a replica is in sync.
+    /// Returns whether a replica is in the maximal ISR.
     pub(crate) fn has_in_sync(&self, node: NodeId) -> bool {
-        self.described.isr.contains(&node)
+        let is_asked = self.asked.iter().flatten().any(|(asked, _)| *asked == node);
+        self.described.isr.contains(&node) || is_asked || self.joining.contains(&node)
     }
 
     /// Returns this node's role for the partition.
@@ -269,7 +277,9 @@ impl Followers {
             epoch: self.described.leader_epoch,
             in_sync: self.described.isr.len(),
             replicas: self.described.replicas.len(),
+            adding: self.described.adding.len(),
             led_since: self.led_since,
+            is_copying: self.is_copying(self.own),
         }
     }
 }

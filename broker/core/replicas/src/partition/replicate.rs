@@ -101,6 +101,9 @@ impl<F: Files> Partition<F> {
                     recovery_points.reset_to(&self.name, log, start, now)?;
                 }
                 state.rolled |= log.append_replicated(copied.records, now)?;
+                if !copied.records.is_empty() {
+                    self.load.on_appended(copied.records.len());
+                }
                 log.advance_high_watermark(copied.high_watermark);
                 if log.log_start() < copied.log_start {
                     log.advance_log_start(copied.log_start.min(log.log_end()))?;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::{AppendError, DeleteRecordsError, FileError, Files, NewBatch, Origin, ProducerRefusal};
 use ottla_records::validate::Problem;
-use ottla_records::{BatchError, Decompressor, ProduceRules, Refusal, Rejection, validate_produce};
+use ottla_records::{BatchError, Decompressor, HEADER_BYTES, ProduceRules, Refusal, Rejection, validate_produce};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Now, Offset, Timestamp, TopicPartition};
 use ottla_waiting::backlog::Waiting;
 use ottla_waiting::{Disks, Work};
@@ -151,7 +151,7 @@ impl<F: Files> Partition<F> {
         Appender { origin, acks, led_since, admission }: Appender,
         now: Now,
     ) -> Result<(Appended, u64), NotWritten> {
-        let settings = self.settings.load();
+        let (settings, bytes) = (self.settings.load(), HEADER_BYTES + batch.records.len());
         let (appended, is_due, write_back, woken) = self.log.with(|slot| {
             let status = self.status();
             let role = status.role;
@@ -182,6 +182,7 @@ impl<F: Files> Partition<F> {
             let written = Written { base_offset: appended.base_offset, append_time, log_start };
             // A duplicate batch is acknowledged like the original, which may not be committed yet.
             let records = if appended.duplicate_of.is_some() { 0 } else { batch.header.records_count as u64 };
+            self.load.on_appended(if records == 0 { 0 } else { bytes });
             let (is_due, woken) = self.show(state);
             // The batch is already in the log, so returning an error would make the producer send it again.
             let write_back = state.log.begin_write_back().unwrap_or_else(|error| {

@@ -98,7 +98,7 @@ impl<F: Files> Replicas<F> {
     fn set_aside(&self, directory: &Path, partition: &TopicPartition) -> Result<(), FileError> {
         let folder = directory.join(partition.to_string());
         let stray = directory.join(stray_folder(partition, self.entropy.uuid()));
-        tracing::warn!(folder = %folder.display(), stray = %stray.display(), "renaming the folder of a partition that is not in the metadata");
+        tracing::warn!(from = %folder.display(), to = %stray.display(), "renaming the folder of a partition that is not in the metadata");
         self.files.rename(&folder, &stray)
     }
 

@@ -128,6 +128,11 @@ pub struct Field {
 }
 
 impl Field {
+    /// Returns whether the field is an extension of Ottla's, which Kafka does not have.
+    pub fn is_extension(&self) -> bool {
+        self.tag.is_some_and(|(tag, _)| 10_000 <= tag)
+    }
+
     /// Returns the versions in which the field is tagged.
     pub fn tagged(&self) -> Versions {
         self.tag.map_or(Versions::NONE, |(_, versions)| versions)

@@ -33,6 +33,8 @@ pub struct PartitionChangeRecord<'a> {
     pub eligible_leader_replicas: Option<Array<'a, i32>>,
     /// Versions 2+, tag 7 in 2+, null in 2+, default null; a brokerId.
     pub last_known_elr: Option<Array<'a, i32>>,
+    /// Versions 0+, tag 10000 in 0+, default -1.
+    pub move_rate_max: i64,
 }
 
 impl Default for PartitionChangeRecord<'_> {
@@ -49,6 +51,7 @@ impl Default for PartitionChangeRecord<'_> {
             directories: None,
             eligible_leader_replicas: None,
             last_known_elr: None,
+            move_rate_max: -1,
         }
     }
 }
@@ -67,6 +70,7 @@ impl<'a> Element<'a> for PartitionChangeRecord<'a> {
             directories: None,
             eligible_leader_replicas: None,
             last_known_elr: None,
+            move_rate_max: -1,
         };
         reader.tags(|tag, reader| {
             match tag {
@@ -79,6 +83,7 @@ impl<'a> Element<'a> for PartitionChangeRecord<'a> {
                 8 if form.version >= 1 => value.directories = reader.nullable_array(form)?,
                 6 if form.version >= 2 => value.eligible_leader_replicas = reader.nullable_array(form)?,
                 7 if form.version >= 2 => value.last_known_elr = reader.nullable_array(form)?,
+                10000 => value.move_rate_max = reader.int64()?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -131,6 +136,12 @@ impl<'a> Element<'a> for PartitionChangeRecord<'a> {
         }
         if form.version >= 1 && self.directories.is_some() {
             tags.field(8, |writer| writer.nullable_array(self.directories.as_ref(), form))?;
+        }
+        if self.move_rate_max != -1 {
+            tags.field(10000, |writer| {
+                writer.int64(self.move_rate_max);
+                Ok(())
+            })?;
         }
         Ok(())
     }

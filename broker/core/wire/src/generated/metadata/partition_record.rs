@@ -33,6 +33,8 @@ pub struct PartitionRecord<'a> {
     pub eligible_leader_replicas: Option<Array<'a, i32>>,
     /// Versions 2+, tag 2 in 2+, null in 2+, default null; a brokerId.
     pub last_known_elr: Option<Array<'a, i32>>,
+    /// Versions 0+, tag 10000 in 0+.
+    pub move_rate_max: i64,
 }
 
 impl Default for PartitionRecord<'_> {
@@ -51,6 +53,7 @@ impl Default for PartitionRecord<'_> {
             directories: Array::default(),
             eligible_leader_replicas: None,
             last_known_elr: None,
+            move_rate_max: 0,
         }
     }
 }
@@ -71,12 +74,14 @@ impl<'a> Element<'a> for PartitionRecord<'a> {
             directories: if form.version >= 1 { reader.array(form)? } else { Array::default() },
             eligible_leader_replicas: None,
             last_known_elr: None,
+            move_rate_max: 0,
         };
         reader.tags(|tag, reader| {
             match tag {
                 0 => value.leader_recovery_state = reader.int8()?,
                 1 if form.version >= 2 => value.eligible_leader_replicas = reader.nullable_array(form)?,
                 2 if form.version >= 2 => value.last_known_elr = reader.nullable_array(form)?,
+                10000 => value.move_rate_max = reader.int64()?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -117,6 +122,12 @@ impl<'a> Element<'a> for PartitionRecord<'a> {
         }
         if form.version >= 2 && self.last_known_elr.is_some() {
             tags.field(2, |writer| writer.nullable_array(self.last_known_elr.as_ref(), form))?;
+        }
+        if self.move_rate_max != 0 {
+            tags.field(10000, |writer| {
+                writer.int64(self.move_rate_max);
+                Ok(())
+            })?;
         }
         Ok(())
     }

@@ -13,22 +13,31 @@ pub struct AlterPartitionReassignmentsRequest<'a> {
     pub allow_replication_factor_change: bool,
     /// Versions 0+.
     pub topics: Array<'a, ReassignableTopic<'a>>,
+    /// Versions 0+, tag 10000 in 0+.
+    pub move_rate_max: i64,
 }
 
 impl Default for AlterPartitionReassignmentsRequest<'_> {
     fn default() -> Self {
-        Self { timeout_ms: 60000, allow_replication_factor_change: true, topics: Array::default() }
+        Self { timeout_ms: 60000, allow_replication_factor_change: true, topics: Array::default(), move_rate_max: 0 }
     }
 }
 
 impl<'a> Element<'a> for AlterPartitionReassignmentsRequest<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             timeout_ms: reader.int32()?,
             allow_replication_factor_change: if form.version >= 1 { reader.bool()? } else { true },
             topics: reader.array(form)?,
+            move_rate_max: 0,
         };
-        reader.skip_tags()?;
+        reader.tags(|tag, reader| {
+            match tag {
+                10000 => value.move_rate_max = reader.int64()?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(value)
     }
 
@@ -40,7 +49,13 @@ impl<'a> Element<'a> for AlterPartitionReassignmentsRequest<'a> {
             return Err(form.lacks("AlterPartitionReassignmentsRequest", "AllowReplicationFactorChange"));
         }
         writer.array(&self.topics, form)?;
-        writer.unsigned_varint(0);
+        let mut tags = writer.tags();
+        if self.move_rate_max != 0 {
+            tags.field(10000, |writer| {
+                writer.int64(self.move_rate_max);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

@@ -9,19 +9,27 @@ use crate::{Array, Message, Reader, WireError, Writer, element::Element, form::F
 pub struct DescribeLogDirsRequest<'a> {
     /// Versions 0+, null in 0+.
     pub topics: Option<Array<'a, DescribableLogDirTopic<'a>>>,
+    /// Versions 2+, tag 10000 in 2+, ignorable.
+    pub include_load: bool,
 }
 
 impl Default for DescribeLogDirsRequest<'_> {
     fn default() -> Self {
-        Self { topics: Some(Array::default()) }
+        Self { topics: Some(Array::default()), include_load: false }
     }
 }
 
 impl<'a> Element<'a> for DescribeLogDirsRequest<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self { topics: reader.nullable_array(form)? };
+        let mut value = Self { topics: reader.nullable_array(form)?, include_load: false };
         if form.flexible {
-            reader.skip_tags()?;
+            reader.tags(|tag, reader| {
+                match tag {
+                    10000 => value.include_load = reader.bool()?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })?;
         }
         Ok(value)
     }
@@ -29,7 +37,13 @@ impl<'a> Element<'a> for DescribeLogDirsRequest<'a> {
     fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
         writer.nullable_array(self.topics.as_ref(), form)?;
         if form.flexible {
-            writer.unsigned_varint(0);
+            let mut tags = writer.tags();
+            if self.include_load {
+                tags.field(10000, |writer| {
+                    writer.bool(self.include_load);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }

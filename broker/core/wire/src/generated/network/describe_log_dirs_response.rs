@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// Kafka's `DescribeLogDirsResponse`, API key 35, versions 1-5, flexible 2+.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct DescribeLogDirsResponse<'a> {
     /// Versions 0+.
     pub throttle_time_ms: i32,
@@ -17,17 +17,32 @@ pub struct DescribeLogDirsResponse<'a> {
     pub error_code: i16,
     /// Versions 0+.
     pub results: Array<'a, DescribeLogDirsResult<'a>>,
+    /// Versions 2+, tag 10000 in 2+, default -1, ignorable.
+    pub move_rate: i64,
+}
+
+impl Default for DescribeLogDirsResponse<'_> {
+    fn default() -> Self {
+        Self { throttle_time_ms: 0, error_code: 0, results: Array::default(), move_rate: -1 }
+    }
 }
 
 impl<'a> Element<'a> for DescribeLogDirsResponse<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             throttle_time_ms: reader.int32()?,
             error_code: if form.version >= 3 { reader.int16()? } else { 0 },
             results: reader.array(form)?,
+            move_rate: -1,
         };
         if form.flexible {
-            reader.skip_tags()?;
+            reader.tags(|tag, reader| {
+                match tag {
+                    10000 => value.move_rate = reader.int64()?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })?;
         }
         Ok(value)
     }
@@ -39,7 +54,13 @@ impl<'a> Element<'a> for DescribeLogDirsResponse<'a> {
         }
         writer.array(&self.results, form)?;
         if form.flexible {
-            writer.unsigned_varint(0);
+            let mut tags = writer.tags();
+            if self.move_rate != -1 {
+                tags.field(10000, |writer| {
+                    writer.int64(self.move_rate);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }
@@ -125,7 +146,7 @@ pub struct DescribeLogDirsTopic<'a> {
     /// Versions 0+; a topicName.
     pub name: Cow<'a, str>,
     /// Versions 0+.
-    pub partitions: Array<'a, DescribeLogDirsPartition>,
+    pub partitions: Array<'a, DescribeLogDirsPartition<'a>>,
 }
 
 impl<'a> Element<'a> for DescribeLogDirsTopic<'a> {
@@ -149,7 +170,7 @@ impl<'a> Element<'a> for DescribeLogDirsTopic<'a> {
 
 /// Of [`DescribeLogDirsResponse`], in versions 0+.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct DescribeLogDirsPartition {
+pub struct DescribeLogDirsPartition<'a> {
     /// Versions 0+.
     pub partition_index: i32,
     /// Versions 0+.
@@ -158,18 +179,27 @@ pub struct DescribeLogDirsPartition {
     pub offset_lag: i64,
     /// Versions 0+.
     pub is_future_key: bool,
+    /// Versions 2+, tag 10000 in 2+, ignorable.
+    pub loads: Array<'a, DescribeLogDirsLoad>,
 }
 
-impl<'a> Element<'a> for DescribeLogDirsPartition {
+impl<'a> Element<'a> for DescribeLogDirsPartition<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             partition_index: reader.int32()?,
             partition_size: reader.int64()?,
             offset_lag: reader.int64()?,
             is_future_key: reader.bool()?,
+            loads: Array::default(),
         };
         if form.flexible {
-            reader.skip_tags()?;
+            reader.tags(|tag, reader| {
+                match tag {
+                    10000 => value.loads = reader.array(form)?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })?;
         }
         Ok(value)
     }
@@ -180,7 +210,10 @@ impl<'a> Element<'a> for DescribeLogDirsPartition {
         writer.int64(self.offset_lag);
         writer.bool(self.is_future_key);
         if form.flexible {
-            writer.unsigned_varint(0);
+            let mut tags = writer.tags();
+            if !self.loads.is_empty() {
+                tags.field(10000, |writer| writer.array(&self.loads, form))?;
+            }
         }
         Ok(())
     }
@@ -188,5 +221,44 @@ impl<'a> Element<'a> for DescribeLogDirsPartition {
     fn width(form: Form) -> Width {
         let bytes = 4 + 8 + 8 + 1;
         if form.flexible { Width::BeforeTags(bytes) } else { Width::Exactly(bytes) }
+    }
+}
+
+/// Of [`DescribeLogDirsResponse`], in versions 2+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct DescribeLogDirsLoad {
+    /// Versions 2+.
+    pub window_seconds: i32,
+    /// Versions 2+.
+    pub bytes_in: f64,
+    /// Versions 2+.
+    pub bytes_out: f64,
+    /// Versions 2+.
+    pub requests: f64,
+}
+
+impl<'a> Element<'a> for DescribeLogDirsLoad {
+    fn decode(reader: &mut Reader<'a>, _form: Form) -> Result<Self, WireError> {
+        let value = Self {
+            window_seconds: reader.int32()?,
+            bytes_in: reader.float64()?,
+            bytes_out: reader.float64()?,
+            requests: reader.float64()?,
+        };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, _form: Form) -> Result<(), WireError> {
+        writer.int32(self.window_seconds);
+        writer.float64(self.bytes_in);
+        writer.float64(self.bytes_out);
+        writer.float64(self.requests);
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+
+    fn width(_form: Form) -> Width {
+        Width::BeforeTags(4 + 8 + 8 + 8)
     }
 }

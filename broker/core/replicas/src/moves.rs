@@ -1,0 +1,196 @@
+//! The broker's own throttle for replicas that a reassignment adds. It needs no configuration, and ends with the move.
+//!
+//! One rate limits what the broker sends to such replicas, and separately what it fetches for its own. Replicas that
+//! the high watermark waits for are never limited. [`rate`] adapts the rate to the produce [`latency`], and [`credit`]
+//! exempts the partition's new records, so that every move finishes.
+
+pub(crate) mod credit;
+mod latency;
+mod rate;
+
+use std::num::NonZeroU64;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_vocabulary::{Duration, Instant};
+use ottla_waiting::{Lock, ranks};
+
+use self::latency::Latencies;
+use self::rate::{AdaptiveRate, Observation};
+use crate::replicas::Replicas;
+use crate::throttle::Throttle;
+
+/// How often the rate is adapted.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The load of replicas is sampled once in this many intervals.
+const LOAD_INTERVALS: u64 = 5;
+
+/// The metrics of replicas that move to, from or within this broker.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MoveMetrics {
+    /// The number of local replicas that are being copied from another broker.
+    pub replicas_in: usize,
+    /// The number of replicas that are being copied from this broker.
+    pub replicas_out: usize,
+    /// The bytes received for added replicas since startup.
+    pub bytes_in: u64,
+    /// The bytes sent to added replicas since startup.
+    pub bytes_out: u64,
+    /// The bytes per second that are now allowed in each direction.
+    pub rate: u64,
+    /// How often the rate was halved because produce latency rose.
+    pub latency_backoffs: u64,
+    /// How often the rate was halved because a replica left an ISR.
+    pub isr_backoffs: u64,
+    /// The number of replicas that are moving between log directories.
+    pub directory_replicas: usize,
+    /// The bytes copied between log directories since startup.
+    pub directory_bytes: u64,
+}
+
+/// The moves of one partition, or of all local ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Census {
+    /// The local replicas that are being copied.
+    pub(crate) incoming: usize,
+    /// The replicas that are being copied from here.
+    pub(crate) outgoing: usize,
+    /// The replicas outside the ISR that no reassignment is adding.
+    pub(crate) lagging: usize,
+    /// The lowest bound of the reassignments that this broker copies for.
+    pub(crate) rate_max: Option<NonZeroU64>,
+}
+
+/// The throttle of a broker, and what it adapts to.
+#[derive(Debug)]
+pub(crate) struct Moves {
+    pub(crate) sending: Direction,
+    pub(crate) receiving: Direction,
+    pub(crate) latencies: Latencies,
+    state: Lock<State>,
+}
+
+/// The throttle of one direction.
+#[derive(Debug, Default)]
+pub(crate) struct Direction {
+    pub(crate) throttle: Throttle,
+    /// All bytes since startup, including the exempt ones.
+    bytes: AtomicU64,
+}
+
+#[derive(Debug)]
+struct State {
+    rate: AdaptiveRate,
+    census: Census,
+    /// The lowest bound of the reassignments that began since the last census did. That census may have missed them.
+    new_rate_max: Option<NonZeroU64>,
+}
+
+impl Direction {
+    /// Counts copied bytes, of which `charged` count against the rate.
+    pub(crate) fn on_copied(&self, bytes: u64, charged: u64, now: Instant) {
+        self.bytes.fetch_add(bytes, Ordering::Relaxed);
+        self.throttle.on_copied(charged, now);
+    }
+}
+
+impl Moves {
+    pub(crate) fn new(config: &BrokerConfig, now: Instant) -> Moves {
+        let rate = AdaptiveRate::new(rate_min(config), now);
+        let state = Lock::new(ranks::TABLE, State { rate, census: Census::default(), new_rate_max: None });
+        let moves = Moves {
+            sending: Direction::default(),
+            receiving: Direction::default(),
+            latencies: Latencies::new(),
+            state,
+        };
+        moves.state.with(|state| moves.publish(state));
+        moves
+    }
+
+    /// Applies the bound of a reassignment immediately.
+    pub(crate) fn limit(&self, rate_max: NonZeroU64) {
+        self.state.with(|state| {
+            state.new_rate_max = lowest(state.new_rate_max, Some(rate_max));
+            self.publish(state);
+        });
+    }
+
+    fn publish(&self, state: &State) {
+        let bound = lowest(state.census.rate_max, state.new_rate_max);
+        let rate = state.rate.get().min(bound.map_or(u64::MAX, NonZeroU64::get));
+        self.sending.throttle.set_rate(rate);
+        self.receiving.throttle.set_rate(rate);
+    }
+}
+
+impl<F: Files> Replicas<F> {
+    /// Samples the load of replicas and adapts the rate of moves, until the task is dropped.
+    pub async fn measure(self: Arc<Self>) {
+        for round in 1u64.. {
+            self.disks.sleep(INTERVAL).await;
+            let (moves, now) = (&self.moves, self.disks.runtime().now().instant);
+            let census = self.take_census(round.is_multiple_of(LOAD_INTERVALS).then_some(now));
+            let rate_min = rate_min(&self.view.config());
+            moves.state.with(|state| {
+                let observation = Observation {
+                    is_moving: 0 < census.incoming + census.outgoing,
+                    has_isr_shrunk: state.census.lagging < census.lagging,
+                    latencies: moves.latencies.take(),
+                    charged: [moves.sending.throttle.bytes(), moves.receiving.throttle.bytes()],
+                    rate_min,
+                    rate_max: census.rate_max.map_or(u64::MAX, NonZeroU64::get),
+                };
+                state.rate.adapt(&observation, now);
+                state.census = census;
+                moves.publish(state);
+            });
+        }
+    }
+
+    /// Counts the moves of all local partitions. Also samples their load, if `sample_at` is given.
+    fn take_census(&self, sample_at: Option<Instant>) -> Census {
+        self.moves.state.with(|state| state.census.rate_max = lowest(state.census.rate_max, state.new_rate_max.take()));
+        let mut all = Census::default();
+        for partition in self.all() {
+            let one = partition.census();
+            all.incoming += one.incoming;
+            all.outgoing += one.outgoing;
+            all.lagging += one.lagging;
+            all.rate_max = lowest(all.rate_max, one.rate_max);
+            if let Some(now) = sample_at {
+                partition.sample_load(now);
+            }
+        }
+        all
+    }
+
+    /// Returns the metrics of moves.
+    pub fn move_metrics(&self) -> MoveMetrics {
+        let moves = &self.moves;
+        let (census, latency_backoffs, isr_backoffs) =
+            moves.state.with(|state| (state.census, state.rate.latency_backoffs, state.rate.isr_backoffs));
+        MoveMetrics {
+            replicas_in: census.incoming,
+            replicas_out: census.outgoing,
+            bytes_in: moves.receiving.bytes.load(Ordering::Relaxed),
+            bytes_out: moves.sending.bytes.load(Ordering::Relaxed),
+            rate: moves.sending.throttle.rate().unwrap_or(i64::MAX as u64),
+            latency_backoffs,
+            isr_backoffs,
+            directory_replicas: self.relocations.all().len(),
+            directory_bytes: self.throttles.relocation.bytes(),
+        }
+    }
+}
+
+fn rate_min(config: &BrokerConfig) -> u64 {
+    config.ottla.move_rate_min.map_or(ottla_config::ottla::MOVE_RATE_MIN_DEFAULT, NonZeroU64::get)
+}
+
+fn lowest(one: Option<NonZeroU64>, other: Option<NonZeroU64>) -> Option<NonZeroU64> {
+    one.into_iter().chain(other).min()
+}

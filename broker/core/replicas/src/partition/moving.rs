@@ -1,0 +1,128 @@
+//! A partition during a reassignment: what the [throttle](crate::moves) charges for it, and which fetcher copies it.
+//!
+//! The functions on the fetch path take no lock unless the partition has a replica that is being added.
+
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+
+use ottla_commit_log::Files;
+use ottla_records::batches;
+use ottla_vocabulary::{Instant, NodeId, Offset};
+
+use super::followers::Account;
+use super::{Copied, Followers, Partition};
+use crate::load::Load;
+use crate::moves::Census;
+
+/// One of the two fetchers for a leader. Each has its own connection, so that in-sync replicas, which producers wait
+/// for, never queue behind the large responses of a move.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Lane {
+    Main,
+    Moves,
+}
+
+/// The stages of the handover from [`Lane::Moves`] to [`Lane::Main`]. Only one lane fetches a partition at a time: the
+/// leader would take a late fetch of the other lane for the replica's position.
+const IN_MOVES: u8 = 0;
+const REQUESTED: u8 = 1;
+const IN_MAIN: u8 = 2;
+
+/// The state of a reassignment that is read without a lock.
+#[derive(Debug)]
+pub(super) struct Moving {
+    has_adding: AtomicBool,
+    handover: AtomicU8,
+}
+
+impl Moving {
+    pub(super) fn new(followers: &Followers) -> Moving {
+        let handover = if followers.role().is_copying { IN_MOVES } else { IN_MAIN };
+        Moving { has_adding: followers.has_adding().into(), handover: handover.into() }
+    }
+
+    pub(super) fn update(&self, followers: &Followers) {
+        self.has_adding.store(followers.has_adding(), Ordering::Release);
+    }
+}
+
+impl<F: Files> Partition<F> {
+    /// Counts the moves and the lagging replicas of the partition.
+    pub(crate) fn census(&self) -> Census {
+        self.followers.with(|followers| followers.census())
+    }
+
+    /// Updates the averages of the replica's load, and returns them.
+    pub(crate) fn sample_load(&self, now: Instant) -> Option<[Load; 2]> {
+        self.load.sample(self.followers.with(|followers| followers.duty()), now)
+    }
+
+    fn with_account<T>(&self, node: Option<NodeId>, act: impl FnOnce(&mut Account) -> T) -> Option<T> {
+        let has_adding = self.moving.has_adding.load(Ordering::Acquire);
+        has_adding.then(|| self.followers.with(|followers| followers.account(node).map(act)))?
+    }
+}
+
+/// The leader's side.
+impl<F: Files> Partition<F> {
+    /// Returns the bytes that a follower may fetch free of charge, or `None` if it is not throttled. One that has
+    /// reached the high watermark joins the maximal ISR with this fetch.
+    pub(crate) fn credit_of(&self, node: NodeId, offset: Offset) -> Option<u64> {
+        let credit = self.with_account(Some(node), |account| account.credit.available(self.load.bytes_in()))?;
+        (offset < self.status.seen().mark).then_some(credit)
+    }
+
+    /// Returns how many of the bytes sent to a follower count against the rate, or `None` if it is not being copied.
+    pub(crate) fn charge_sent(&self, node: NodeId, bytes: u64) -> Option<u64> {
+        self.with_account(Some(node), |account| account.credit.spend(self.load.bytes_in(), bytes))
+    }
+}
+
+/// The follower's side.
+impl<F: Files> Partition<F> {
+    /// Returns whether the next fetch must wait for the throttle.
+    pub(crate) fn is_throttled_move(&self) -> bool {
+        self.with_account(None, |account| !account.is_exempt).unwrap_or(false)
+    }
+
+    /// Returns how many of the bytes fetched from `offset` count against the rate, or `None` if the replica is not being
+    /// copied.
+    pub(crate) fn charge_fetched(&self, offset: Offset, copied: &Copied<'_>) -> Option<u64> {
+        self.with_account(None, |_| ())?;
+        let last = batches(copied.records).map_while(Result::ok).last();
+        let end = last.map_or(offset, |batch| Offset(batch.header().last_offset().0.saturating_add(1)));
+        let offsets = u64::try_from(end.0.saturating_sub(offset.0)).unwrap_or(0);
+        let position = u64::try_from(copied.high_watermark.0).unwrap_or(0);
+        self.with_account(None, |account| {
+            // An empty response may carry a lowered high watermark, which would turn the backlog into credit.
+            let charged = if offsets == 0 { 0 } else { account.credit.spend(position, offsets) };
+            // At the high watermark, the leader may already count this replica to its maximal ISR.
+            account.is_exempt = charged == 0 || copied.high_watermark <= end;
+            (copied.records.len() as u128 * u128::from(charged) / u128::from(offsets.max(1))) as u64
+        })
+    }
+
+    /// Returns whether a lane fetches the partition from this leader, or is about to.
+    pub(crate) fn belongs_to(&self, leader: NodeId, lane: Lane) -> bool {
+        let (role, handover) = (self.status().role, self.moving.handover.load(Ordering::Acquire));
+        let is_in_lane = match lane {
+            Lane::Main => handover != IN_MOVES || !role.is_copying,
+            Lane::Moves => handover != IN_MAIN,
+        };
+        role.leader == Some(leader) && is_in_lane
+    }
+
+    /// Returns whether a lane may fetch the partition now, and advances the handover. Call it between two fetches.
+    pub(crate) fn claim(&self, leader: NodeId, lane: Lane) -> bool {
+        if self.moving.handover.load(Ordering::Acquire) == IN_MAIN {
+            return lane == Lane::Main;
+        }
+        if !self.belongs_to(leader, lane) {
+            return false;
+        }
+        let advance = |from, to| self.moving.handover.compare_exchange(from, to, Ordering::AcqRel, Ordering::Acquire);
+        match lane {
+            Lane::Main => advance(IN_MOVES, REQUESTED) == Err(IN_MAIN),
+            Lane::Moves => advance(REQUESTED, IN_MAIN) == Err(IN_MOVES),
+        }
+    }
+}
