@@ -20,6 +20,9 @@ use crate::connection::connect_for_plan;
 /// A voter that lags by more than this is not caught up. Voters fetch twice a second.
 const BEHIND_MAX: Duration = Duration::from_secs(10);
 
+/// The level of the metadata version 4.3-IV0, which introduced cordoned log directories.
+const CORDONS_LEVEL: i16 = 30;
+
 /// Answers a question by querying the brokers. Returns `None` for questions that brokers cannot answer.
 ///
 /// A failed request is part of the answer: the plan decides what it means.
@@ -37,6 +40,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         Question::Object(_)
         | Question::MachineLabel { .. }
         | Question::MachineAddresses(_)
+        | Question::MissingMachine(_)
         | Question::Ports(_)
         | Question::PrivateKey { .. } => return None,
     })
@@ -59,7 +63,7 @@ async fn assignments(access: &Access) -> Result<Assignments, ClientError> {
 
 /// Returns all topics, and the partitions that may have been moving when they were described. A move can end or begin between two
 /// requests, so moves are listed both before and after.
-pub(crate) async fn topics_and_moves(admin: &mut Admin) -> Result<(Vec<Topic>, BTreeSet<PartitionName>), ClientError> {
+async fn topics_and_moves(admin: &mut Admin) -> Result<(Vec<Topic>, BTreeSet<PartitionName>), ClientError> {
     let mut moving = admin.reassignments().await?;
     let topics = admin.topics().await?;
     moving.extend(admin.reassignments().await?);
@@ -90,11 +94,13 @@ async fn members(access: &Access) -> Result<Members, ClientError> {
     let voter = |(id, voter): (NodeId, Voter)| {
         (id, ObservedVoter { directory: voter.directory, is_caught_up: voter.behind < BEHIND_MAX })
     };
-    Ok(Members { brokers, voters: quorum.voters.into_iter().map(voter).collect(), active: quorum.leader })
+    let features = admin.features().await?;
+    let can_cordon = features.get("metadata.version").is_some_and(|version| CORDONS_LEVEL <= version.level);
+    Ok(Members { brokers, voters: quorum.voters.into_iter().map(voter).collect(), active: quorum.leader, can_cordon })
 }
 
 /// Returns the registered brokers.
-pub(crate) async fn observed_brokers(admin: &mut Admin) -> Result<Vec<ObservedBroker>, ClientError> {
+async fn observed_brokers(admin: &mut Admin) -> Result<Vec<ObservedBroker>, ClientError> {
     let observed = |Broker { id, rack, is_fenced }| ObservedBroker { id, rack, is_fenced };
     Ok(admin.registered_brokers().await?.into_iter().map(observed).collect())
 }
@@ -105,7 +111,7 @@ async fn directories(access: &Access) -> Result<Vec<ObservedDirectory>, ClientEr
         partitions.into_iter().map(|((topic, number), bytes)| (format!("{topic}-{number}"), bytes)).collect()
     };
     let observed = |found: LogDirectory| {
-        let LogDirectory { path, is_offline, is_cordoned, space, replicas, arriving } = found;
+        let LogDirectory { path, is_offline, is_cordoned, space, replicas, arriving, .. } = found;
         let (replicas, arriving) = (named(replicas), named(arriving));
         ObservedDirectory { path, is_offline, is_cordoned, space, replicas, arriving }
     };

@@ -19,8 +19,8 @@ const ROUNDS_MAX: usize = 4;
 /// The requeue delay for a topic that has not settled within [`ROUNDS_MAX`] rounds.
 const NEXT_TURN: Duration = Duration::from_secs(1);
 
-/// The requeue delay for a topic whose replication factor is changing.
-const COPYING: Duration = Duration::from_secs(15);
+/// The requeue delay for a topic whose replication factor is changing. Each pass starts one batch.
+const COPYING: Duration = Duration::from_secs(3);
 
 /// A KafkaTopic in the caller's own representation. Thousands may be waiting for their brokers, so each is parsed only
 /// while it is being planned.
@@ -78,7 +78,8 @@ impl<R: TopicResource> Task<R> {
 
     /// Returns the verdict for a plan without commands.
     fn settled(&self, plan: TopicPlan) -> Verdict<R> {
-        Verdict { resource: Arc::clone(&self.resource), control: plan.control, status: plan.status, next: Ok(None) }
+        let next = Ok(plan.replication_factor.map(|_| COPYING));
+        Verdict { resource: Arc::clone(&self.resource), control: plan.control, status: plan.status, next }
     }
 
     /// Returns the verdict for a topic that the brokers refused to describe or change.
@@ -97,8 +98,6 @@ impl<R: TopicResource> Task<R> {
                     format!("the brokers accept the change of {} but report a different value", keys.join(", "));
                 (Some(topic_failed(&self.resource.to_kafka_topic(), &message, now)), None)
             }
-            // The time that copying takes depends on the size of the partitions.
-            [TopicCommand::Replicate { .. }] => (None, Some(COPYING)),
             _ => (None, Some(NEXT_TURN)),
         };
         Verdict { resource: self.resource, control: Control::Keep, status, next: Ok(next) }
@@ -117,9 +116,11 @@ pub async fn reconcile<R: TopicResource>(
     now: impl Fn() -> Timestamp,
 ) -> Result<(), ClientError> {
     let (mut before, mut last) = (BTreeMap::new(), BTreeMap::new());
+    // The places in `settled` of the topics that need other replicas, with their replication factors.
+    let mut resized = Vec::new();
     for _ in 0..ROUNDS_MAX {
         if open.is_empty() {
-            return Ok(());
+            break;
         }
         let names: Vec<&str> = open.iter().map(|task| task.resource.topic_name()).collect();
         let mut observed = brokers::observe(admin, &names).await?;
@@ -136,6 +137,7 @@ pub async fn reconcile<R: TopicResource>(
             let resource = task.resource.to_kafka_topic();
             let plan = task.plan(&resource, observed.as_ref(), now());
             if plan.commands.is_empty() {
+                resized.extend(plan.replication_factor.map(|factor| (settled.len(), factor)));
                 settled.push(task.settled(plan));
                 continue;
             }
@@ -157,6 +159,9 @@ pub async fn reconcile<R: TopicResource>(
         let name = task.resource.topic_name();
         let (before, last) = (before.get(name), last.get(name));
         settled.push(task.unfinished(last.map_or(&[], Vec::as_slice), before == last, now()));
+    }
+    if !resized.is_empty() {
+        replicas::advance(admin, &resized, settled, now()).await;
     }
     Ok(())
 }

@@ -13,21 +13,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_balance::{Broker, BrokerState, Mode, Move, Partition, Request};
 use ottla_config::catalogue;
-use ottla_vocabulary::{NodeId, Timestamp};
+use ottla_vocabulary::{NodeId, Timestamp, TopicName, TopicPartition};
 
 use crate::access::{self, Access};
 use crate::model::{Cluster, Pool};
 use crate::names;
 use crate::object::ObjectKind;
-use crate::placement::Placement;
 use crate::plan::{Action, Scope};
 use crate::question::{Assignments, Inquiry, Members, ObservedPartition};
+use crate::reconfigure;
 use crate::removal::INTERVAL_MS;
 use crate::world::{self, World};
 
 /// The topic setting for the number of replicas that must have a record before it is acknowledged.
 const IN_SYNC_MIN: &str = "min.insync.replicas";
+
+/// The most partitions of an internal topic that are copied at once. They are small, and groups depend on one broker until
+/// all of them are done.
+const MOVING_MAX: usize = 50;
 
 /// An internal topic, as brokers create it (see `auto_create` in the crate `api`).
 struct Internal {
@@ -94,9 +99,13 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
     let count = recorded(topic, cluster, &pools, wanted, inquiry.world);
     let known = ReplicaCount { count, ..ReplicaCount::default() };
     let nodes = pools.iter().flat_map(|pool| &pool.nodes[..pool.wanted]);
-    let is_ready = |pod: &str| inquiry.world.named(ObjectKind::Pod, pod).is_some_and(world::is_ready);
+    let is_open = |pool: &&Pool| {
+        // The controller rejects a move to a cordoned broker.
+        let takes = |pod| world::is_ready(pod) && !reconfigure::may_be_cordoned(cluster, pool, pod, inquiry.world);
+        pool.nodes.iter().all(|node| inquiry.world.named(ObjectKind::Pod, &node.pod).is_some_and(takes))
+    };
     let is_leaving = pools.iter().any(|pool| pool.wanted < pool.nodes.len());
-    if count == wanted || is_leaving || !nodes.clone().all(|node| is_ready(&node.pod)) {
+    if count == wanted || is_leaving || !pools.iter().all(is_open) {
         return known;
     }
     let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
@@ -123,7 +132,11 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
         let settings = [(IN_SYNC_MIN.to_owned(), Some(minimum.to_string()))].into();
         Some(Action::Configure { pod, access, scope: Scope::Topic(topic.name), settings })
     } else {
-        let partitions = spread(&own, assignments, members, &staying, wanted);
+        let partitions = {
+            let settled = own.iter().filter(|partition| !moving.contains(&partition.name));
+            let kept = settled.map(|partition| replicas_to_keep(partition, members, &staying).len());
+            resize(topic.name, kept.fold(wanted, usize::max), assignments, members, &staying).unwrap_or_default()
+        };
         (!partitions.is_empty()).then_some(Action::Replicate { pod, access, partitions })
     };
     ReplicaCount { action, again_at, ..known }
@@ -176,34 +189,38 @@ fn recorded(topic: &Internal, cluster: &Cluster, pools: &[&Pool], wanted: usize,
     pools.iter().map(record).map(|count| if count <= wanted { count } else { 0 }).min().unwrap_or(0)
 }
 
-/// Chooses brokers for the missing replicas. Also spreads the preferred leaders, which may all be on the first broker
-/// so far.
-fn spread(
-    own: &[&ObservedPartition],
-    Assignments { partitions: all, moving }: &Assignments,
+/// Returns the new replicas of the next partitions of a topic. Also spreads their preferred leaders, which may all be on the
+/// first broker so far.
+fn resize(
+    topic: &str,
+    factor: usize,
+    Assignments { partitions, moving }: &Assignments,
     members: &Members,
     staying: &BTreeSet<NodeId>,
-    wanted: usize,
-) -> BTreeMap<String, Vec<NodeId>> {
-    let brokers = members.brokers.iter().filter(|broker| staying.contains(&broker.id));
-    let mut placement = Placement::new(brokers, all.iter().flat_map(|partition| &partition.replicas));
-    let mut led: BTreeMap<NodeId, usize> = BTreeMap::new();
-    let mut targets = BTreeMap::new();
-    for partition in own {
-        let kept = replicas_to_keep(partition, members, staying);
-        let is_short = kept.len() < wanted.max(partition.replicas.len()) && !moving.contains(&partition.name);
-        let leader = match is_short.then(|| placement.resize(&kept, wanted.max(kept.len()))).flatten() {
-            Some(mut replicas) => {
-                replicas.sort_by_key(|replica| led.get(replica).copied().unwrap_or(0));
-                let leader = replicas.first().copied();
-                targets.insert(partition.name.clone(), replicas);
-                leader
-            }
-            None => partition.replicas.first().copied(),
-        };
-        if let Some(leader) = leader {
-            *led.entry(leader).or_default() += 1;
-        }
-    }
-    targets
+) -> Option<BTreeMap<String, Vec<NodeId>>> {
+    let brokers = members.brokers.iter().map(|broker| {
+        let state = if staying.contains(&broker.id) { BrokerState::Active } else { BrokerState::Leaving };
+        Broker { rack: broker.rack.clone(), is_fenced: broker.is_fenced, state, ..Broker::new(broker.id) }
+    });
+    // Other topics are left out, so that the coordinators are spread evenly.
+    let (busy, settled): (Vec<_>, Vec<_>) =
+        partitions.iter().filter(|partition| partition.topic() == topic).partition(|one| moving.contains(&one.name));
+    let partitions = settled.into_iter().filter_map(|observed| {
+        let mut partition = Partition::new(TopicPartition::from_folder(&observed.name)?, &observed.replicas, 0);
+        partition.replicas.iter_mut().for_each(|one| one.is_in_sync = observed.in_sync.contains(&one.broker));
+        partition.leader = observed.in_sync.first().copied();
+        Some(partition)
+    });
+    let mut world = ottla_balance::World { brokers: brokers.collect(), partitions: partitions.collect() };
+    let request =
+        Request { replication_factors: [(TopicName::new(topic).ok()?, factor)].into(), ..Request::new(Mode::Evacuate) };
+    let mut moves = ottla_balance::plan(&world, &request).ok()?.moves;
+    moves.truncate(MOVING_MAX.saturating_sub(busy.len()));
+    world.complete(&moves);
+    let leaders = ottla_balance::plan(&world, &Request::new(Mode::Leaders)).ok()?.moves;
+    let target = |one: &Move| {
+        let reordered = leaders.iter().find(|other| other.partition == one.partition);
+        (one.partition.to_string(), reordered.unwrap_or(one).to.clone())
+    };
+    Some(moves.iter().map(target).collect())
 }

@@ -49,6 +49,16 @@ pub(crate) fn check_copies(
     if !are_requested(pod) && !claims.any(|(_, claim)| world::is_terminating(claim)) {
         return Ok(());
     }
+    check_dispensable(cluster, pool, node, inquiry)
+}
+
+/// Checks that other nodes have all metadata and records of this node. The error is the condition to wait for.
+pub(crate) fn check_dispensable(
+    cluster: &Cluster,
+    pool: &Pool,
+    node: &Node,
+    inquiry: &Inquiry<'_>,
+) -> Result<(), Option<Wait>> {
     let wait = |what: String| Err(Some(Wait::Disks(node.pod.clone(), what)));
     let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
     if pool.is_controller {

@@ -59,6 +59,8 @@ pub enum Question {
     },
     /// The addresses of a machine.
     MachineAddresses(String),
+    /// Whether this PersistentVolume is tied to a machine that no longer exists.
+    MissingMachine(String),
     /// The local ports that the machine assigns to these sockets.
     Ports(BTreeSet<Socket>),
     /// A new private key. It is requested only when it is about to be written.
@@ -93,6 +95,8 @@ pub enum Answer {
     MachineLabel(Result<Option<String>, String>),
     /// To [`Question::MachineAddresses`]: the first address of each type, such as `InternalIP`, or why the machine cannot be read.
     MachineAddresses(Result<BTreeMap<String, String>, String>),
+    /// To [`Question::MissingMachine`]: that machine, if there is one, or why the volume or the machines cannot be read.
+    MissingMachine(Result<Option<String>, String>),
     /// To [`Question::Ports`]: a port for each socket.
     Ports(BTreeMap<Socket, u16>),
     /// To [`Question::PrivateKey`]: a newly generated key.
@@ -138,6 +142,8 @@ pub struct Members {
     pub voters: BTreeMap<NodeId, ObservedVoter>,
     /// The active controller, which leads the others.
     pub active: Option<NodeId>,
+    /// Whether the metadata version lets brokers cordon their log directories.
+    pub can_cordon: bool,
 }
 
 /// A registered broker.
@@ -199,6 +205,21 @@ impl<'a> Inquiry<'a> {
     /// Creates an inquiry without open questions.
     pub fn new(world: &'a World) -> Inquiry<'a> {
         Inquiry { world, open: RefCell::default() }
+    }
+
+    /// Returns the first of these entries that a user's ConfigMap has. The error says what to do.
+    pub(crate) fn config_map_entry(&self, name: &str, keys: &[&str]) -> Result<&str, String> {
+        // An invalid name must not become part of a URL.
+        if !crate::names::is_valid(name) {
+            return Err(format!("valueFrom.configMapKeyRef.name must name a ConfigMap (got {name:?}); correct it"));
+        }
+        let object = crate::object::ObjectKind::ConfigMap.named(name);
+        let found = self.object(&object).ok_or_else(|| match self.world.why_unreadable(&object) {
+            Some(why) => format!("{object} cannot be read ({why}); allow the operator to get it"),
+            None => format!("{object} does not exist; create it in the namespace of this resource"),
+        })?;
+        let text = keys.iter().find_map(|key| found["data"][key].as_str());
+        text.ok_or_else(|| format!("{object} has no entry {:?}; add it", keys[0]))
     }
 
     /// Returns an object, even if it lacks the cluster's label.
@@ -295,6 +316,17 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_ref().map_err(String::as_str))
     }
 
+    /// Returns the deleted machine that a volume is tied to, if any, or the error. Returns `None` while the question is
+    /// open.
+    pub(crate) fn missing_machine(&self, volume: &str) -> Option<Result<Option<&'a str>, &'a str>> {
+        let question = Question::MissingMachine(volume.to_owned());
+        let Some(Answer::MissingMachine(answer)) = self.world.answer(&question) else {
+            self.ask(question);
+            return None;
+        };
+        Some(answer.as_ref().map(Option::as_deref).map_err(String::as_str))
+    }
+
     /// Requests ports. The answer is stored in [`World::platform`].
     pub fn need_ports(&self, sockets: BTreeSet<Socket>) {
         if !sockets.is_empty() {
@@ -363,6 +395,7 @@ impl Question {
             Question::Settings { .. } => Some(Answer::Settings(Err(SILENCE.to_owned()))),
             Question::MachineLabel { .. } => Some(Answer::MachineLabel(Err(ABSENCE.to_owned()))),
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
+            Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
             Question::Ports(_) | Question::PrivateKey { .. } => None,
         }
     }
@@ -385,6 +418,7 @@ impl fmt::Display for Question {
             Question::DefaultQuotas(access) => write!(f, "which default quotas do the brokers at {access} have?"),
             Question::MachineLabel { machine, key } => write!(f, "what is the label {key} of node {machine}?"),
             Question::MachineAddresses(machine) => write!(f, "what are the addresses of node {machine}?"),
+            Question::MissingMachine(volume) => write!(f, "is volume {volume} tied to a node that is gone?"),
             Question::Ports(sockets) => write!(f, "which {} ports do the nodes get?", sockets.len()),
             Question::PrivateKey { holder, .. } => write!(f, "which new private key does {holder} get?"),
         }

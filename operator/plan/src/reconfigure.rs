@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use crate::access::{self, Access};
 use crate::finding::{Findings, Reason, Subject};
-use crate::model::{Cluster, Node, Pool};
+use crate::model::{Cluster, Departing, Node, Pool};
 use crate::names;
 use crate::object::ObjectKind;
 use crate::plan::{Action, Scope};
@@ -60,7 +60,10 @@ pub(crate) fn changeable(cluster: &Cluster) -> Settings {
 /// Adds a broker's own settings to those of the cluster: its cordoned directories and its advertised listeners.
 fn of_node(cluster: &Cluster, of_cluster: &Settings, pool: &Pool, node: &Node, pod: &Value) -> Settings {
     let mut settings = of_cluster.clone();
-    let cordoned = remove_volume::cordoned(cluster, pool, node, pod).filter(|_| pool.is_broker);
+    let cordoned = match cluster.upkeep.cordoned.contains(&node.id) {
+        true => Some(ALL_DIRECTORIES.to_owned()),
+        false => remove_volume::cordoned(cluster, pool, node, pod).filter(|_| pool.is_broker),
+    };
     settings.extend(cordoned.map(|directories| (CORDONED.to_owned(), directories)));
     let was_checked = in_force(pod).is_some_and(|present| present.contains_key(ADVERTISED));
     if pool.is_broker && (was_checked || cluster.has_own_addresses()) {
@@ -76,6 +79,8 @@ const ADVERTISED: &str = "advertised.listeners";
 
 /// The log directories of a broker that get no new replicas.
 const CORDONED: &str = "cordoned.log.dirs";
+/// The value of [`CORDONED`] for a broker that is leaving.
+const ALL_DIRECTORIES: &str = "*";
 
 /// Every metadata log sets this key from the beginning (KIP-966), which overrides the configuration file of later
 /// starts.
@@ -91,6 +96,10 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
         // Cluster-wide values outlive the pools under which they were set.
         let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
         keys.extend(configs.filter(|config| world::has_our_labels(config, &cluster.name)).flat_map(recorded_keys));
+    }
+    if !cluster.upkeep.cordoned.is_empty() {
+        // The setting outlives its broker, and any pool may use that broker's id again.
+        keys.insert(CORDONED.to_owned());
     }
     for node in &pool.nodes {
         let pod = world.named(ObjectKind::Pod, &node.pod);
@@ -141,7 +150,37 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Fi
             }
         }
     }
+    for node in cluster.departing.iter().filter(|node| cluster.upkeep.cordoned.contains(&node.id)) {
+        cordon(cluster, node, inquiry, &mut changes);
+    }
     changes
+}
+
+/// Returns whether a pod's broker was told to take no new replicas. A pod from an earlier release records no settings.
+pub(crate) fn is_cordoned(pod: &Value) -> Option<bool> {
+    Some(in_force(pod)?.get(CORDONED).is_some_and(|directories| directories == ALL_DIRECTORIES))
+}
+
+/// Returns whether a pod's broker may be cordoned. A new pod inherits the setting from an earlier broker with its id, until
+/// its settings have been checked.
+pub(crate) fn may_be_cordoned(cluster: &Cluster, pool: &Pool, pod: &Value, world: &World) -> bool {
+    let is_unchecked = in_force(pod).is_some() && annotated(pod, names::CONFIGURED).is_none();
+    is_cordoned(pod) == Some(true) || (is_unchecked && remembered(cluster, pool, world).contains(CORDONED))
+}
+
+/// Cordons a broker of a deleted pool, whose other settings stay as they are.
+fn cordon(cluster: &Cluster, node: &Departing, inquiry: &Inquiry<'_>, changes: &mut Changes) {
+    let pod = inquiry.world.named(ObjectKind::Pod, &node.pod);
+    let pod = pod.filter(|pod| world::is_ready(pod) && !world::is_terminating(pod) && is_cordoned(pod) == Some(false));
+    let Some(mut wanted) = pod.and_then(in_force) else { return };
+    wanted.insert(CORDONED.to_owned(), ALL_DIRECTORIES.to_owned());
+    let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
+    let settings = [(CORDONED.to_owned(), Some(ALL_DIRECTORIES.to_owned()))].into();
+    let (key, value) = (ObjectKind::Pod.named(&node.pod), Some(text(&wanted)));
+    changes.actions.extend([
+        Action::Configure { pod: node.pod.clone(), access, scope: Scope::Broker(node.id), settings },
+        Action::Annotate { key, annotation: names::CONFIGURED, value },
+    ]);
 }
 
 /// Sends a broker the settings that differ from the wanted values.

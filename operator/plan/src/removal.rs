@@ -1,10 +1,10 @@
 //! Removes nodes from a cluster: those beyond their pool's replica count, and those of a deleted pool.
 //!
-//! A node leaves in steps: its partitions move to other brokers, it stops voting, its pod is deleted, and it is
-//! unregistered. Each plan derives the next step from the brokers and Kubernetes, so any step can be interrupted, and a
-//! node that is wanted again stays. The pool's ConfigMap lists the node until the last step.
+//! A node leaves in steps: it is cordoned, its partitions move to other brokers (`drain`), it stops voting, its pod is
+//! deleted, and it is unregistered. Each plan derives the next step from the brokers and Kubernetes, so any step can be
+//! interrupted, and a node that is wanted again stays. The pool's ConfigMap lists the node until the last step.
 
-mod moves;
+mod drain;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,15 +12,15 @@ use ottla_crds::Kafka;
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::Value;
 
-use self::moves::Moves;
 use crate::access::{self, Access};
-use crate::finding::{Findings, Reason, Subject};
+use crate::finding::Findings;
 use crate::model::{Cluster, Departing, Node};
 use crate::names;
 use crate::new_disks;
 use crate::object::{ObjectKey, ObjectKind};
 use crate::plan::{Action, Wait};
 use crate::question::{Assignments, Inquiry, Members};
+use crate::reconfigure;
 use crate::validate;
 use crate::world::{self, World};
 
@@ -38,6 +38,10 @@ pub(crate) struct Removal {
     pub(crate) held: BTreeSet<ObjectKey>,
     /// When to plan again.
     pub(crate) again_at: Option<Timestamp>,
+    /// The brokers that the balancer is to empty.
+    draining: BTreeSet<NodeId>,
+    /// The brokers that take no new replicas.
+    cordoned: BTreeSet<NodeId>,
 }
 
 /// Decides the next steps, and removes nodes from the pools of `cluster` once they have left.
@@ -54,7 +58,11 @@ pub(crate) fn decide(
     let of_deleted = deleted.values().flatten().map(|node| (node.id, &node.pod));
     let leaving: BTreeMap<NodeId, String> = leaving.chain(of_deleted).map(|(id, pod)| (id, pod.clone())).collect();
     let Some(first) = leaving.values().next() else { return Removal::default() };
-    let mut removal = Removal::default();
+    // Until the brokers say otherwise, those that are cordoned stay so.
+    let is_cordoned = |pod: &str| inquiry.world.named(ObjectKind::Pod, pod).and_then(reconfigure::is_cordoned);
+    let cordoned = leaving.iter().filter(|(_, pod)| is_cordoned(pod) == Some(true)).map(|(id, _)| *id);
+    let cordoned: BTreeSet<NodeId> = cordoned.collect();
+    let mut removal = Removal { draining: cordoned.clone(), cordoned, ..Removal::default() };
     let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
     let is_forced = kafka.annotation(names::SKIP_SCALE_DOWN_CHECK) == Some("true");
     let unknown = Assignments::default();
@@ -88,7 +96,7 @@ pub(crate) fn decide(
             removal.waits.push(Wait::Removal(first.clone(), what));
             removal.again_at = Some(Timestamp(now.0 + INTERVAL_MS));
             stand_still(cluster, deleted.keys(), inquiry.world, &mut removal);
-            return removal;
+            return removal.record_in(cluster);
         }
         _ => leaving.keys().copied().collect(),
     };
@@ -97,7 +105,16 @@ pub(crate) fn decide(
         release(cluster, pool, nodes, &needed, reachable, inquiry, &mut removal);
     }
     removal.again_at = (!removal.waits.is_empty()).then(|| Timestamp(now.0 + INTERVAL_MS));
-    removal
+    removal.record_in(cluster)
+}
+
+impl Removal {
+    /// Tells the later stages and the balancer which brokers are being emptied.
+    fn record_in(mut self, cluster: &mut Cluster) -> Removal {
+        cluster.upkeep.draining = std::mem::take(&mut self.draining);
+        cluster.upkeep.cordoned = std::mem::take(&mut self.cordoned);
+        self
+    }
 }
 
 /// Returns the nodes of deleted pools, by pool.
@@ -115,7 +132,8 @@ fn departing(cluster: &Cluster, deleted: &BTreeMap<String, Vec<Node>>, world: &W
     let mut departing = Vec::new();
     for (pool, nodes) in deleted {
         let Some([is_broker, is_controller]) = validate::present_roles(&cluster.name, pool, world) else { continue };
-        departing.extend(nodes.iter().map(|node| Departing { pod: node.pod.clone(), is_broker, is_controller }));
+        let of_node = |node: &Node| Departing { id: node.id, pod: node.pod.clone(), is_broker, is_controller };
+        departing.extend(nodes.iter().map(of_node));
     }
     departing
 }
@@ -134,18 +152,15 @@ struct Departure<'a> {
 impl Departure<'_> {
     /// Decides what the brokers have to do next. Returns the nodes that are still needed.
     fn decide(&self, is_forced: bool, removal: &mut Removal, findings: &mut Findings) -> BTreeSet<NodeId> {
-        let mut hosted: BTreeMap<NodeId, usize> = BTreeMap::new();
-        for replica in self.assignments.partitions.iter().flat_map(|partition| &partition.replicas) {
-            if !is_forced && self.leaving.contains_key(replica) {
-                *hosted.entry(*replica).or_default() += 1;
+        let mut needed = match is_forced {
+            true => {
+                removal.draining.clear();
+                BTreeSet::new()
             }
-        }
-        if !hosted.is_empty() {
-            self.move_partitions(&hosted, removal, findings);
-        }
+            false => self.drain(removal, findings),
+        };
         let voting = self.leaving.keys().copied().filter(|id| self.members.voters.contains_key(id));
-        let (voting, mut needed): (BTreeSet<NodeId>, BTreeSet<NodeId>) =
-            (voting.collect(), hosted.into_keys().collect());
+        let voting: BTreeSet<NodeId> = voting.collect();
         if let Some(node) = self.next_to_retire(&needed, &voting) {
             self.remove_voter(node, removal);
         }
@@ -163,42 +178,6 @@ impl Departure<'_> {
         let of_deleted = self.deleted.values().filter(|nodes| nodes.iter().all(|node| is_empty(&node)));
         let next = last.chain(of_deleted.flatten()).map(|node| node.id);
         next.into_iter().find(|id| voting.contains(id))
-    }
-
-    fn move_partitions(&self, hosted: &BTreeMap<NodeId, usize>, removal: &mut Removal, findings: &mut Findings) {
-        let brokers = self.cluster.pools.iter().filter(|pool| pool.is_broker);
-        let staying: BTreeSet<NodeId> =
-            brokers.flat_map(|pool| &pool.nodes[..pool.wanted]).map(|node| node.id).collect();
-        let Moves { targets, unplaceable, stranded } =
-            moves::decide(self.assignments, self.leaving, &staying, self.members);
-        for (broker, partitions) in targets {
-            let (pod, access) = (self.leaving[&broker].clone(), self.access.clone());
-            removal.actions.push(Action::Reassign { pod, access, partitions });
-        }
-        for (broker, count) in hosted {
-            let pod = &self.leaving[broker];
-            if let Some(partition) = stranded.get(broker) {
-                let message = format!(
-                    "node {pod} is not removed: no broker that runs has partition {partition} in sync, so it cannot be copied. Start one that \
-                     has it. {}",
-                    giving_up()
-                );
-                findings.warn(&Subject::Kafka, Reason::ScaleDown, message);
-            }
-            let Some(partition) = unplaceable.get(broker) else {
-                removal
-                    .waits
-                    .push(Wait::Removal(pod.clone(), format!("{count} partitions have moved to other brokers")));
-                continue;
-            };
-            let message = format!(
-                "node {pod} is not removed: partition {partition} has more replicas than brokers would be left ({}). Keep the node, or \
-                 give the topic fewer replicas. {}",
-                staying.len(),
-                giving_up()
-            );
-            findings.warn(&Subject::Kafka, Reason::ScaleDown, message);
-        }
     }
 
     /// Removes one voter, provided that all remaining controllers vote and are ready. In a smaller quorum, each of them
@@ -219,14 +198,6 @@ impl Departure<'_> {
         removal.waits.push(Wait::Removal(pod.clone(), "it has left the quorum".to_owned()));
         removal.actions.push(Action::RemoveVoter { pod, access, node, directory });
     }
-}
-
-/// Returns the hint on how to force a removal, at the cost of replicas.
-fn giving_up() -> String {
-    format!(
-        "The annotation {}: \"true\" removes the node at once. Partitions that no other broker has are lost then",
-        names::SKIP_SCALE_DOWN_CHECK
-    )
 }
 
 /// Keeps everything as it is while brokers do not answer. In particular, a pod that was just stopped is not started

@@ -165,7 +165,7 @@ fn relocate(
     if from.iter().any(|directory| !directory.is_cordoned) {
         return Err(Some("its broker has cordoned it".to_owned()));
     }
-    let Moves { left, targets, unplaceable } = moves::decide(&from, &to);
+    let Moves { left, targets, unplaceable } = moves::decide(node.id, &from, &to);
     if left == 0 {
         return Ok(());
     }

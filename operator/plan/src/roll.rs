@@ -35,6 +35,8 @@ pub enum RestartReason {
     ManualRollingUpdate,
     /// A user asked for new disks by annotation.
     NewDisks,
+    /// One of its volumes is gone for good.
+    VolumeLost,
 }
 
 impl RestartReason {
@@ -47,6 +49,7 @@ impl RestartReason {
             RestartReason::ClientCaCertKeyReplaced => "ClientCaCertKeyReplaced",
             RestartReason::ManualRollingUpdate => "ManualRollingUpdate",
             RestartReason::NewDisks => "NewDisks",
+            RestartReason::VolumeLost => "VolumeLost",
         }
     }
 }
@@ -60,6 +63,7 @@ impl fmt::Display for RestartReason {
             RestartReason::ClientCaCertKeyReplaced => "the key of the clients CA was replaced",
             RestartReason::ManualRollingUpdate => "an annotation asks for it",
             RestartReason::NewDisks => "an annotation asks for new disks",
+            RestartReason::VolumeLost => "a volume is lost, so it gets a new one and copies its replicas back",
         })
     }
 }
@@ -280,7 +284,7 @@ fn idle_since(cluster: &Cluster, world: &World) -> Option<Timestamp> {
 
 /// Returns whether a pod's node is not running: the pod cannot be scheduled, or its containers cannot start or keep
 /// crashing. A node next to a broken sidecar still replicates and serves.
-fn is_stuck(pod: &Value) -> bool {
+pub(crate) fn is_stuck(pod: &Value) -> bool {
     let mut containers = pod["status"]["containerStatuses"].as_array().into_iter().flatten();
     let is_running = containers.any(|one| one["name"] == names::CONTAINER && one["state"]["running"].is_object());
     !is_running && !why_not_ready(pod).is_empty()

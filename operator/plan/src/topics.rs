@@ -13,6 +13,8 @@
 //! A topic is deleted after its resource. [`Control`] records the topics that this applies to, and
 //! [`deletes_topic`] makes the final decision.
 
+pub mod replicas;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
@@ -63,11 +65,6 @@ pub enum TopicCommand {
         /// The new number of partitions.
         partitions: i32,
     },
-    /// Change the number of replicas of each partition.
-    Replicate {
-        /// The new replication factor.
-        replication_factor: i16,
-    },
     /// Change its own settings.
     Configure {
         /// The settings to set.
@@ -100,6 +97,8 @@ pub struct TopicPlan {
     pub depends_on_topic: bool,
     /// The commands for the brokers, in order.
     pub commands: Vec<TopicCommand>,
+    /// The replication factor that the topic may not have reached yet; see [`replicas`].
+    pub replication_factor: Option<i16>,
     /// The status to write. `None` while commands are pending, or if the resource is being deleted.
     pub status: Option<Value>,
 }
@@ -154,8 +153,9 @@ pub fn plan_topic(
         true => ready(&warnings),
         false => not_ready(&warnings, "NotSupported", &refused.join("; ")),
     };
-    let status = commands.is_empty().then(|| status(resource, conditions, observed, now));
-    TopicPlan { topic, control, depends_on_topic: true, commands, status }
+    let target = observed.filter(|_| !is_internal(resource)).and_then(|observed| replicas::target(resource, observed));
+    let status = commands.is_empty().then(|| replicas::announce(status(resource, conditions, observed, now), target));
+    TopicPlan { topic, control, depends_on_topic: true, commands, replication_factor: target, status }
 }
 
 /// Returns the status of a KafkaTopic whose commands were refused or could not be sent.
@@ -321,11 +321,6 @@ fn difference(resource: &KafkaTopic, observed: &ObservedTopic) -> (Vec<TopicComm
             commands.push(TopicCommand::Grow { partitions });
         }
     }
-    let factor = resource.spec["replicas"].as_i64().and_then(|count| i16::try_from(count).ok());
-    if let Some(replication_factor) = factor.filter(|factor| observed.replication_factors != BTreeSet::from([*factor]))
-    {
-        commands.push(TopicCommand::Replicate { replication_factor });
-    }
     let wanted = settings(resource);
     let is_other = |(key, wanted): &(&String, &String)| {
         observed.config.get(*key).is_none_or(|present| answered(key, present) != answered(key, wanted))
@@ -355,12 +350,14 @@ fn difference_of_internal(resource: &KafkaTopic, observed: Option<&ObservedTopic
         refused
             .push(format!("{field} cannot be changed for the internal topic {name} (got {value}): remove the field"));
     };
+    if let Some(factor) = replicas::target(resource, observed) {
+        refuse("spec.replicas", &factor);
+    }
     let mut commands = Vec::new();
     for command in wanted {
         match command {
             TopicCommand::Create { .. } => {}
             TopicCommand::Grow { partitions } => refuse("spec.partitions", &partitions),
-            TopicCommand::Replicate { replication_factor } => refuse("spec.replicas", &replication_factor),
             TopicCommand::Configure { mut set, .. } => {
                 if set.get(CLEANUP_POLICY).is_some_and(|policy| policy != "compact")
                     && let Some(policy) = set.remove(CLEANUP_POLICY)

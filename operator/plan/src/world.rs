@@ -175,6 +175,12 @@ pub fn ready_since(pod: &Value) -> Timestamp {
     Timestamp(since.map_or(0, |since| since.as_millisecond()))
 }
 
+/// Returns since when a pod has been unready. A pod without a machine reports no readiness.
+pub(crate) fn down_since(pod: &Value) -> Timestamp {
+    let created = pod["metadata"]["creationTimestamp"].as_str().and_then(|text| text.parse::<jiff::Timestamp>().ok());
+    ready_since(pod).max(Timestamp(created.map_or(0, |created| created.as_millisecond())))
+}
+
 fn readiness(pod: &Value) -> Option<&Value> {
     pod["status"]["conditions"].as_array()?.iter().find(|condition| condition["type"] == "Ready")
 }

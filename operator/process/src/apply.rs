@@ -98,7 +98,6 @@ async fn execute(
         }
         Action::Configure { .. }
         | Action::SetDefaultQuotas { .. }
-        | Action::Reassign { .. }
         | Action::CreateTopic { .. }
         | Action::Replicate { .. }
         | Action::Relocate { .. }
@@ -132,15 +131,10 @@ async fn execute_on_brokers(context: &Context, owner: Owner<'_>, action: &Action
             done.attempt(|| "set the default quotas of users".to_owned())?;
             ("QuotasChanged", "Configure", "the default quotas of users were changed".to_owned())
         }
-        Action::Reassign { pod, partitions, .. } => {
-            done.attempt(|| format!("move partitions away from {pod}"))?;
-            let note = format!("{pod} is leaving: {} partitions move to other brokers", partitions.len());
-            ("PartitionsMoved", "ScaleDown", note)
-        }
         Action::CreateTopic { name, .. } => return done.attempt(|| format!("create the topic {name}")),
         Action::Replicate { partitions, .. } => {
-            done.attempt(|| "copy an internal topic to more brokers".to_owned())?;
-            let note = format!("{} partitions of internal topics get more replicas", partitions.len());
+            done.attempt(|| "change the replicas of an internal topic".to_owned())?;
+            let note = format!("{} partitions of internal topics get replicas for the new number of brokers", partitions.len());
             ("OffsetsReplicated", "ScaleUp", note)
         }
         Action::Relocate { pod, .. } => {

@@ -7,10 +7,11 @@
 use std::collections::BTreeMap;
 
 use futures::future::try_join_all;
-use k8s_openapi::api::core::v1::Node;
+use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use kube::Client;
 use kube::api::{Api, DynamicObject, ListParams};
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_plan::lost_disks::{self, MachineSelector};
 use ottla_plan::{Answer, Object, ObjectKey, ObjectKind, Question, World, names, world};
 use serde::Serialize;
 use serde_json::Value;
@@ -122,11 +123,29 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
                 addresses => Answer::MachineAddresses(addresses.map_err(|error| error.to_string())),
             }
         }
+        Question::MissingMachine(volume) => match missing_machine(client, volume).await {
+            Err(error) if !error.is_answer() => return Err(error),
+            machine => Answer::MissingMachine(machine.map_err(|error| error.to_string())),
+        },
         Question::Ports(_) => unreachable!("pods have ports of their own"),
         Question::PrivateKey { holder, size } => {
             Answer::PrivateKey(keys.give(namespace, owner.name(), holder, *size).await)
         }
     })
+}
+
+/// Returns the node that a volume is tied to, if that node no longer exists.
+async fn missing_machine(client: &Client, name: &str) -> Result<Option<String>, Error> {
+    let volume = Api::<PersistentVolume>::all(client.clone()).get_opt(name).await;
+    let volume = serde_json::to_value(volume.attempt(|| format!("read volume {name}"))?).unwrap_or_default();
+    let Some(MachineSelector { label, value }) = lost_disks::machine_of(&volume) else { return Ok(None) };
+    // A node's host name may differ from its name.
+    let selector = match label {
+        Some(label) => ListParams::default().labels(&format!("{label}={value}")),
+        None => ListParams::default().fields(&format!("metadata.name={value}")),
+    };
+    let found = Api::<Node>::all(client.clone()).list_metadata(&selector).await;
+    Ok(found.attempt(|| format!("look for node {value}"))?.items.is_empty().then(|| value.to_owned()))
 }
 
 /// Returns a node's first address of each type.

@@ -6,8 +6,6 @@ use std::io::ErrorKind;
 use ottla_client::{Admin, Answers, ClientError, ConfigChange, ConfigEntry, ConfigSource, NewTopic, Topic};
 use ottla_plan::topics::{ObservedTopic, TopicCommand};
 
-use super::replicas;
-
 /// The most partitions created by one request. The controller writes a request's records as one batch, which Kafka
 /// limits to 10,000 records, and responds only once all partitions have leaders.
 const NEW_PARTITIONS_MAX: i32 = 1000;
@@ -51,10 +49,11 @@ async fn describe(admin: &mut Admin, names: &[&str]) -> Result<Answers<ObservedT
 fn observed(topic: &Topic, config: BTreeMap<String, ConfigEntry>) -> ObservedTopic {
     let own = config.into_iter().filter(|(_, entry)| entry.source == ConfigSource::Topic);
     let count = |length: usize| i32::try_from(length).unwrap_or(i32::MAX);
+    let factor = |length: usize| i16::try_from(length).unwrap_or(i16::MAX);
     ObservedTopic {
         id: topic.id.0,
         partitions: count(topic.partitions.len()),
-        replication_factors: topic.partitions.iter().map(|partition| replicas::count(&partition.replicas)).collect(),
+        replication_factors: topic.partitions.iter().map(|partition| factor(partition.replicas.len())).collect(),
         config: own.filter_map(|(key, entry)| Some((key, entry.value?))).collect(),
     }
 }
@@ -67,7 +66,7 @@ pub(super) async fn execute(
     admin: &mut Admin,
     commands: &BTreeMap<String, Vec<TopicCommand>>,
 ) -> Result<BTreeMap<String, ClientError>, ClientError> {
-    let (mut new, mut grown, mut changed, mut replicated) = (Vec::new(), Vec::new(), Vec::new(), BTreeMap::new());
+    let (mut new, mut grown, mut changed) = (Vec::new(), Vec::new(), Vec::new());
     for (name, command) in commands.iter().flat_map(|(name, commands)| commands.iter().map(move |each| (name, each))) {
         match command {
             TopicCommand::Create { partitions, replication_factor, config } => new.push(NewTopic {
@@ -77,9 +76,6 @@ pub(super) async fn execute(
                 config: config.clone(),
             }),
             TopicCommand::Grow { partitions } => grown.push((name.as_str(), *partitions)),
-            TopicCommand::Replicate { replication_factor } => {
-                replicated.insert(name.as_str(), *replication_factor);
-            }
             TopicCommand::Configure { set, remove } => {
                 let mut changes: BTreeMap<String, ConfigChange> =
                     set.iter().map(|(key, value)| (key.clone(), ConfigChange::Set(value.clone()))).collect();
@@ -99,12 +95,7 @@ pub(super) async fn execute(
         let changed: Vec<_> = changed.iter().map(|(name, changes)| (*name, changes)).collect();
         answers.extend(admin.alter_topic_configs(&changed).await?);
     }
-    let mut refused: BTreeMap<String, ClientError> =
-        answers.into_iter().filter_map(|(name, answer)| Some((name, answer.err()?))).collect();
-    if !replicated.is_empty() {
-        refused.extend(replicas::change(admin, &replicated).await?);
-    }
-    Ok(refused)
+    Ok(answers.into_iter().filter_map(|(name, answer)| Some((name, answer.err()?))).collect())
 }
 
 /// Splits topics into chunks of at most [`NEW_PARTITIONS_MAX`] partitions. A larger topic gets a chunk of its own.

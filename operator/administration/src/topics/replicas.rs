@@ -1,55 +1,62 @@
-//! Changes the replication factor of topics. Kafka has no request for that, so each partition is reassigned explicitly.
+//! Changes the replication factor of topics. Kafka has no request for that, so each pass reassigns one batch of partitions.
 
 use std::collections::BTreeMap;
 
 use ottla_client::{Admin, ClientError};
-use ottla_plan::placement::Placement;
-use ottla_vocabulary::NodeId;
+use ottla_plan::topics::replicas::{Change, decide, report};
+use ottla_plan::topics::topic_failed;
+use ottla_vocabulary::{Timestamp, TopicName};
 use ottla_wire::ErrorCode;
 
-use crate::questions::{observed_brokers, topics_and_moves};
+use super::{TopicResource, Verdict};
+use crate::balancing;
 
-/// Returns the number of replicas in the type that Kafka's requests use.
-pub(super) fn count(replicas: &[NodeId]) -> i16 {
-    i16::try_from(replicas.len()).unwrap_or(i16::MAX)
-}
-
-/// Starts reassignments that give each topic its `wanted` replication factor. Returns the topics for which that failed.
-///
-/// # Errors
-/// When the brokers do not respond.
-pub(super) async fn change(
+/// Starts the next batch, and reports the progress in the verdicts. `resized` has the places of those that need other
+/// replicas, each with its replication factor.
+pub(super) async fn advance<R: TopicResource>(
     admin: &mut Admin,
-    wanted: &BTreeMap<&str, i16>,
-) -> Result<BTreeMap<String, ClientError>, ClientError> {
-    // All topics count towards a broker's load. A partition that is being reassigned lists both its old and its new
-    // replicas.
-    let (topics, moving) = topics_and_moves(admin).await?;
-    let brokers = observed_brokers(admin).await?;
-    let all = topics.iter().flat_map(|topic| &topic.partitions).flat_map(|partition| &partition.replicas);
-    let mut placement = Placement::new(brokers.iter(), all);
-    let (mut targets, mut refused) = (BTreeMap::new(), BTreeMap::new());
-    for topic in &topics {
-        let Some(factor) = wanted.get(topic.name.as_str()) else { continue };
-        for (number, partition) in (0..).zip(&topic.partitions).filter(|(_, one)| count(&one.replicas) != *factor) {
-            if moving.contains(&(topic.name.clone(), number)) {
-                continue;
+    resized: &[(usize, i16)],
+    verdicts: &mut [Verdict<R>],
+    now: Timestamp,
+) {
+    let topic = |verdict: &Verdict<R>| TopicName::new(verdict.resource.topic_name()).ok();
+    let factors =
+        resized.iter().filter_map(|(place, factor)| Some((topic(&verdicts[*place])?, usize::try_from(*factor).ok()?)));
+    let factors: BTreeMap<TopicName, usize> = factors.collect();
+    let changes = start_batch(admin, &factors, now).await;
+    for (place, factor) in resized {
+        let verdict = &mut verdicts[*place];
+        let change = match &changes {
+            Ok(changes) => topic(verdict).and_then(|topic| changes.get(&topic)).cloned(),
+            Err(error) => Some(Change::Pending(error.to_string())),
+        };
+        let (Some(change), Some(status)) = (change, &mut verdict.status) else { continue };
+        match &change {
+            Change::Impossible(message) => {
+                status["conditions"] =
+                    topic_failed(&verdict.resource.to_kafka_topic(), message, now)["conditions"].take();
+                let (request, code) = ("AlterPartitionReassignments", ErrorCode::InvalidReplicationFactor);
+                verdict.next = Err(ClientError::Refused { request, code, message: message.clone() });
             }
-            match placement.resize(&partition.replicas, usize::try_from(*factor).unwrap_or_default()) {
-                Some(replicas) => drop(targets.insert((topic.name.clone(), number), replicas)),
-                None => drop(refused.insert(topic.name.clone(), too_many(*factor, placement.broker_count()))),
-            }
+            Change::Done => verdict.next = Ok(None),
+            Change::Pending(_) | Change::Ongoing => {}
         }
+        report(status, *factor, &change);
     }
-    targets.retain(|(topic, _), _| !refused.contains_key(topic));
-    if !targets.is_empty() {
-        refused.extend(admin.reassign(&targets).await?.into_iter().map(|((topic, _), error)| (topic, error)));
-    }
-    Ok(refused)
 }
 
-/// Returns the error for a replication factor that exceeds the number of brokers.
-fn too_many(factor: i16, brokers: usize) -> ClientError {
-    let message = format!("spec.replicas: must not exceed the {brokers} available brokers (got {factor})");
-    ClientError::Refused { request: "AlterPartitionReassignments", code: ErrorCode::InvalidReplicationFactor, message }
+async fn start_batch(
+    admin: &mut Admin,
+    factors: &BTreeMap<TopicName, usize>,
+    now: Timestamp,
+) -> Result<BTreeMap<TopicName, Change>, ClientError> {
+    let observation = balancing::observe(admin).await?;
+    let (step, mut changes) = decide(&observation.world, &observation.signals(), factors, now);
+    // Throttles are left alone, because they belong to the cluster's running rebalance. Brokers limit their copying by themselves.
+    let mut warnings = Vec::new();
+    balancing::start(admin, &step.start, None, &mut warnings).await?;
+    if let Some(warning) = warnings.first() {
+        changes.extend(step.start.iter().map(|one| (one.partition.topic.clone(), Change::Pending(warning.clone()))));
+    }
+    Ok(changes)
 }

@@ -1,6 +1,11 @@
-//! Decides which replicas of a broker move to which of its other directories.
+//! Asks the planner which replicas of a broker move to which of its other directories.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_balance::{
+    Broker, Directory, DirectoryState, FutureReplica, Mode, Obstacle, Partition, Request, Space, World,
+};
+use ottla_vocabulary::{NodeId, TopicPartition};
 
 use crate::question::ObservedDirectory;
 
@@ -18,17 +23,9 @@ pub(super) struct Moves {
     pub(super) unplaceable: Option<(String, u64)>,
 }
 
-/// Decides which replicas move now. Each goes to the directory with the most free space.
-pub(super) fn decide(from: &[&ObservedDirectory], to: &[&ObservedDirectory]) -> Moves {
-    let held: BTreeMap<&String, u64> =
-        from.iter().flat_map(|directory| &directory.replicas).map(|(n, b)| (n, *b)).collect();
-    let mut rooms: BTreeMap<&String, u64> = to
-        .iter()
-        .filter(|directory| !directory.is_offline && !directory.is_cordoned)
-        .map(|directory| (&directory.path, room(directory, &held)))
-        .collect();
-    let is_arriving = |name: &String| to.iter().any(|directory| directory.arriving.contains_key(name));
-    let under_way = to.iter().map(|directory| directory.arriving.len()).sum();
+/// Decides which replicas move now.
+pub(super) fn decide(broker: NodeId, from: &[&ObservedDirectory], to: &[&ObservedDirectory]) -> Moves {
+    let held: BTreeMap<&String, &u64> = from.iter().flat_map(|directory| &directory.replicas).collect();
     // A move into a directory that has been cordoned since is reverted.
     let turning = from.iter().flat_map(|directory| directory.arriving.keys()).filter(|name| !held.contains_key(name));
     let mut moves = Moves { left: held.len() + turning.clone().count(), ..Moves::default() };
@@ -37,27 +34,48 @@ pub(super) fn decide(from: &[&ObservedDirectory], to: &[&ObservedDirectory]) -> 
             moves.targets.entry(home.path.clone()).or_default().insert(name.clone());
         }
     }
-    let waiting = held.iter().filter(|(name, _)| !is_arriving(name));
-    for (name, bytes) in waiting.take(MOVING_MAX.saturating_sub(under_way)) {
-        match rooms.iter_mut().max_by_key(|(_, room)| **room).filter(|(_, room)| bytes <= room) {
-            Some((path, room)) => {
-                *room -= bytes;
-                moves.targets.entry((*path).clone()).or_default().insert((*name).clone());
-            }
-            None => moves.unplaceable = Some(((*name).clone(), *bytes)),
+    let request = Request::new(Mode::RemoveDisks(from.iter().map(|one| (broker, one.path.clone())).collect()));
+    let Ok(plan) = ottla_balance::plan(&world(broker, &[to, from].concat(), to.len()), &request) else { return moves };
+    let under_way = to.iter().map(|directory| directory.arriving.len()).sum();
+    for one in plan.moves.iter().take(MOVING_MAX.saturating_sub(under_way)) {
+        for destination in one.relocated() {
+            moves.targets.entry(destination.path.clone()).or_default().insert(one.partition.to_string());
         }
     }
     // Space may become available when the current moves finish.
-    moves.unplaceable = moves.unplaceable.filter(|_| under_way == 0 && moves.targets.is_empty());
+    let mut obstacles = plan.obstacles.iter().filter(|_| under_way == 0 && moves.targets.is_empty());
+    moves.unplaceable = obstacles.find_map(|obstacle| {
+        let Obstacle::Partition { partition, .. } = obstacle else { return None };
+        held.get_key_value(&partition.to_string()).map(|(name, bytes)| ((*name).clone(), **bytes))
+    });
     moves
 }
 
-/// Returns the free bytes of a directory, minus incoming moves. A tenth of the disk is reserved for client writes.
-fn room(directory: &ObservedDirectory, held: &BTreeMap<&String, u64>) -> u64 {
-    let coming =
-        directory.arriving.iter().map(|(name, arrived)| held.get(name).map_or(0, |all| all.saturating_sub(*arrived)));
-    let free = directory.space.map_or(u64::MAX / 2, |(total, free)| free.saturating_sub(total / 10));
-    free.saturating_sub(coming.sum())
+/// Returns a cluster of just this broker. The first `staying` directories are not being removed.
+fn world(broker: NodeId, found: &[&ObservedDirectory], staying: usize) -> World {
+    let directories = found.iter().map(|one| Directory {
+        path: one.path.clone(),
+        space: one.space.map(|(total_bytes, free_bytes)| Space { total_bytes, free_bytes }),
+        state: match (one.is_offline, one.is_cordoned) {
+            (true, _) => DirectoryState::Offline,
+            (false, true) => DirectoryState::Cordoned,
+            (false, false) => DirectoryState::Active,
+        },
+    });
+    let mut partitions = Vec::new();
+    for (place, (name, bytes)) in
+        found.iter().enumerate().flat_map(|(place, one)| std::iter::repeat(place).zip(&one.replicas))
+    {
+        let Some(parsed) = TopicPartition::from_folder(name) else { continue };
+        let mut partition = Partition::new(parsed, &[broker], *bytes);
+        let copy = |(directory, one): (usize, &&ObservedDirectory)| {
+            Some(FutureReplica { directory, bytes: *one.arriving.get(name)? })
+        };
+        partition.replicas[0].directory = Some(place);
+        partition.replicas[0].future = found[..staying].iter().enumerate().find_map(copy);
+        partitions.push(partition);
+    }
+    World { brokers: vec![Broker { directories: directories.collect(), ..Broker::new(broker) }], partitions }
 }
 
 #[cfg(test)]
@@ -68,6 +86,10 @@ mod tests {
         let named = |all: &[(&str, u64)]| all.iter().map(|(name, bytes)| ((*name).to_owned(), *bytes)).collect();
         let (replicas, arriving) = (named(replicas), named(arriving));
         ObservedDirectory { path: path.to_owned(), space: Some((1000, free)), replicas, arriving, ..Default::default() }
+    }
+
+    fn decide(from: &[&ObservedDirectory], to: &[&ObservedDirectory]) -> Moves {
+        super::decide(NodeId(0), from, to)
     }
 
     fn targets(moves: &Moves) -> Vec<String> {
@@ -83,14 +105,14 @@ mod tests {
         let from = directory("a", 0, &[("t-0", 300), ("t-1", 200), ("t-2", 100)], &[]);
         let (b, c) = (directory("b", 500, &[], &[]), directory("c", 600, &[], &[]));
         let moves = decide(&[&from], &[&b, &c]);
-        assert_eq!((moves.left, targets(&moves)), (3, vec!["b: t-1".to_owned(), "c: t-0 t-2".to_owned()]));
+        assert_eq!((moves.left, targets(&moves)), (3, vec!["b: t-1 t-2".to_owned(), "c: t-0".to_owned()]));
     }
 
     #[test]
     fn a_full_disk_takes_nothing_and_what_moves_already_is_left_alone() {
         let from = directory("a", 0, &[("t-0", 300), ("t-1", 200)], &[]);
         let full = directory("b", 250, &[], &[]);
-        assert_eq!(decide(&[&from], &[&full]).unplaceable, Some(("t-1".to_owned(), 200)));
+        assert_eq!(decide(&[&from], &[&full]).unplaceable, Some(("t-0".to_owned(), 300)));
         let taking = directory("b", 450, &[], &[("t-0", 100)]);
         let moves = decide(&[&from], &[&taking]);
         assert_eq!((moves.left, targets(&moves), moves.unplaceable), (2, vec![], None), "200 bytes are still to come");

@@ -332,12 +332,14 @@ fn groups_depend_on_no_single_broker_once_a_cluster_has_grown() {
     pools[0].spec["replicas"] = json!(3);
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
-    let replicas: Vec<_> = namespace.partitions[..4].iter().map(|partition| partition.replicas.clone()).collect();
-    assert_eq!(
-        replicas,
-        [ids(&[0, 1, 2]), ids(&[1, 2, 0]), ids(&[2, 0, 1]), ids(&[0])],
-        "topics are their owners' matter"
-    );
+    let sorted = |mut ids: Vec<NodeId>| {
+        ids.sort();
+        ids
+    };
+    let (offsets, all) = (&namespace.partitions[..3], ids(&[0, 1, 2]));
+    assert!(offsets.iter().all(|partition| sorted(partition.replicas.clone()) == all), "{offsets:?}");
+    assert_eq!(sorted(offsets.iter().map(|partition| partition.replicas[0]).collect()), all, "each broker leads one");
+    assert_eq!(namespace.partitions[3].replicas, ids(&[0]), "topics are their owners' matter");
     assert!(namespace.plan(&kafka, &pools).is_settled());
 }
 

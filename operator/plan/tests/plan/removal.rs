@@ -340,3 +340,32 @@ fn a_node_that_was_forced_out_is_unregistered_only_once_brokers_answer() {
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(namespace.brokers.len(), 1);
 }
+
+#[test]
+fn a_broker_is_cordoned_before_it_stops_and_its_id_is_usable_again() {
+    let broker = |name: &str, replicas| {
+        let mut pool = pool(name, replicas, &json!(["broker"]));
+        // A claim that stays would reserve the id.
+        pool.spec["storage"] = json!({"type": "persistent-claim", "size": "1Gi", "deleteClaim": true});
+        pool
+    };
+    let mut pools = vec![pool("a", 1, &json!(["controller"])), broker("b", 2), broker("c", 1)];
+    let (namespace, kafka) = built_of(&mut pools);
+    let shrunk = vec![pools[0].clone(), broker("b", 1), broker("c", 1)];
+    for (mut fewer, id) in [(shrunk, NodeId(2)), (pools[..2].to_vec(), NodeId(3))] {
+        let (mut namespace, mut kafka) = (namespace.clone(), kafka.clone());
+        let plan = namespace.reconcile(&mut kafka, &mut fewer);
+        assert_eq!((namespace.cordoned(), plan.upkeep.unwrap().draining), ([id].into(), [id].into()));
+        assert_eq!(pods(&namespace).len(), 4, "although it has no replicas");
+        let (mut reverted, mut its_kafka) = (namespace.clone(), kafka.clone());
+        reverted.converge(&mut its_kafka, &mut pools.clone());
+        assert_eq!(reverted.cordoned(), [].into());
+
+        namespace.converge(&mut kafka, &mut fewer);
+        assert_eq!(pods(&namespace).len(), 3);
+        fewer.push(broker("d", 2));
+        namespace.converge(&mut kafka, &mut fewer);
+        assert!(namespace.brokers.contains_key(&id));
+        assert_eq!(namespace.cordoned(), [].into());
+    }
+}

@@ -40,9 +40,6 @@ impl Brokers {
                 assert!(topic.partitions < *partitions, "brokers refuse to take partitions away");
                 topic.partitions = *partitions;
             }
-            TopicCommand::Replicate { replication_factor } => {
-                self.0.get_mut(name).expect("it is there").replication_factors = [*replication_factor].into();
-            }
             TopicCommand::Configure { set, remove } => {
                 let topic = self.0.get_mut(name).expect("it is there");
                 topic.config.retain(|key, _| !remove.contains(key));
@@ -162,8 +159,8 @@ fn impossible_changes_are_reported_and_the_others_are_made() {
     let mut topic = resource("my-topic", json!({"partitions": 2, "replicas": 3, "config": {"retention.ms": 5}}));
     let mut brokers = Brokers::with("my-topic", 3, 1, &[]);
     let (said, _) = run(&mut topic, &[], &mut brokers);
-    assert_eq!(said[0], "Replicate { replication_factor: 3 }");
-    assert_eq!(said[1], "Configure { set: {\"retention.ms\": \"5\"}, remove: {} }");
+    assert_eq!(topic.status["replicasChange"], json!({"targetReplicas": 3, "state": "pending"}));
+    assert_eq!(said[0], "Configure { set: {\"retention.ms\": \"5\"}, remove: {} }");
     assert_eq!(condition(&topic), "Ready False NotSupported");
     let all = messages(&topic.status).join("\n");
     assert!(all.contains("spec.partitions is 2 and the topic has 3: decreasing partitions is not supported"), "{all}");

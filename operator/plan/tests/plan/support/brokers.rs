@@ -21,9 +21,12 @@ impl Namespace {
             }
             Action::SetDefaultQuotas { quotas, .. } => change_quotas(&mut self.default_quotas, quotas),
             Action::CreateTopic { name, replicas, config, .. } => self.create_topic(name, *replicas, config),
-            Action::Reassign { partitions, .. } | Action::Replicate { partitions, .. } => {
+            Action::Replicate { partitions, .. } => {
+                let cordoned = self.cordoned();
                 for partition in &mut self.partitions {
                     if let Some(replicas) = partitions.get(&partition.name) {
+                        let closed = replicas.iter().find(|id| cordoned.contains(id) || !self.brokers.contains_key(id));
+                        assert_eq!(closed, None, "the controller refuses this target");
                         let added = replicas.iter().filter(|id| !partition.replicas.contains(id)).copied();
                         let added: Vec<NodeId> = added.collect();
                         partition.replicas.extend(added);
@@ -94,6 +97,7 @@ impl Namespace {
             brokers: self.brokers.iter().map(broker).collect(),
             voters: self.voters.keys().map(|id| (*id, self.voter(*id))).collect(),
             active: self.voters.keys().next().copied(),
+            can_cordon: true,
         }
     }
 
@@ -146,6 +150,29 @@ impl Namespace {
             let partition = partition.expect("nobody deletes topics here");
             partition.in_sync.clone_from(&replicas);
             partition.replicas = replicas;
+        }
+        self.evacuate();
+    }
+
+    /// Returns the brokers that take no new replicas.
+    pub fn cordoned(&self) -> BTreeSet<NodeId> {
+        let all = self.dynamic.iter().filter(|((_, key), value)| key == "cordoned.log.dirs" && *value == "*");
+        all.filter_map(|((broker, _), _)| *broker).collect()
+    }
+
+    /// Stands in for the balancer: starts moving replicas from the cordoned brokers to the first others.
+    fn evacuate(&mut self) {
+        let cordoned = self.cordoned();
+        let open: Vec<NodeId> = self.brokers.keys().copied().filter(|id| !cordoned.contains(id)).collect();
+        for partition in self.partitions.iter_mut().filter(|one| one.replicas.iter().any(|id| cordoned.contains(id))) {
+            let count = partition.replicas.len();
+            if count <= open.len() || partition.name.starts_with("__") {
+                let (kept, free): (Vec<NodeId>, Vec<_>) =
+                    open.iter().copied().partition(|id| partition.replicas.contains(id));
+                let added: Vec<NodeId> = free.into_iter().take(count - kept.len()).collect();
+                partition.replicas.extend(&added);
+                self.moving.insert(partition.name.clone(), [kept, added].concat());
+            }
         }
     }
 }

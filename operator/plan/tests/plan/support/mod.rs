@@ -148,6 +148,8 @@ pub struct Namespace {
     pub settings: Settings,
     /// The racks of machines, by their names; pods run on `machine-0` to `machine-2` by their ordinals.
     pub machines: BTreeMap<String, String>,
+    /// The deleted machine that every volume in question is tied to.
+    pub missing_machine: Option<String>,
     uids: u64,
     /// The last applied document of each object, from which server-side apply finds removed fields.
     applied: BTreeMap<ObjectKey, Value>,
@@ -212,6 +214,7 @@ impl Namespace {
                     [("InternalIP", format!("10.0.0.{number}")), ("ExternalIP", format!("192.0.2.{number}"))];
                 Answer::MachineAddresses(Ok(addresses.map(|(kind, address)| (kind.to_owned(), address)).into()))
             }
+            Question::MissingMachine(_) => Answer::MissingMachine(Ok(self.missing_machine.clone())),
             Question::Ports(_) => unreachable!("pods have ports of their own"),
             Question::PrivateKey { size, .. } if self.makes_rsa && *size != KeySize::Elliptic => {
                 Answer::PrivateKey(rsa_key())

@@ -1,0 +1,168 @@
+//! Changes the replication factor of topics in small batches, and reports it in `status.replicasChange` as Strimzi does.
+//!
+//! Nothing is stored. Each call plans from the brokers' state, and counts all moves in flight against the limits, so it
+//! shares them with a running rebalance.
+
+use std::collections::BTreeMap;
+
+use ottla_balance::{Mode, Obstacle, Partition, Problem, Progress, ReplicaState, Request, Signals, Step, World};
+use ottla_crds::KafkaTopic;
+use ottla_vocabulary::{Timestamp, TopicName};
+use serde_json::{Value, json};
+
+use super::ObservedTopic;
+
+/// The field of the status.
+const FIELD: &str = "replicasChange";
+
+/// The state of one topic's change.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Change {
+    /// Nothing moves now, for this reason.
+    Pending(String),
+    /// Partitions are moving.
+    Ongoing,
+    /// It cannot finish until the user changes something.
+    Impossible(String),
+    /// Every partition has the wanted replicas.
+    Done,
+}
+
+/// Decides which partitions start moving now, and returns the state of each topic in `factors`.
+pub fn decide(
+    world: &World,
+    signals: &Signals,
+    factors: &BTreeMap<TopicName, usize>,
+    now: Timestamp,
+) -> (Step, BTreeMap<TopicName, Change>) {
+    let mut request = Request { replication_factors: factors.clone(), ..Request::new(Mode::ReplicationFactor) };
+    let mut step = ottla_balance::step(world, &request, signals, &Progress::default(), now);
+    let mut changes: BTreeMap<TopicName, Change> = BTreeMap::new();
+    for obstacle in &step.obstacles {
+        if let Obstacle::Partition { partition, problem: Problem::TooFewBrokers { needed, available }, .. } = obstacle {
+            let message = format!("spec.replicas: must not exceed the {available} available brokers (got {needed})");
+            changes.insert(partition.topic.clone(), Change::Impossible(message));
+        }
+    }
+    if !changes.is_empty() {
+        // Such a topic stays as it is, rather than half changed.
+        request.replication_factors.retain(|topic, _| !changes.contains_key(topic));
+        step = ottla_balance::step(world, &request, signals, &Progress::default(), now);
+    }
+    for (topic, factor) in &request.replication_factors {
+        changes.insert(topic.clone(), state(topic, *factor, world, &step));
+    }
+    (step, changes)
+}
+
+/// Writes the state of a change into a status from [`plan_topic`](super::plan_topic).
+pub fn report(status: &mut Value, target: i16, change: &Change) {
+    status[FIELD] = match change {
+        Change::Pending(why) | Change::Impossible(why) => {
+            json!({"targetReplicas": target, "state": "pending", "message": why})
+        }
+        Change::Ongoing => {
+            let session = format!("{}-{target}", status["topicId"].as_str().unwrap_or_default());
+            json!({"targetReplicas": target, "state": "ongoing", "sessionId": session})
+        }
+        Change::Done => return remove(status),
+    };
+}
+
+/// Returns the replication factor that a topic may not have reached. A replica that is being added is listed like any
+/// other, so a reported change stays open until [`decide`] has seen its end.
+pub(super) fn target(resource: &KafkaTopic, observed: &ObservedTopic) -> Option<i16> {
+    let factor = i16::try_from(resource.spec["replicas"].as_i64()?).ok()?;
+    let differs = observed.replication_factors.iter().any(|present| *present != factor);
+    (differs || resource.status[FIELD].is_object()).then_some(factor)
+}
+
+/// Reports a new target as pending, and removes the report if there is no target.
+pub(super) fn announce(mut status: Value, target: Option<i16>) -> Value {
+    match target {
+        Some(target) if status[FIELD]["targetReplicas"] == target => {}
+        Some(target) => status[FIELD] = json!({"targetReplicas": target, "state": "pending"}),
+        None => remove(&mut status),
+    }
+    status
+}
+
+fn remove(status: &mut Value) {
+    if let Some(fields) = status.as_object_mut() {
+        fields.remove(FIELD);
+    }
+}
+
+fn state(topic: &TopicName, factor: usize, world: &World, step: &Step) -> Change {
+    // A partition that merely moves to other brokers has the same count before and after.
+    let is_open = |partition: &&Partition| {
+        let before = partition.replicas.iter().filter(|replica| replica.state != ReplicaState::Adding);
+        partition.name.topic == *topic && (before.count() != factor || partition.target().count() != factor)
+    };
+    let open: Vec<&Partition> = world.partitions.iter().filter(is_open).collect();
+    let obstacle = step.obstacles.iter().find(|obstacle| match obstacle {
+        Obstacle::Partition { partition, .. } => partition.topic == *topic,
+        _ => false,
+    });
+    if open.is_empty() {
+        Change::Done
+    } else if open.iter().any(|one| one.is_reassigning()) || step.start.iter().any(|one| one.partition.topic == *topic)
+    {
+        Change::Ongoing
+    } else if let Some(obstacle) = obstacle {
+        Change::Pending(obstacle.to_string())
+    } else if step.start.is_empty() {
+        Change::Pending(step.status.to_string())
+    } else {
+        Change::Pending("waiting for the partitions of other topics".to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ottla_balance::{Broker, Replica};
+    use ottla_vocabulary::{NodeId, TopicPartition};
+
+    fn world(partitions: usize) -> World {
+        let name = |index| TopicPartition::from_folder(&format!("orders-{index}")).unwrap();
+        let partitions = (0..partitions).map(|index| Partition::new(name(index), &[NodeId(0)], 1000)).collect();
+        World { brokers: (0..3).map(|id| Broker::new(NodeId(id))).collect(), partitions }
+    }
+
+    fn change(world: &World, factor: usize) -> (Step, Change) {
+        let factors = [(TopicName::new("orders").unwrap(), factor)].into();
+        let (step, changes) = decide(world, &Signals::default(), &factors, Timestamp(0));
+        (step, changes.into_values().next().unwrap())
+    }
+
+    #[test]
+    fn a_topic_gets_its_replicas_in_small_batches() {
+        let (mut world, mut batches) = (world(20), 0);
+        while let (step, Change::Ongoing) = change(&world, 3) {
+            assert!((1..=5).contains(&step.start.len()), "{} moves leave broker 0", step.start.len());
+            world.complete(&step.start);
+            batches += 1;
+        }
+        assert!(4 <= batches);
+        assert_eq!(change(&world, 3).1, Change::Done);
+        assert!(world.partitions.iter().all(|partition| partition.replicas.len() == 3));
+    }
+
+    #[test]
+    fn a_change_lasts_until_the_new_replica_is_in_sync_and_an_ordinary_move_is_none() {
+        let mut world = world(1);
+        let added = Replica { state: ReplicaState::Adding, is_in_sync: false, ..Replica::new(NodeId(1), 0) };
+        world.partitions[0].replicas.push(added);
+        assert_eq!(change(&world, 2).1, Change::Ongoing);
+        world.partitions[0].replicas[0].state = ReplicaState::Removing;
+        assert_eq!(change(&world, 1).1, Change::Done);
+    }
+
+    #[test]
+    fn more_replicas_than_brokers_change_nothing() {
+        let (step, change) = change(&world(2), 4);
+        let message = "spec.replicas: must not exceed the 3 available brokers (got 4)".to_owned();
+        assert_eq!((step.start, change), (Vec::new(), Change::Impossible(message)));
+    }
+}
