@@ -31,6 +31,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     documents.extend(view.topics.iter().map(|topic| json!(topic)));
     documents.extend(view.users.iter().map(|user| json!(user)));
     documents.extend(view.accesses.iter().map(|access| json!(access)));
+    documents.extend(view.rebalances.iter().map(|rebalance| json!(rebalance)));
     documents.extend(view.workers.iter().map(|workers| json!(workers)));
     documents.extend(view.connectors.iter().map(|connector| json!(connector)));
     documents.extend(folder::objects(state)?);

@@ -122,6 +122,13 @@ fn text(view: &View, is_running: bool) -> String {
         let accesses = view.accesses.iter().map(|access| [access.name().to_owned(), of_run(readiness(access).0)]);
         parts.push(table(["ACCESS", "STATUS"], accesses));
     }
+    if !view.rebalances.is_empty() {
+        let rebalances = view.rebalances.iter().map(|rebalance| {
+            let text = |field: &str| rebalance.status["conditions"][0][field].as_str().unwrap_or_default().to_owned();
+            [rebalance.name().to_owned(), text("type"), text("message")]
+        });
+        parts.push(table(["REBALANCE", "STATE", "MESSAGE"], rebalances));
+    }
     parts.extend(problem_reports(view, is_running));
     parts.join("\n\n")
 }

@@ -6,7 +6,7 @@ metadata:
 spec:
   containers:
     - name: client
-      image: docker.io/apache/kafka:4.1.0
+      image: apache/kafka:4.1.0
       command: [sleep, infinity]
       env:
         # The tools write a log.

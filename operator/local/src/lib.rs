@@ -6,7 +6,7 @@
 //! from an [`ottla_connect_plan::WantedWorker`].
 //!
 //! Reading order: [`supervisor`] is the main loop; [`manifests`] is the input; `state` and `objects` are the persistent
-//! state; `process` runs a node or a worker; `topics`, `users` and `connectors` reconcile those resources; `localize`
+//! state; `process` runs a node or a worker; `topics`, `users`, `rebalances` and `connectors` reconcile those resources; `localize`
 //! translates addresses and paths for workers; [`client_files`] and `bindings` write
 //! client credentials; [`folder`] is the layout on disk; [`view`] is the output for other commands.
 
@@ -21,6 +21,7 @@ mod objects;
 mod ports;
 mod process;
 mod random;
+mod rebalances;
 mod state;
 pub mod supervisor;
 mod topics;

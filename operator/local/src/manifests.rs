@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use ottla_crds::manifest::{DEFAULT_NAMESPACE, documents};
-use ottla_crds::{Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaTopic, KafkaUser, Kind, WorkerResource};
+use ottla_crds::{
+    Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, Kind, WorkerResource,
+};
 use ottla_plan::{Object, ObjectKind, names};
 use serde_json::Value;
 
@@ -23,6 +25,8 @@ pub struct Manifests {
     pub users: Vec<KafkaUser>,
     /// The KafkaAccess resources.
     pub accesses: Vec<KafkaAccess>,
+    /// The KafkaRebalances. The supervisor adds those that it has generated.
+    pub rebalances: Vec<KafkaRebalance>,
     /// The resources that run Connect workers.
     pub workers: Vec<WorkerResource>,
     /// The KafkaConnectors.
@@ -161,6 +165,7 @@ impl Manifests {
             }
             "KafkaUser" => self.users.push(serde_json::from_value(document)?),
             "KafkaAccess" => self.accesses.push(serde_json::from_value(document)?),
+            "KafkaRebalance" => self.rebalances.push(serde_json::from_value(document)?),
             "KafkaConnector" => self.connectors.push(serde_json::from_value(document)?),
             _ if Kind::WORKERS.iter().any(|one| one.name() == kind) => {
                 self.workers.push(serde_json::from_value(document)?);

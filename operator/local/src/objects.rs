@@ -117,10 +117,15 @@ impl Objects {
 
     /// Deletes the Secrets that a resource owns, as the garbage collector of Kubernetes would.
     pub(crate) fn remove_secrets_of(&mut self, kind: Kind, name: &str) {
-        for secret in self.of_kind(ObjectKind::Secret) {
-            let mut owners = secret.body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
+        self.remove_owned(ObjectKind::Secret, kind, name);
+    }
+
+    /// Deletes the objects of one kind that a resource owns.
+    pub(crate) fn remove_owned(&mut self, owned: ObjectKind, kind: Kind, name: &str) {
+        for object in self.of_kind(owned) {
+            let mut owners = object.body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
             if owners.any(|owner| owner["kind"] == kind.name() && owner["name"] == name) {
-                self.remove(&secret.key);
+                self.remove(&object.key);
             }
         }
     }

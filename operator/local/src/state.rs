@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_connect_plan::WantedWorker;
 use ottla_connect_plan::connector::still_answered;
-use ottla_crds::{CustomResource, WorkerResource, resource::Marker};
+use ottla_crds::{CustomResource, KafkaRebalance, WorkerResource, resource::Marker};
 use ottla_plan::names::Keys;
 use ottla_plan::platform::Socket;
 use ottla_plan::{Object, ObjectKey, ObjectKind, WantedNode, World, names, world};
@@ -22,6 +22,9 @@ pub(crate) struct State {
     pub(crate) namespaces: BTreeMap<String, Namespace>,
     /// By kind, namespace and name.
     resources: BTreeMap<String, Record>,
+    /// The KafkaRebalances that balancers have generated. No manifest has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) rebalances: Vec<KafkaRebalance>,
 }
 
 /// The state of one namespace.
@@ -134,6 +137,7 @@ impl State {
     /// Forgets all resources.
     pub(crate) fn forget_resources(&mut self) {
         self.resources.clear();
+        self.rebalances.clear();
     }
 
     /// Returns the namespaces and names of all recorded resources of a kind.

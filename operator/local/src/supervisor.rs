@@ -15,6 +15,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ottla_balancing::Cluster;
 use ottla_crds::Kafka;
 use ottla_pki::{CryptoError, KeySize, PrivateKey};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
@@ -31,6 +32,7 @@ use crate::connectors::{Jobs, Key};
 use crate::folder::{Folder, FolderError};
 use crate::manifests::{self, ManifestError, Manifests};
 use crate::process::{Process, Program, Stop};
+use crate::rebalances::{Balancers, FolderStore};
 use crate::state::{Namespace, State};
 use crate::topics::{self, Topics};
 use crate::users::{self, Users};
@@ -97,6 +99,7 @@ struct Supervisor {
     processes: BTreeMap<NodeKey, Process>,
     topics: Topics,
     users: Users,
+    balancers: Balancers,
     groups: BTreeMap<Key, Group>,
     jobs: Jobs,
     changed: Arc<Notify>,
@@ -125,6 +128,7 @@ pub async fn run(folder: Folder, options: Options, stop: impl Future<Output = ()
         processes: BTreeMap::new(),
         topics: Topics::default(),
         users: Users::default(),
+        balancers: Balancers::default(),
         groups: BTreeMap::new(),
         jobs: Jobs::default(),
         changed: Arc::new(Notify::new()),
@@ -182,6 +186,7 @@ impl Supervisor {
         manifests.workers.iter_mut().try_for_each(|workers| self.state.identify(workers))?;
         manifests.connectors.iter_mut().try_for_each(|connector| self.state.identify(connector))?;
         self.state.import(&manifests.objects)?;
+        self.balancers.take(&mut manifests, &mut self.state)?;
         topics::report_unserved(&mut manifests.topics, &manifests.kafkas, &mut self.state);
         self.topics.make_due();
         users::report_unserved(&mut manifests.users, &manifests.kafkas, &mut self.state);
@@ -318,7 +323,11 @@ impl Supervisor {
             }
             _ => IDLE,
         };
-        Ok(requeue_delay(&plan, &progress).min(of_topics).min(of_users))
+        let cluster = Cluster::of(&kafka, &plan, &self.world(&home));
+        let (rebalances, state, folder) = (&mut self.manifests.rebalances, &mut self.state, &self.folder);
+        let store = FolderStore { namespace: &home, rebalances, state, folder, has_written: false };
+        let of_balancer = self.balancers.pass(cluster, store).await?;
+        Ok(requeue_delay(&plan, &progress).min(of_topics).min(of_users).min(of_balancer))
     }
 
     /// Plans until no question is open.

@@ -1,7 +1,9 @@
 //! The snapshot that other commands read during and after a run: resources with their statuses, and nodes. It contains
 //! no keys.
 
-use ottla_crds::{Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaTopic, KafkaUser, WorkerResource};
+use ottla_crds::{
+    Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, WorkerResource,
+};
 use serde::{Deserialize, Serialize};
 
 /// A snapshot of the clusters in a state folder.
@@ -21,6 +23,9 @@ pub struct View {
     /// The KafkaAccess resources.
     #[serde(default)]
     pub accesses: Vec<KafkaAccess>,
+    /// The KafkaRebalances, including generated ones.
+    #[serde(default)]
+    pub rebalances: Vec<KafkaRebalance>,
     /// The resources that run Connect workers.
     #[serde(default)]
     pub workers: Vec<WorkerResource>,

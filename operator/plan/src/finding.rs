@@ -48,6 +48,12 @@ pub enum Reason {
     MinInSyncReplicas,
     /// A node cannot be removed, because its partitions have nowhere to go.
     ScaleDown,
+    /// A problem is not healed yet, or an automatic rebalance cannot proceed.
+    Healing,
+    /// A setting of `cruiseControl` is invalid.
+    CruiseControl,
+    /// The brokers have been unevenly loaded for some time.
+    UnevenLoad,
     /// Brokers do not check access rights.
     NoAuthorization,
     /// Brokers cannot use an identity provider or a policy engine.
@@ -82,6 +88,9 @@ impl Reason {
             Reason::DefaultReplicationFactor => "KafkaDefaultReplicationFactor",
             Reason::MinInSyncReplicas => "KafkaMinInsyncReplicas",
             Reason::ScaleDown => "ScaleDownPreventionCheck",
+            Reason::Healing => "Healing",
+            Reason::CruiseControl => "CruiseControlConfiguration",
+            Reason::UnevenLoad => "UnevenLoad",
             Reason::NoAuthorization => "NoAuthorization",
             Reason::ServiceUnavailable => "ServiceUnavailable",
             Reason::DeprecatedObjects => "DeprecatedObjects",
@@ -105,6 +114,8 @@ pub enum Subject {
     Workers,
     /// A KafkaConnector.
     Connector,
+    /// A KafkaRebalance.
+    Rebalance,
 }
 
 /// A refusal, warning or note.

@@ -19,7 +19,7 @@ use kube::core::DynamicResourceScope;
 use ottla_crds::resource::{
     Marker, OfKafka, OfKafkaAccess, OfKafkaConnector, OfKafkaNodePool, OfKafkaTopic, OfKafkaUser,
 };
-use ottla_crds::{CustomResource, Kind, WorkerResource};
+use ottla_crds::{CustomResource, KafkaRebalance, Kind, WorkerResource};
 use ottla_plan::names;
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
@@ -150,6 +150,11 @@ impl<K: Marker> CompactResource<K> {
         self.marks.is_paused
     }
 
+    /// Returns the status as JSON, if there is one.
+    pub(crate) fn status_text(&self) -> Option<&str> {
+        self.status.as_deref()
+    }
+
     /// Returns the parsed resource. Topics and users have only the labels and annotations that were kept.
     pub(crate) fn resource(&self) -> CustomResource<K> {
         let parse = |text: &Option<Box<str>>| {
@@ -197,6 +202,14 @@ impl CompactAny {
     pub(crate) fn workers(&self, kind: Kind) -> WorkerResource {
         let CustomResource { metadata, spec, status, .. } = self.0.resource();
         WorkerResource { api_version: kind.api_version().to_owned(), kind, metadata, spec, status }
+    }
+
+    /// Returns the parsed resource, which is a KafkaRebalance.
+    pub(crate) fn rebalance(&self) -> KafkaRebalance {
+        let CustomResource { metadata, spec, status, .. } = self.0.resource();
+        let mut resource = KafkaRebalance::default();
+        (resource.metadata, resource.spec, resource.status) = (metadata, spec, status);
+        resource
     }
 
     /// Returns a label.

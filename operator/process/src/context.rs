@@ -11,6 +11,7 @@ use ottla_crds::Kind;
 use ottla_vocabulary::Timestamp;
 use tokio::sync::Semaphore;
 
+use crate::balancer::Balancers;
 use crate::clusters::Clusters;
 use crate::dependents::Dependents;
 use crate::error::{Error, Retries, Rewrites};
@@ -38,6 +39,8 @@ pub(crate) struct Context {
     pub(crate) settings: Settings,
     /// The clusters, as the topic and user controllers see them.
     pub(crate) clusters: Clusters,
+    /// The balancers of the clusters.
+    pub(crate) balancers: Balancers,
     /// The KafkaAccess resources to wake when a cluster or a user changes.
     pub(crate) dependents: Dependents,
     /// The operator's metrics.
@@ -72,6 +75,7 @@ impl Context {
             watch_client,
             settings,
             clusters,
+            balancers: Balancers::default(),
             dependents: Dependents::default(),
             metrics,
             recorder,
@@ -125,7 +129,7 @@ impl Context {
         done: Result<T, Error>,
     ) -> Result<T, Duration> {
         let resource = format!("{} {namespace}/{name}", kind.name());
-        self.metrics.reconciled(kind, namespace, took, done.is_ok());
+        self.metrics.reconciled((kind, namespace, name), took, done.is_ok(), self.settings.full_interval);
         done.inspect(|_| {
             self.retries.settled(&resource);
             tracing::debug!(%resource, "reconciled");

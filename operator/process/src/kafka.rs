@@ -10,15 +10,17 @@ use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use kube::runtime::controller::{Action, Config, Controller};
 use kube::runtime::reflector::{self, ObjectRef, Store};
+use ottla_balancing::Cluster;
 use ottla_crds::Kind;
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Plan, Question, names, plan_kafka};
+use ottla_plan::{Plan, Question, plan_kafka};
 
 use crate::apply::apply;
 use crate::clusters::Link;
 use crate::compact::CompactKafka;
 use crate::context::{Context, now};
 use crate::error::Error;
+use crate::metrics::Present;
 use crate::observe::Observed;
 use crate::owner::{self, Owner, Reference};
 use crate::watched::Watched;
@@ -48,11 +50,18 @@ pub(crate) async fn run(
     let resources = wake::kafkas(&client, namespace, context.settings.selector.clone(), writer, watched.failures());
     let resources = resources.inspect_ok({
         let context = Arc::clone(&context);
-        move |kafka| context.dependents.wake(Kind::Kafka, kafka.namespace(), kafka.name())
+        move |kafka| {
+            context.metrics.on_watched(Kind::Kafka, kafka);
+            context.dependents.wake(Kind::Kafka, kafka.namespace(), kafka.name());
+        }
     });
     context.metrics.count(Kind::Kafka, {
         let store: Store<CompactKafka> = store.clone();
-        move || store.state().iter().map(|kafka| (kafka.namespace().to_owned(), is_paused(kafka))).collect()
+        move || store.state().iter().map(|kafka| Present::of(kafka)).collect()
+    });
+    context.metrics.count(Kind::KafkaNodePool, {
+        let pools = watched.pools.clone();
+        move || pools.state().iter().map(|pool| Present::of(pool)).collect()
     });
     let controller = Controller::for_stream(resources, store)
         .with_config(Config::default().concurrency(CONCURRENT_MAX))
@@ -63,7 +72,9 @@ pub(crate) async fn run(
     wake::drive(results, |namespace, name| {
         kafkas.watched.forget(&owner::reference(Kind::Kafka, namespace, name));
         kafkas.context.clusters.forget(namespace, name);
+        kafkas.context.balancers.forget(namespace, name);
         kafkas.context.keys.written(namespace, name);
+        kafkas.context.metrics.set_expiries(namespace, name, Vec::new());
         kafkas.context.gone(Kind::Kafka, namespace, name);
     })
     .await;
@@ -87,8 +98,14 @@ impl Kafkas {
         let (namespace, name) = (kafka.namespace(), kafka.name());
         let Some((seen, mut plan)) = self.plan(kafka).await? else {
             context.clusters.forget(namespace, name);
+            context.balancers.forget(namespace, name);
             return Ok(Action::await_change());
         };
+        let expiries = ottla_plan::metrics::expiries(name, &seen.world);
+        // A pass does not always read the Secrets.
+        if !expiries.is_empty() {
+            context.metrics.set_expiries(namespace, name, expiries);
+        }
         let applied = apply(context, Owner::from(&seen.kafka), &plan, &seen.world).await;
         context.keys.applied(namespace, name, &applied.progress);
         plan.conclude(&seen.kafka, &seen.pools, &applied.progress, now());
@@ -96,10 +113,14 @@ impl Kafkas {
         match plan.access.clone() {
             Some(access) => {
                 let link = Link::new(access, plan.topics.clone(), plan.is_settled()).with_users(plan.users.clone());
-                context.clusters.learn(namespace, name, link);
+                context.clusters.learn(namespace, name, link.with_log_levels(plan.log_levels));
+                context.balancers.learn(Cluster::of(&seen.kafka, &plan, &seen.world), plan.log_levels);
             }
             // Another operator runs this cluster, and may have only just taken it over.
-            None => context.clusters.forget(namespace, name),
+            None => {
+                context.clusters.forget(namespace, name);
+                context.balancers.forget(namespace, name);
+            }
         }
         report::cluster(&context.client, &seen, &plan).await?;
         if let Some(error) = applied.error {
@@ -191,8 +212,4 @@ pub(crate) fn requeue_delay(context: &Context, plan: &Plan) -> Duration {
     // Never requeue in a tight loop, whatever the plan requests.
     let asked = asked.map_or(usual, |asked| asked.clamp(AFTER_ACTIONS, usual.max(AFTER_ACTIONS)));
     asked.min(context.settings.full_interval)
-}
-
-fn is_paused(kafka: &CompactKafka) -> bool {
-    kafka.annotation(names::PAUSE) == Some("true")
 }

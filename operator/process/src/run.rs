@@ -19,7 +19,7 @@ use crate::leader::Candidate;
 use crate::metrics::Metrics;
 use crate::owner::Reference;
 use crate::settings::{Scope, Settings};
-use crate::{binding, connect, discovery, kafka, topic, user, wake};
+use crate::{balancer, binding, connect, discovery, kafka, topic, user, wake};
 
 /// The read timeout for requests to the API server, which detects dead connections.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -104,6 +104,7 @@ async fn work(context: Context, stopped: &watch::Receiver<bool>) {
         Scope::Some(namespaces) => namespaces.iter().cloned().map(Some).collect(),
     };
     let context = Arc::new(context);
+    balancer::register(&context);
     let (wake_workers, woken_workers) = mpsc::unbounded();
     let (mut each, mut caches) = (Vec::new(), BTreeMap::new());
     for namespace in namespaces {
@@ -113,8 +114,9 @@ async fn work(context: Context, stopped: &watch::Receiver<bool>) {
         let clusters = kafka::run(Arc::clone(&context), namespace.clone(), watched, woken, stop_signal(stopped));
         let topics = topic::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
         let users = user::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
+        let balancers = Box::pin(balancer::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped)));
         let bindings = binding::run(Arc::clone(&context), namespace, stop_signal(stopped));
-        each.push(future::join4(clusters, topics, users, bindings));
+        each.push(future::join5(clusters, topics, users, bindings, balancers));
     }
     // Workers of different namespaces can conflict, so one controller serves them all.
     let workers = connect::run(&context, caches, woken_workers.boxed(), stop_signal(stopped));

@@ -332,7 +332,7 @@ impl Topics {
 
     async fn write(&self, topic: &KafkaTopic, status: Option<Value>, is_free: bool) -> Result<(), Error> {
         if is_free {
-            finalizer::remove(&self.context, topic).await?;
+            finalizer::remove(&self.context, topic.into(), ottla_plan::names::TOPIC_FINALIZER).await?;
         }
         match status {
             Some(status) => report::status(&self.context.client, topic.into(), &status).await,
@@ -362,7 +362,7 @@ fn read(members: Vec<Member<OfKafkaTopic>>) -> (Vec<Task>, Vec<Verdict>) {
         }
         tracing::warn!(
             namespace = task.resource.namespace(),
-            name = task.resource.name(),
+            topic = task.resource.name(),
             "a KafkaTopic cannot be read"
         );
         verdicts.push(unserved(task, Some("spec is nested too deeply to be read"), None));

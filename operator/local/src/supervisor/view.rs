@@ -45,6 +45,7 @@ impl Supervisor {
             topics: self.manifests.topics.clone(),
             users: self.manifests.users.clone(),
             accesses: self.manifests.accesses.clone(),
+            rebalances: self.manifests.rebalances.clone(),
             workers: self.manifests.workers.clone(),
             connectors: self.manifests.connectors.clone(),
             nodes: self.processes.iter().filter_map(of_process).collect(),

@@ -20,6 +20,11 @@ const REASONS: &[(&str, &str)] = &[
     ("spec.kafka.template.externalBootstrapRoute", NO_LISTENER),
     ("spec.kafka.template.perPodRoute", NO_LISTENER),
     ("spec.template.perPodRoute", NO_LISTENER),
+    (
+        "spec.cruiseControl.apiUsers",
+        "the REST API of Cruise Control is not served; use KafkaRebalance or `ottla balance`",
+    ),
+    ("spec.cruiseControl.config", "the operator's balancer has no such setting, and serves no REST API"),
 ];
 
 /// Reasons why fields are unnecessary: their purpose is met anyway or does not exist here. They are common in Strimzi
@@ -30,8 +35,9 @@ const INAPPLICABLE: &[(&str, &str)] = &[
     ("spec.kafka.jvmOptions", "the brokers have no Java virtual machine"),
     ("spec.jvmOptions", "the brokers have no Java virtual machine"),
     ("spec.kafka.jmxOptions", "the brokers have no Java virtual machine"),
-    ("spec.kafka.metrics", "metrics are always served, under the names that the usual rules give them"),
-    ("spec.kafka.metricsConfig", "metrics are always served, under the names that the usual rules give them"),
+    ("spec.kafka.metrics", "spec.kafka.metricsConfig takes precedence"),
+    ("spec.kafka.metricsConfig", "this type of metrics does not use it"),
+    ("spec.kafkaExporter", "the brokers serve the exporter's metrics themselves, without a pod for it"),
     ("spec.kafka.tlsSidecar", "no sidecar is needed"),
     ("spec.entityOperator.tlsSidecar", "no sidecar is needed"),
     ("spec.entityOperator.topicOperator", "topics are served by the operator itself, without a pod of their own"),
@@ -40,6 +46,9 @@ const INAPPLICABLE: &[(&str, &str)] = &[
     ("spec.entityOperator.template", "there is no pod of an entity operator"),
     ("spec.entityOperator.affinity", "there is no pod of an entity operator"),
     ("spec.entityOperator.tolerations", "there is no pod of an entity operator"),
+    ("spec.cruiseControl", "rebalances are carried out by the operator itself, without a pod of their own"),
+    ("spec.cruiseControl.brokerCapacity.disk", "the brokers report the sizes of their volumes"),
+    ("spec.cruiseControl.brokerCapacity.cpuUtilization", "the CPU capacity comes from brokerCapacity.cpu or resources"),
     ("spec.kafka.replicas", "the node pools say how many nodes there are"),
     ("spec.kafka.storage.id", "only volumes of jbod have ids"),
     ("spec.storage.id", "only volumes of jbod have ids"),

@@ -1,0 +1,347 @@
+//! One pass of a cluster's balancer: observes the brokers, has `ottla-balancing` decide, and carries out the result.
+//!
+//! The operator and `ottla up` differ only in their [`Store`]. The state of a job is stored before the brokers are asked
+//! for anything, so a pass may be interrupted at any point.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use ottla_balance::{Request, Step};
+use ottla_balancing::automatic::{self, Outcome, Purpose};
+use ottla_balancing::{Cluster, Entries, Event, Gauges, Inputs, Memory, Observed, Pass, Update};
+use ottla_client::Admin;
+use ottla_crds::KafkaRebalance;
+use ottla_plan::names::Keys;
+use ottla_plan::{Object, cruise_control, upkeep, world};
+use ottla_vocabulary::Timestamp;
+use serde_json::Value;
+
+use crate::balancing::{self, Observation, throttle};
+
+/// The shortest and the longest delay between the passes of a job. In between, it is a multiple of the time that a pass
+/// takes, so that a large cluster is not kept busy describing itself.
+const BUSY_DELAY_MIN: Duration = Duration::from_millis(500);
+const BUSY_DELAY_MAX: Duration = Duration::from_secs(10);
+const BUSY_DELAY_FACTOR: u32 = 10;
+/// The delay before a pass that already has work. It bounds the damage if the API server alters what is written.
+const AT_ONCE: Duration = Duration::from_millis(100);
+/// The shortest delay while a rebalance waits for something.
+const WHILE_WAITING: Duration = Duration::from_secs(2);
+
+/// Where a cluster's KafkaRebalances and ConfigMaps are kept.
+pub trait Store {
+    /// Why a read or a write has failed.
+    type Error;
+
+    /// Returns the KafkaRebalances of the cluster's namespace. They must show all earlier writes.
+    fn rebalances(&mut self) -> impl Future<Output = Result<Vec<KafkaRebalance>, Self::Error>>;
+
+    /// Reads a ConfigMap of that namespace.
+    fn config_map(&mut self, name: &str) -> impl Future<Output = Result<Option<Value>, Self::Error>>;
+
+    /// Makes a change durable.
+    fn write(&mut self, write: Write<'_>) -> impl Future<Output = Result<(), Self::Error>>;
+}
+
+/// A change to a [`Store`].
+#[derive(Clone, Copy, Debug)]
+pub enum Write<'a> {
+    /// Creates or replaces a ConfigMap.
+    ConfigMap(&'a Object),
+    /// Creates a KafkaRebalance.
+    Create(&'a KafkaRebalance),
+    /// Deletes a KafkaRebalance, together with the operator's finalizer.
+    Delete(&'a KafkaRebalance),
+    /// Replaces the status of a KafkaRebalance.
+    Status(&'a KafkaRebalance, &'a Value),
+    /// Removes annotations from a KafkaRebalance, unless their values have changed.
+    Answer(&'a KafkaRebalance, &'a Keys),
+    /// Publishes an event about a KafkaRebalance, or else about the Kafka resource.
+    Event(Option<&'a KafkaRebalance>, &'a Event),
+}
+
+/// The values of a balancer's metrics.
+#[derive(Clone, Debug, Default)]
+pub struct Figures {
+    /// The balance, and the running job.
+    pub gauges: Gauges,
+    /// How long the decisions of the last pass took, if it has observed the cluster.
+    pub plan_time: Option<Duration>,
+    /// How often each problem has been detected, by whether it could be helped.
+    pub detected: BTreeMap<(Purpose, bool), u64>,
+    /// Whether healing waits for the end of an outage.
+    pub is_outage: bool,
+    /// Whether healing has given up for now.
+    pub has_given_up: bool,
+}
+
+/// The balancer of one cluster.
+#[derive(Debug, Default)]
+pub struct Balancer {
+    /// What it remembers. `None` until that is read, and after a pass that could not store it.
+    memories: Option<Memories>,
+    /// The connection, which is kept only while a job runs.
+    admin: Option<Admin>,
+    /// The first error since the brokers last responded. Later ones may differ, and would each rewrite the statuses.
+    outage: Option<String>,
+    figures: Figures,
+}
+
+#[derive(Debug, Default)]
+struct Memories {
+    jobs: Memory,
+    healing: automatic::Memory,
+    /// The entries of the ConfigMap of healing, as last read or written.
+    stored_healing: Entries,
+}
+
+/// The decisions of a pass, with the facts that they were made from.
+struct Decided {
+    memories: Memories,
+    rebalances: Vec<KafkaRebalance>,
+    observation: Result<Observation, String>,
+    outcome: Option<Outcome>,
+    pass: Pass,
+}
+
+impl Balancer {
+    /// Returns the values of its metrics.
+    pub fn figures(&self) -> &Figures {
+        &self.figures
+    }
+
+    /// Runs one pass, and returns the longest delay until the next. Brokers that fail are not an error: the statuses
+    /// report them.
+    ///
+    /// # Errors
+    /// The first error of the store.
+    pub async fn pass<S: Store>(
+        &mut self,
+        cluster: &Cluster,
+        store: &mut S,
+        now: fn() -> Timestamp,
+    ) -> Result<Duration, S::Error> {
+        let mut rebalances = store.rebalances().await?;
+        rebalances.retain(|resource| cluster.uses(resource));
+        let memories = match self.memories.take() {
+            Some(memories) => memories,
+            None => read_memories(cluster, store).await?,
+        };
+        let began = Instant::now();
+        let is_asked = memories.jobs.has_job() || rebalances.iter().any(ottla_balancing::is_active);
+        let observation = self.observe(cluster, is_asked, memories.jobs.has_job()).await;
+        let (observed_at, owned, time) = (Instant::now(), cluster.clone(), now());
+        // A plan for a large cluster takes up to a second, which the other controllers must not wait for.
+        let deciding = tokio::task::spawn_blocking(move || decide(&owned, rebalances, observation, memories, time));
+        let Decided { mut memories, rebalances, observation, outcome, pass } =
+            deciding.await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
+        let (took, plan_time) = (began.elapsed(), observation.is_ok().then(|| observed_at.elapsed()));
+
+        store_memories(cluster, store, &mut memories, &pass).await?;
+        self.count(&memories.jobs.gauges, plan_time, outcome.as_ref());
+        let has_job = memories.jobs.has_job();
+        self.memories = Some(memories);
+        let refusals = match &observation {
+            Ok(observation) => self.act(cluster, observation, pass.step.as_ref()).await,
+            Err(_) => Vec::new(),
+        };
+        self.admin.take_if(|_| !has_job);
+        let outcome = outcome.unwrap_or_default();
+        write_all(store, &rebalances, &pass, &outcome, &refusals).await?;
+
+        let has_moves = 0 < self.figures.gauges.moves_in_flight;
+        let delay = match () {
+            () if pass.has_more || !outcome.create.is_empty() || !outcome.delete.is_empty() => AT_ONCE,
+            () if has_moves && observation.is_ok() => (took * BUSY_DELAY_FACTOR).clamp(BUSY_DELAY_MIN, BUSY_DELAY_MAX),
+            () if has_job || is_asked => (took * BUSY_DELAY_FACTOR).clamp(WHILE_WAITING, BUSY_DELAY_MAX),
+            () => millis(cluster.interval_ms()),
+        };
+        Ok(outcome.again_at.map_or(delay, |at| delay.min(millis(at.0 - time.0).max(AT_ONCE))))
+    }
+
+    /// Observes the cluster, or returns why it does not. `is_asked` says that a rebalance needs the facts.
+    async fn observe(&mut self, cluster: &Cluster, is_asked: bool, has_job: bool) -> Result<Observation, String> {
+        // Moves in flight are watched and ended whatever the Kafka resource says.
+        if let Some(why) = cluster.why_unavailable().filter(|_| !has_job) {
+            return Err(why);
+        }
+        let access = cluster.access.as_ref().filter(|_| is_asked || cluster.needs_watching());
+        let access = access.ok_or_else(|| format!("Kafka {} has no brokers to balance", cluster.name))?;
+        let observing = async {
+            let mut admin = match self.admin.take() {
+                Some(admin) => admin,
+                None => crate::connect(access).await?,
+            };
+            let observation = balancing::observe(&mut admin).await?;
+            (self.admin, self.outage) = (Some(admin), None);
+            Ok(observation)
+        };
+        let observed = observing.await;
+        observed.map_err(|error: ottla_client::ClientError| {
+            tracing::debug!(cluster = cluster.name, %error, "failed to observe the replicas");
+            self.outage.get_or_insert_with(|| format!("the brokers do not respond: {error}")).clone()
+        })
+    }
+
+    /// Carries out a step, or removes a throttle that an earlier job has left. Returns the events about refusals. A
+    /// later step notices what has not happened, and retries it.
+    async fn act(&mut self, cluster: &Cluster, seen: &Observation, step: Option<&(Step, Option<u64>)>) -> Vec<Event> {
+        let Some(admin) = &mut self.admin else { return Vec::new() };
+        let done = match step {
+            Some((step, rate)) => {
+                for one in &step.start {
+                    tracing::info!(namespace = cluster.namespace, cluster = cluster.name, "moving {one}");
+                }
+                balancing::apply(admin, seen, step, *rate).await
+            }
+            None if seen.has_leftover_throttle() => {
+                throttle::clear(admin, throttle::Owner::Balancer).await.map(|()| Vec::new())
+            }
+            None => Ok(Vec::new()),
+        };
+        let notes = done.unwrap_or_else(|error| {
+            self.admin = None;
+            vec![format!("a request to the brokers failed, and will be retried: {error}")]
+        });
+        let event = |note| Event { is_warning: true, reason: "MoveFailed", note };
+        // One event says enough, even if a whole batch was refused.
+        notes.into_iter().take(1).map(event).collect()
+    }
+
+    fn count(&mut self, gauges: &Gauges, plan_time: Option<Duration>, outcome: Option<&Outcome>) {
+        let figures = &mut self.figures;
+        (figures.gauges, figures.plan_time) = (gauges.clone(), plan_time);
+        if let Some(outcome) = outcome {
+            outcome.detected.iter().for_each(|problem| *figures.detected.entry(*problem).or_default() += 1);
+            (figures.is_outage, figures.has_given_up) = (outcome.is_outage, outcome.has_given_up);
+        }
+    }
+}
+
+async fn read_memories<S: Store>(cluster: &Cluster, store: &mut S) -> Result<Memories, S::Error> {
+    let [mut jobs, mut healing] = [None, None];
+    // A cluster that never had more than one place for replicas costs no request.
+    if cluster.needs_watching() {
+        jobs = store.config_map(&cruise_control::config_map(&cluster.name)).await?;
+        healing = store.config_map(&upkeep::config_map(&cluster.name)).await?;
+    }
+    // An earlier cluster of the same name may have left them.
+    let [jobs, healing] = [jobs, healing].map(|map| map.filter(|map| world::is_owned_by(map, &cluster.owner.uid)));
+    let healing = automatic::Memory::read(healing.as_ref());
+    Ok(Memories { jobs: Memory::read(jobs.as_ref()), stored_healing: healing.data(), healing })
+}
+
+fn decide(
+    cluster: &Cluster,
+    rebalances: Vec<KafkaRebalance>,
+    mut observation: Result<Observation, String>,
+    mut memories: Memories,
+    now: Timestamp,
+) -> Decided {
+    if let Ok(observation) = &mut observation {
+        cluster.complete(&rebalances, &mut observation.world);
+    }
+    let outcome = cluster.upkeep.as_ref().zip(observation.as_ref().ok()).map(|(upkeep, Observation { world, .. })| {
+        let defaults: &Request = &cluster.default_request(world);
+        automatic::decide(
+            &automatic::Inputs { upkeep, world, defaults, rebalances: &rebalances, now },
+            &mut memories.healing,
+        )
+    });
+    // A resource that is about to be deleted starts no more moves.
+    let is_kept =
+        |one: &&KafkaRebalance| !outcome.iter().flat_map(|outcome| &outcome.delete).any(|name| name == one.name());
+    let kept: Vec<KafkaRebalance> = rebalances.iter().filter(is_kept).cloned().collect();
+    let observed = observation.as_ref().map(|seen| Observed { world: &seen.world, signals: seen.signals() });
+    let inputs = Inputs { cluster, rebalances: &kept, observed: observed.map_err(String::clone), now };
+    let pass = ottla_balancing::plan_pass(&inputs, &mut memories.jobs);
+    Decided { memories, rebalances, observation, outcome, pass }
+}
+
+async fn store_memories<S: Store>(
+    cluster: &Cluster,
+    store: &mut S,
+    memories: &mut Memories,
+    pass: &Pass,
+) -> Result<(), S::Error> {
+    let healing = memories.healing.data();
+    if healing != memories.stored_healing {
+        store.write(Write::ConfigMap(&cluster.render_config_map(&upkeep::config_map(&cluster.name), &healing))).await?;
+        memories.stored_healing = healing;
+    }
+    if pass.stores_memory {
+        let name = cruise_control::config_map(&cluster.name);
+        store.write(Write::ConfigMap(&cluster.render_config_map(&name, &memories.jobs.data()))).await?;
+    }
+    Ok(())
+}
+
+/// Writes everything except the memories. A resource whose write fails does not hold up the others.
+async fn write_all<S: Store>(
+    store: &mut S,
+    rebalances: &[KafkaRebalance],
+    pass: &Pass,
+    outcome: &Outcome,
+    refusals: &[Event],
+) -> Result<(), S::Error> {
+    let mut result = Ok(());
+    for update in &pass.updates {
+        if let Some(resource) = rebalances.iter().find(|resource| resource.name() == update.name) {
+            result = result.and(write_update(store, resource, update).await);
+        }
+    }
+    let is_deleted = |resource: &&KafkaRebalance| {
+        outcome.delete.iter().any(|name| name == resource.name()) || ottla_balancing::awaits_release(resource)
+    };
+    let events = outcome.events.iter().chain(&pass.events).chain(refusals).map(|event| Write::Event(None, event));
+    let deletions = rebalances.iter().filter(is_deleted).map(Write::Delete);
+    let writes: Vec<Write<'_>> = deletions.chain(outcome.create.iter().map(Write::Create)).chain(events).collect();
+    for write in writes {
+        result = result.and(store.write(write).await);
+    }
+    result
+}
+
+/// Writes the ConfigMap before the status that refers to it, and removes an annotation only after the status shows its
+/// effect.
+async fn write_update<S: Store>(store: &mut S, resource: &KafkaRebalance, update: &Update) -> Result<(), S::Error> {
+    let mut result = Ok(());
+    if let Some(changes) = &update.config_map {
+        let present = store.config_map(resource.name()).await?;
+        match ottla_balancing::render_config_map(resource, present.as_ref(), changes) {
+            Some(wanted) if present.is_some_and(|present| is_same(&wanted.body, &present)) => {}
+            // A quota on ConfigMaps must not keep the status from being written.
+            Some(wanted) => result = store.write(Write::ConfigMap(&wanted)).await,
+            None if update.status == resource.status => {}
+            None => {
+                let note = format!(
+                    "ConfigMap {} belongs to something else, so it does not show the load and the progress; the \
+                     rebalance is not affected. Give the KafkaRebalance another name",
+                    resource.name()
+                );
+                store
+                    .write(Write::Event(Some(resource), &Event { is_warning: true, reason: "ForeignObject", note }))
+                    .await?;
+            }
+        }
+    }
+    if update.status != resource.status {
+        store.write(Write::Status(resource, &update.status)).await?;
+    }
+    if !update.answered.is_empty() {
+        store.write(Write::Answer(resource, &update.answered)).await?;
+    }
+    for event in &update.events {
+        store.write(Write::Event(Some(resource), event)).await?;
+    }
+    result
+}
+
+fn is_same(wanted: &Value, present: &Value) -> bool {
+    let owners = |body: &Value| body["metadata"]["ownerReferences"].clone();
+    wanted["data"] == present["data"] && owners(wanted) == owners(present)
+}
+
+fn millis(count: i64) -> Duration {
+    Duration::from_millis(u64::try_from(count).unwrap_or(0))
+}
