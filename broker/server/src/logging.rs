@@ -1,82 +1,97 @@
-//! Logs to standard error, as text or JSON, with levels that can change at run time.
+//! The log levels of a node. They come from the option `--log`, from `ottla.log.levels`, and from Kafka's BROKER_LOGGER
+//! configs; the later source wins.
 //!
 //! Kafka's BROKER_LOGGER configs name Java loggers; here they name the targets of our modules, and `root` stands for
 //! all of them.
 
-use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use ottla_api::Loggers;
+pub(crate) use ottla_config::log_levels::AUDIT;
+use ottla_config::log_levels::{Level, LogLevels, REQUESTS, ROOT};
+use ottla_config::ottla::{self, OttlaConfig};
+use ottla_logging::{Log, Scopes};
 use parking_lot::Mutex;
-use tracing_subscriber::filter::{LevelFilter, Targets};
-use tracing_subscriber::layer::SubscriberExt;
-use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::{Layer, Registry, reload};
+use tokio::sync::watch;
 
 use crate::options::LogFormat;
 
-/// The names of our loggers, and Kafka's name for the audit log. Other names are rejected, as Kafka rejects unknown
-/// loggers.
-const LOGGERS: &[&str] = &["ottla_server", "ottla_api", NODE, "ottla_disk", AUDIT];
+/// The names of our loggers, and Kafka's names for the audit log and the request log. Other names are rejected, as Kafka
+/// rejects unknown loggers.
+const LOGGERS: &[&str] = &["ottla_server", "ottla_api", NODE, "ottla_disk", "ottla_external", AUDIT, REQUESTS];
 /// The logger that also stands for the components of a node.
 const NODE: &str = "ottla_node";
 /// The targets of those components. Each has the level of [`NODE`], unless it is given its own.
 const COMPONENTS: &[&str] = &["ottla_controller", "ottla_coordinators", "ottla_peers", "ottla_replicas"];
-/// The logger for authorization: denied requests at INFO, allowed ones at DEBUG.
-pub(crate) const AUDIT: &str = "kafka.authorizer.logger";
-/// Kafka's name for the root logger.
-pub(crate) const ROOT: &str = "root";
 
 /// The current log levels, with a handle to change them.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct Levels {
-    state: Arc<Mutex<BTreeMap<String, LevelFilter>>>,
-    initial: LevelFilter,
-    reload: reload::Handle<Targets, Registry>,
+    log: Log,
+    of_option: LogLevels,
+    state: Arc<Mutex<State>>,
 }
 
-impl fmt::Debug for Levels {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Levels").field("state", &self.state).finish_non_exhaustive()
-    }
+#[derive(Debug)]
+struct State {
+    of_file: LogLevels,
+    current: LogLevels,
 }
 
-/// Starts logging.
+/// Starts logging to standard error.
 ///
 /// # Errors
 /// If the levels cannot be parsed, or logging has already been started.
 pub fn start(levels: &str, format: LogFormat) -> Result<Levels> {
-    let targets: Targets = levels.parse().with_context(|| format!("read the log levels `{levels}`"))?;
-    let initial = targets.default_level().unwrap_or(LevelFilter::ERROR);
-    let mut state: BTreeMap<String, LevelFilter> =
-        targets.iter().map(|(target, level)| (target.to_owned(), level)).collect();
-    state.insert(ROOT.to_owned(), initial);
-    let (filter, reload) = reload::Layer::new(with_components(targets));
-    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false);
-    let lines = match format {
-        LogFormat::Text => lines.boxed(),
-        LogFormat::Json => lines.json().flatten_event(true).boxed(),
+    let given: LogLevels = levels.parse().with_context(|| format!("read the log levels `{levels}`"))?;
+    let of_option = LogLevels([(ROOT.to_owned(), Level::Error)].into()).with(&given);
+    let format = match format {
+        LogFormat::Text => ottla::LogFormat::Text,
+        LogFormat::Json => ottla::LogFormat::Json,
     };
-    Registry::default().with(lines.with_filter(filter)).try_init().context("start logging")?;
-    Ok(Levels { state: Arc::new(Mutex::new(state)), initial, reload })
+    let log = Log::start(std::io::stderr, &completed(&of_option), format, Scopes::Unused)?;
+    let state = State { of_file: LogLevels::default(), current: of_option.clone() };
+    Ok(Levels { log, of_option, state: Arc::new(Mutex::new(state)) })
+}
+
+impl Levels {
+    /// Applies the levels of the configuration. If they have changed, those that requests have set are forgotten.
+    pub(crate) fn configure(&self, of_file: &LogLevels) {
+        let mut state = self.state.lock();
+        if state.of_file != *of_file {
+            *state = State { of_file: of_file.clone(), current: self.of_option.with(of_file) };
+            self.log.set_levels(&completed(&state.current));
+        }
+    }
+
+    /// Applies each change of the settings, until the task is dropped. A format from an option stays.
+    pub(crate) async fn follow(self, mut settings: watch::Receiver<OttlaConfig>, is_format_fixed: bool) {
+        while settings.changed().await.is_ok() {
+            let settings = settings.borrow_and_update();
+            self.configure(&settings.log_levels);
+            if !is_format_fixed {
+                self.log.set_format(settings.log_format);
+            }
+        }
+    }
 }
 
 impl Loggers for Levels {
     fn levels(&self) -> Vec<(String, &'static str)> {
-        let state = self.state.lock();
-        let root = state.get(ROOT).copied().unwrap_or(self.initial);
-        let own = LOGGERS.iter().map(|logger| (*logger).to_owned()).filter(|logger| !state.contains_key(logger));
-        let own = own.map(|logger| (logger, kafka_word(root)));
-        let set = state.iter().map(|(logger, level)| (logger.clone(), kafka_word(*level)));
-        let mut all: Vec<_> = own.chain(set).collect();
-        all.sort();
-        all
+        let current = self.state.lock().current.clone();
+        let effective = completed(&current);
+        // The longest name that a logger begins with comes last.
+        let inherited =
+            |logger: &str| effective.0.iter().rfind(|(name, _)| logger.starts_with(*name)).map(|(_, level)| *level);
+        let own =
+            LOGGERS.iter().filter_map(|logger| Some(((*logger).to_owned(), inherited(logger).or(current.get(ROOT))?)));
+        LogLevels(own.collect()).with(&current).0.into_iter().map(|(logger, level)| (logger, level.name())).collect()
     }
 
     fn check(&self, logger: &str, level: Option<&str>) -> Result<(), String> {
         let known = logger == ROOT
+            || self.state.lock().current.get(logger).is_some()
             || LOGGERS.iter().chain(COMPONENTS).any(|own| logger == *own || logger.starts_with(&format!("{own}::")));
         if !known {
             return Err(format!("Logger {logger} does not exist!"));
@@ -87,50 +102,29 @@ impl Loggers for Levels {
     fn set(&self, logger: &str, level: Option<&str>) -> Result<(), String> {
         self.check(logger, level)?;
         let level = level.map(|word| level_of(logger, word)).transpose()?;
-        let mut state = self.state.lock();
+        let current = &mut self.state.lock().current;
         match level {
-            Some(level) => state.insert(logger.to_owned(), level),
+            Some(level) => current.0.insert(logger.to_owned(), level),
             None if logger == ROOT => return Err("The root logger cannot be unset".to_owned()),
-            None => state.remove(logger),
+            None => current.0.remove(logger),
         };
-        let root = state.get(ROOT).copied().unwrap_or(self.initial);
-        let others = state.iter().filter(|(name, _)| *name != ROOT).map(|(name, level)| (name.clone(), *level));
-        let targets = Targets::new().with_default(root).with_targets(others);
-        self.reload.reload(with_components(targets)).map_err(|error| format!("change the log levels: {error}"))
+        self.log.set_levels(&completed(current));
+        Ok(())
     }
 }
 
-/// Extends the level of [`NODE`] to the components that have none of their own.
-fn with_components(targets: Targets) -> Targets {
-    let level_of = |name: &str| targets.iter().find(|(target, _)| *target == name).map(|(_, level)| level);
-    let Some(level) = level_of(NODE) else { return targets };
-    let inheriting: Vec<_> = COMPONENTS.iter().filter(|name| level_of(name).is_none()).collect();
-    targets.with_targets(inheriting.into_iter().map(|name| (*name, level)))
+/// Adds the levels that are implied: that of [`NODE`] for its components, and a silent request log.
+fn completed(levels: &LogLevels) -> LogLevels {
+    let components = COMPONENTS.iter().filter_map(|name| Some(((*name).to_owned(), levels.get(NODE)?)));
+    LogLevels(components.chain([(REQUESTS.to_owned(), Level::Warn)]).collect()).with(levels)
 }
 
-fn level_of(logger: &str, word: &str) -> Result<LevelFilter, String> {
-    match word.to_ascii_uppercase().as_str() {
-        "TRACE" => Ok(LevelFilter::TRACE),
-        "DEBUG" => Ok(LevelFilter::DEBUG),
-        "INFO" => Ok(LevelFilter::INFO),
-        "WARN" => Ok(LevelFilter::WARN),
-        "ERROR" | "FATAL" => Ok(LevelFilter::ERROR),
-        _ => {
-            let why = "it is not a supported log level. Valid log levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN";
-            Err(format!("Cannot set the log level of {logger} to {word} as {why}"))
-        }
-    }
-}
-
-fn kafka_word(level: LevelFilter) -> &'static str {
-    match level.into_level() {
-        None => "OFF",
-        Some(tracing::Level::ERROR) => "ERROR",
-        Some(tracing::Level::WARN) => "WARN",
-        Some(tracing::Level::INFO) => "INFO",
-        Some(tracing::Level::DEBUG) => "DEBUG",
-        Some(tracing::Level::TRACE) => "TRACE",
-    }
+/// Parses a level of a request. Kafka accepts neither OFF nor ALL there.
+fn level_of(logger: &str, word: &str) -> Result<Level, String> {
+    Level::parse(word).filter(|level| *level != Level::Off && !word.eq_ignore_ascii_case("ALL")).ok_or_else(|| {
+        let why = "it is not a supported log level. Valid log levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN";
+        format!("Cannot set the log level of {logger} to {word} as {why}")
+    })
 }
 
 #[cfg(test)]
@@ -139,24 +133,25 @@ mod tests {
 
     #[test]
     fn the_level_of_the_node_applies_to_components_without_their_own() {
-        let targets = with_components("info,ottla_node=debug,ottla_controller=warn".parse().unwrap());
-        assert!(targets.would_enable("ottla_replicas::fetcher", &tracing::Level::DEBUG));
-        assert!(!targets.would_enable("ottla_controller::lead", &tracing::Level::INFO));
-        assert!(!targets.would_enable("ottla_api", &tracing::Level::DEBUG));
+        let levels = completed(&"info,ottla_node=debug,ottla_controller=warn".parse().unwrap());
+        let found = ["ottla_replicas", "ottla_controller", "ottla_api"].map(|logger| levels.get(logger));
+        assert_eq!(found, [Some(Level::Debug), Some(Level::Warn), None]);
     }
 
     #[test]
     fn levels_change_and_go_back() {
         let levels = start("info,ottla_node=debug", LogFormat::Text).unwrap();
-        let level = |logger: &str| levels.levels().into_iter().find(|(name, _)| name == logger).map(|(_, level)| level);
-        assert_eq!(
-            (level("root"), level("ottla_node"), level("ottla_server")),
-            (Some("INFO"), Some("DEBUG"), Some("INFO"))
-        );
+        let level = |logger: &str| levels.levels().into_iter().find(|(name, _)| name == logger).unwrap().1;
+        assert_eq!(["root", "ottla_node", "ottla_server", REQUESTS].map(level), ["INFO", "DEBUG", "INFO", "WARN"]);
         levels.set("root", Some("WARN")).unwrap();
         levels.set("ottla_node", None).unwrap();
-        assert_eq!((level("ottla_node"), level("ottla_server")), (Some("WARN"), Some("WARN")));
+        assert_eq!(["ottla_node", "ottla_server"].map(level), ["WARN", "WARN"]);
         assert!(levels.set("kafka.server.KafkaApis", Some("INFO")).is_err());
         assert!(levels.set("root", Some("LOUD")).is_err());
+
+        levels.configure(&LogLevels::default());
+        assert_eq!(level("root"), "WARN", "an unchanged file undoes no request");
+        levels.configure(&"ottla=error".parse().unwrap());
+        assert_eq!(["root", "ottla_node", "ottla_server"].map(level), ["INFO", "DEBUG", "ERROR"]);
     }
 }

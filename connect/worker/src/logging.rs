@@ -5,42 +5,30 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use ottla_config::Properties;
+use ottla_config::log_levels::{self, LogLevels, ROOT};
+use ottla_config::log4j::Log4j;
+use ottla_config::ottla::LogFormat;
+use ottla_logging::{FollowedFile, Log, Scopes};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use tracing_subscriber::filter::{LevelFilter, Targets};
-use tracing_subscriber::layer::SubscriberExt;
-use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::{Layer, Registry, reload};
 
-const ROOT: &str = "root";
 /// Each Java package with the crate that stands for it.
 const CRATES: [(&str, &str); 3] = [
     ("org.apache.kafka.clients", "ottla_client"),
     ("org.apache.kafka.connect.mirror", "ottla_mirror"),
     ("org.apache.kafka.connect.runtime", "ottla_worker"),
 ];
-/// The levels of Log4j.
-const LEVELS: [(&str, LevelFilter); 8] = [
-    ("OFF", LevelFilter::OFF),
-    ("FATAL", LevelFilter::ERROR),
-    ("ERROR", LevelFilter::ERROR),
-    ("WARN", LevelFilter::WARN),
-    ("INFO", LevelFilter::INFO),
-    ("DEBUG", LevelFilter::DEBUG),
-    ("TRACE", LevelFilter::TRACE),
-    ("ALL", LevelFilter::TRACE),
-];
-const INFO: Level = LEVELS[4];
+/// The levels of Log4j. The REST API repeats a level by the name that it was given.
+const LEVELS: [&str; 8] = ["OFF", "FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE", "ALL"];
+const INFO: Level = ("INFO", log_levels::Level::Info);
 /// A request may name any logger, and it is then listed. Beyond this number, new names are not kept.
 const LOGGERS_MAX: usize = 256;
-/// How often the file is read again. The kubelet takes up to a minute to update a mounted ConfigMap.
-const FILE_INTERVAL: Duration = Duration::from_secs(30);
 
-type Level = (&'static str, LevelFilter);
+type Level = (&'static str, log_levels::Level);
 /// The level of a logger, and when a request last changed it.
 type Logger = (Level, Option<u64>);
 
@@ -48,32 +36,24 @@ type Logger = (Level, Option<u64>);
 #[derive(Clone, Debug)]
 pub(crate) struct Levels {
     loggers: Arc<Mutex<BTreeMap<String, Logger>>>,
-    reload: reload::Handle<Targets, Registry>,
+    log: Log,
     file: PathBuf,
 }
 
 impl Levels {
     /// Starts logging, with the levels of this Log4j file if it exists.
     pub(crate) fn start(file: PathBuf) -> Result<Levels> {
-        let (filter, reload) = reload::Layer::new(Targets::new());
-        let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false);
-        Registry::default().with(lines.with_filter(filter)).try_init().context("start logging")?;
-        let levels = Levels { loggers: Arc::default(), reload, file };
+        let log = Log::start(std::io::stderr, &LogLevels::default(), LogFormat::Text, Scopes::Unused)?;
+        let levels = Levels { loggers: Arc::default(), log, file };
         levels.load(&std::fs::read_to_string(&levels.file).unwrap_or_default());
         Ok(levels)
     }
 
     /// Applies the file again whenever it has changed.
     pub(crate) async fn follow_file(self) {
-        let mut applied = None;
+        let mut file = FollowedFile::new(self.file.clone());
         loop {
-            let file = self.file.clone();
-            if let Ok(text) = tokio::task::spawn_blocking(|| std::fs::read_to_string(file).unwrap_or_default()).await
-                && applied.replace(text.clone()).is_some_and(|applied| applied != text)
-            {
-                self.load(&text);
-            }
-            tokio::time::sleep(FILE_INTERVAL).await;
+            self.load(&file.next().await);
         }
     }
 
@@ -93,7 +73,10 @@ impl Levels {
     /// Replaces all levels with those of a Log4j file.
     fn load(&self, text: &str) {
         *self.loggers.lock() = CRATES.iter().map(|(package, _)| ((*package).to_owned(), (INFO, None))).collect();
-        let mut levels = read_log4j(text);
+        let file = Log4j::read(&Properties::parse(text).unwrap_or_default(), &|name| std::env::var(name).ok());
+        self.log.set_format(if file.is_json { LogFormat::Json } else { LogFormat::Text });
+        let mut levels: BTreeMap<_, _> =
+            file.levels.0.into_iter().map(|(logger, level)| (logger, (level.name(), level))).collect();
         let root = levels.remove(ROOT).unwrap_or(INFO);
         self.apply(ROOT, std::env::var("OTTLA_LOG").ok().and_then(|level| parse_level(&level)).unwrap_or(root), None);
         // A package sorts before those below it, so their own levels win.
@@ -116,29 +99,16 @@ impl Levels {
             affected.push(name.clone());
         }
         let filter = |name: &str| loggers.get(name).map_or(INFO.1, |((_, filter), _)| *filter);
-        let crates = CRATES.map(|(package, target)| (target, filter(package)));
-        // This fails only if the subscriber is gone, and then nothing is logged anyway.
-        let _ = self.reload.reload(Targets::new().with_default(filter(ROOT)).with_targets(crates));
+        let targets = CRATES.into_iter().chain([(ROOT, ROOT)]);
+        self.log
+            .set_levels(&LogLevels(targets.map(|(package, target)| (target.to_owned(), filter(package))).collect()));
         affected
     }
 }
 
 /// Returns the Log4j level of this name.
 pub(crate) fn parse_level(word: &str) -> Option<Level> {
-    LEVELS.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(word.trim()))
-}
-
-/// Returns the levels that a `log4j2.properties` sets, by logger. Appenders and layouts do not apply.
-fn read_log4j(text: &str) -> BTreeMap<String, Level> {
-    let file = Properties::parse(text).unwrap_or_default();
-    let levels = file.iter().filter_map(|(key, value)| {
-        let name = match key.strip_suffix(".level")? {
-            "rootLogger" => ROOT,
-            logger => file.get(&format!("{logger}.name")).filter(|_| logger.starts_with("logger."))?,
-        };
-        Some((name.trim().to_owned(), parse_level(value)?))
-    });
-    levels.collect()
+    LEVELS.into_iter().find(|name| name.eq_ignore_ascii_case(word.trim())).zip(log_levels::Level::parse(word))
 }
 
 #[cfg(test)]

@@ -53,3 +53,25 @@ fn an_idle_pass_sends_no_requests() {
         assert_eq!(asked_by_next_pass(), Vec::<String>::new());
     }
 }
+
+#[test]
+fn the_operator_follows_its_logging_configuration() {
+    let (server, file) = (api_server(), tempfile::NamedTempFile::new().unwrap());
+    let namespace = server.namespace("logging");
+    let kubeconfig = service_account(server, &namespace, Some(&[&namespace]));
+    let environment = [
+        ("STRIMZI_NAMESPACE", namespace.as_str()),
+        ("STRIMZI_LEADER_ELECTION_ENABLED", "false"),
+        ("OTTLA_LOG_CONFIGURATION", file.path().to_str().unwrap()),
+    ];
+    let operator = Operator::start(&kubeconfig, &namespace, &environment);
+    eventually("it has read the empty file", || operator.log().contains("the log levels are info\n"));
+    std::fs::write(&file, "logger.a.name=io.strimzi\nlogger.a.level=DEBUG\nappender.c.layout.type=JsonLayout").unwrap();
+    eventually("it has read the new one", || operator.log().contains("the log levels are info,ottla=debug"));
+    server.apply_cluster(&namespace);
+    eventually("a reconciliation is logged as JSON", || {
+        let log = operator.log();
+        let mut lines = log.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+        lines.any(|line| line["level"] == "DEBUG" && line["resource"] == format!("Kafka {namespace}/my-cluster"))
+    });
+}

@@ -48,12 +48,13 @@ pub(super) fn file(logging: &Logging, references: &mut References<'_>, findings:
     if parsed.contains(RELOAD) { file } else { format!("{file}\n{RELOAD}={RELOAD_SECONDS}\n") }
 }
 
-/// Warns if a file changes the format or the destination of the log, which the native runtime cannot.
+/// Warns if a file changes the pattern or the destination of the log, which the native runtime cannot.
 pub(super) fn warn_of_appenders(file: &str, findings: &mut Findings) {
     let parsed = ottla_config::Properties::parse(file).unwrap_or_default();
-    if let Some((key, _)) =
-        parsed.iter().find(|setting| setting.0.starts_with("appender.") && !DEFAULTS.contains(setting))
-    {
+    let is_json = ottla_config::log4j::Log4j::read(&parsed, &|_| None).is_json;
+    let is_applied =
+        |setting: &(&str, &str)| DEFAULTS.contains(setting) || (is_json && setting.0.ends_with(".layout.type"));
+    if let Some((key, _)) = parsed.iter().find(|setting| setting.0.starts_with("appender.") && !is_applied(setting)) {
         let message = format!("spec.logging: {key} has no effect, because the native mirror applies only the levels");
         findings.warn(&Subject::Workers, Reason::UnsupportedFields, message);
     }
