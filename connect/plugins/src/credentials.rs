@@ -93,13 +93,12 @@ impl fmt::Debug for Login {
     }
 }
 
-/// Reduces a key such as `https://index.docker.io/v1/` to a host and a path.
+/// Reduces a key such as `https://registry.example.com/v1/` to a host and a path.
 fn normalize(key: &str) -> String {
     let key = key.split_once("://").map_or(key, |(_, rest)| rest).trim_end_matches('/');
-    match key.strip_suffix("/v1").or(key.strip_suffix("/v2")).unwrap_or(key) {
-        "index.docker.io" | "registry-1.docker.io" => "docker.io".to_owned(),
-        other => other.to_owned(),
-    }
+    let key = key.strip_suffix("/v1").or(key.strip_suffix("/v2")).unwrap_or(key);
+    let (host, path) = key.split_at(key.find('/').unwrap_or(key.len()));
+    crate::image::registry_name(host) + path
 }
 
 #[cfg(test)]
@@ -110,7 +109,7 @@ mod tests {
     fn a_login_is_used_only_for_its_own_host_and_path() {
         let mut credentials = Credentials::default();
         let first = r#"{"auths": {
-            "https://index.docker.io/v1/": {"auth": "aHViOmE6Yg=="},
+            "https://hub.example.com/v1/": {"auth": "aHViOmE6Yg=="},
             "example.com": {"username": "all", "password": "p"},
             "example.com/team": {"username": "team", "password": "p"},
             "helper.example.com": {}
@@ -118,7 +117,7 @@ mod tests {
         credentials.add(first.as_bytes()).unwrap();
         credentials.add(br#"{"auths": {"example.com": {"username": "second", "password": "p"}}}"#).unwrap();
         let user = |place| credentials.find(place).map(|login| login.user.as_str());
-        assert_eq!(credentials.find("docker.io/library/a").unwrap().password, "a:b");
+        assert_eq!(credentials.find("hub.example.com/library/a").unwrap().password, "a:b");
         assert_eq!(user("example.com/team/a"), Some("team"));
         assert_eq!(user("example.com/teams/a"), Some("all"));
         for stranger in ["example.com.evil.test/a", "example.com:8443/a", "helper.example.com/a"] {

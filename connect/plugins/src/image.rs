@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use self::layer::Layer;
 pub use self::reference::Reference;
+pub(crate) use reference::registry_name;
 use self::registry::Repository;
 use crate::artifact::Plugin;
 use crate::digest::sha256;

@@ -3,16 +3,16 @@
 use std::fmt;
 use std::str::FromStr;
 
-use anyhow::{Result, ensure};
-
-/// The registry of references that name none.
-pub(super) const DEFAULT_REGISTRY: &str = "docker.io";
+use anyhow::{Context, Result};
+use oci_spec::distribution;
 
 /// The name of an image.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reference {
     /// The host, with an optional port.
     pub(super) registry: String,
+    /// The host that serves the registry's API. It differs only for the default registry.
+    pub(super) host: String,
     pub(super) repository: String,
     /// A tag or a digest.
     pub(super) version: String,
@@ -28,30 +28,24 @@ impl FromStr for Reference {
     type Err = anyhow::Error;
 
     fn from_str(text: &str) -> Result<Self> {
-        let (name, digest) = text.split_once('@').map_or((text, None), |(name, digest)| (name, Some(digest)));
-        let (name, tag) = name.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((name, "latest"));
-        let (registry, repository) = name
-            .split_once('/')
-            .filter(|(first, _)| first.contains(['.', ':']) || *first == "localhost")
-            .unwrap_or((DEFAULT_REGISTRY, name));
-        let consists = |text: &str, others: &str| {
-            let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || others.contains(letter);
-            text.chars().all(is_allowed) && !text.is_empty() && !text.starts_with('.')
-        };
-        ensure!(
-            consists(registry, ".:-[]")
-                && repository.split('/').all(|part| consists(part, "._-") && part == part.to_lowercase())
-                && consists(tag, "._-")
-                && digest.is_none_or(is_digest),
-            "must be an image name such as registry.example.com/team/connect:1.0, with a lower-case path; got {text:?}"
-        );
-        let library = if registry == DEFAULT_REGISTRY && !repository.contains('/') { "library/" } else { "" };
+        let parsed =
+            text.parse::<distribution::Reference>().ok().filter(|parsed| parsed.digest().is_none_or(is_digest));
+        let parsed = parsed.with_context(|| {
+            format!("must be an image name such as registry.example.com/team/connect:1.0, with a lower-case path; got {text:?}")
+        })?;
         Ok(Self {
-            registry: registry.to_owned(),
-            repository: format!("{library}{repository}"),
-            version: digest.unwrap_or(tag).to_owned(),
+            registry: parsed.registry().to_owned(),
+            host: parsed.resolve_registry().to_owned(),
+            repository: parsed.repository().to_owned(),
+            version: parsed.digest().or(parsed.tag()).unwrap_or_default().to_owned(),
         })
     }
+}
+
+/// Returns the name by which references know a registry. The default registry has an older one too.
+pub(crate) fn registry_name(host: &str) -> String {
+    let known = format!("{host}/a/b").parse::<Reference>().ok().filter(|image| image.repository == "a/b");
+    known.map_or_else(|| host.to_owned(), |image| image.registry)
 }
 
 impl fmt::Display for Reference {
@@ -73,8 +67,11 @@ mod tests {
     fn references_are_completed_as_docker_does() {
         let digest = format!("sha256:{}", "a".repeat(64));
         let complete = |text: &str| text.parse::<Reference>().ok().map(|reference| reference.to_string());
-        assert_eq!(complete("debian").unwrap(), "docker.io/library/debian:latest");
-        assert_eq!(complete("team/connect:1").unwrap(), "docker.io/team/connect:1");
+        let Reference { registry, host, .. } = "debian".parse().unwrap();
+        assert_eq!(complete("debian").unwrap(), format!("{registry}/library/debian:latest"));
+        assert_eq!(complete("team/connect:1").unwrap(), format!("{registry}/team/connect:1"));
+        assert_ne!(host, registry);
+        assert_eq!([registry_name(&host), registry_name("mine")], [registry.as_str(), "mine"]);
         assert_eq!(complete("localhost:5000/a/b").unwrap(), "localhost:5000/a/b:latest");
         assert_eq!(complete(&format!("example.com/a:1@{digest}")).unwrap(), format!("example.com/a@{digest}"));
         for invalid in ["", "example.com/Team/a", "example.com/../a", "example.com/a@sha256:1", "https://example.com/a"]

@@ -11,7 +11,7 @@ use hyper::header::{ACCEPT, CONTENT_TYPE, LOCATION, WWW_AUTHENTICATE};
 use hyper::{Method, StatusCode};
 use serde_json::Value;
 
-use super::reference::{DEFAULT_REGISTRY, Reference};
+use super::reference::Reference;
 use super::{DOCKER_INDEX, DOCKER_MANIFEST, OCI_INDEX, OCI_MANIFEST};
 use crate::credentials::{Credentials, Login};
 use crate::digest::{Hashing, sha256};
@@ -42,8 +42,7 @@ impl<'a> Repository<'a> {
         is_insecure: bool,
         scopes: Vec<String>,
     ) -> Result<Self> {
-        let Reference { registry, repository, .. } = image;
-        let host = if registry == DEFAULT_REGISTRY { format!("registry-1.{registry}") } else { registry.clone() };
+        let Reference { registry, host, repository, .. } = image;
         let mut root = Url::parse(&format!("https://{host}/v2/"))?;
         if is_insecure {
             let plain = Url::parse(&format!("http://{host}/v2/"))?;
