@@ -80,17 +80,17 @@ impl RestApi {
         Ok(all.into_iter().filter_map(|(name, mut one)| Some((name, one.get_mut("status")?.take()))).collect())
     }
 
-    /// Deletes a connector, if it exists. Its offsets stay.
+    /// Deletes a connector, and returns whether it existed. Its offsets stay.
     ///
     /// # Errors
     /// See [`RestApi::plugins`].
-    pub async fn delete(&self, name: &str) -> Result<(), RestError> {
+    pub async fn delete(&self, name: &str) -> Result<bool, RestError> {
         match self.send(Method::DELETE, &path_of(name), None).await {
             Ok(_) => tracing::info!(connector = name, "done: delete the connector"),
-            Err(error) if error.is_not_found() => {}
+            Err(error) if error.is_not_found() => return Ok(false),
             Err(error) => return Err(error),
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Deletes all connectors except the wanted ones, and returns their names.
@@ -101,7 +101,7 @@ impl RestApi {
         let unwanted: Vec<String> = self.names().await?.difference(wanted).cloned().collect();
         let deletions: Vec<_> = unwanted.iter().map(|name| self.delete(name)).collect();
         let results: Vec<_> = futures::stream::iter(deletions).buffer_unordered(DELETIONS_MAX).collect().await;
-        results.into_iter().collect::<Result<(), _>>().map(|()| unwanted)
+        results.into_iter().collect::<Result<Vec<_>, _>>().map(|_| unwanted)
     }
 
     /// Makes a call about a connector, and returns the body of the response.

@@ -139,7 +139,9 @@ impl Connect<'_> {
         let Some(host) = host.filter(|host| host.0.has_same_desired_state(&link.resource.0)) else { return Ok(()) };
         drop(permit);
         let name = &connector.name;
-        api.delete(name).await.attempt(|| format!("delete the connector {name}"))?;
+        if !api.delete(name).await.attempt(|| format!("delete the connector {name}"))? {
+            return Ok(());
+        }
         let note = format!("the connector {name} was deleted, because no KafkaConnector wants it; its offsets stay");
         let (host, _permit) = (host.workers(link.kind), self.context.writes.acquire().await);
         report::event(self.context, Owner::from(&host), EventType::Normal, "ConnectorDeleted", "Delete", note, None)
