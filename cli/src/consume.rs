@@ -5,7 +5,7 @@ use std::io::{BufWriter, ErrorKind, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Result, ensure};
 use clap::{Args, ValueEnum};
 use ottla_client::{
     Admin, ClientError, Consumer, ConsumerSettings, Edge, GroupConsumer, GroupProtocol, GroupSettings, Isolation,
@@ -51,7 +51,7 @@ pub(crate) struct Arguments {
     #[arg(long, group = "start", conflicts_with = "group")]
     new: bool,
     /// Begin at a time, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m.
-    #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = since)]
+    #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = values::time_or_ago)]
     since: Option<Timestamp>,
     /// Begin at this offset of the partition.
     #[arg(long, group = "start", requires = "partition", conflicts_with = "group")]
@@ -118,11 +118,6 @@ enum Field {
     Timestamp,
     Headers,
     Key,
-}
-
-fn since(text: &str) -> Result<Timestamp> {
-    let time = values::duration(text).map(values::ago).or_else(|_| values::time(text));
-    time.map_err(|error| anyhow!("{error}, or a duration such as 10m"))
 }
 
 /// Prints records until the limit is reached or the output is closed.

@@ -9,6 +9,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use clap::Args;
 use indicatif::ProgressBar;
 use ottla_client::{Header, NewRecord};
+use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 use tokio::sync::mpsc;
 
@@ -17,7 +18,7 @@ use crate::console::print_error;
 use crate::help::Examples;
 use crate::output::{Unit, count, progress};
 use crate::sender::{self, Sender};
-use crate::values::OneTopic;
+use crate::values::{self, OneTopic};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Send one record", "echo hello | ottla produce orders"),
@@ -53,6 +54,9 @@ pub(crate) struct Arguments {
     /// The partition for all records [default: chosen by key].
     #[arg(long, short, value_name = "NUMBER")]
     partition: Option<i32>,
+    /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m [default: now].
+    #[arg(long, value_name = "TIME", value_parser = values::time_or_ago)]
+    timestamp: Option<Timestamp>,
     #[command(flatten)]
     sending: sender::Options,
 }
@@ -120,7 +124,7 @@ impl Arguments {
             record.value.take_if(|value| value == marker.as_bytes());
         }
         record.headers.extend_from_slice(&self.header);
-        Ok(NewRecord { partition: self.partition, ..record })
+        Ok(NewRecord { partition: self.partition, timestamp: self.timestamp, ..record })
     }
 }
 
