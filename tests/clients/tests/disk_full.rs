@@ -5,10 +5,9 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::{Duration, Instant};
 
+use ottla_harness::small_disk::SmallDisk;
 use ottla_records::{BatchBuilder, BatchOptions, Decompressor};
 use ottla_test_clients::{Client, Peer, Place};
 use ottla_vocabulary::Timestamp;
@@ -19,34 +18,6 @@ const STOP_MAX: Duration = Duration::from_secs(20);
 const RETURN_MAX: Duration = Duration::from_secs(20);
 /// Large ones fill the disk, small ones its last pages.
 const VALUE_BYTES: [usize; 2] = [50_000, 500];
-
-/// A tmpfs. Dropping it unmounts it.
-struct SmallDisk(PathBuf);
-
-impl SmallDisk {
-    fn mount(place: &Path, size: &str) -> SmallDisk {
-        std::fs::create_dir_all(place).unwrap();
-        mount(&["-t", "tmpfs", "-o", &format!("size={size}"), "tmpfs"], place);
-        SmallDisk(place.to_owned())
-    }
-
-    fn resize(&self, size: &str) {
-        mount(&["-o", &format!("remount,size={size}")], &self.0);
-    }
-}
-
-fn mount(arguments: &[&str], place: &Path) {
-    let output = Command::new("mount").args(arguments).arg(place).output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "mount a small file system, which needs root: {said}");
-}
-
-impl Drop for SmallDisk {
-    fn drop(&mut self) {
-        // Unmounts lazily, because the broker of a failed test may still be running.
-        let _ = Command::new("umount").arg("-l").arg(&self.0).status();
-    }
-}
 
 /// What was acknowledged, by number.
 #[derive(Default)]
@@ -185,7 +156,7 @@ fn fetch(peer: &mut Peer, offset: i64) -> Option<Vec<String>> {
 #[test]
 fn a_full_disk_refuses_writes_and_loses_nothing() {
     let folder = tempfile::tempdir().unwrap();
-    let disk = SmallDisk::mount(&folder.path().join("data"), "16m");
+    let disk = SmallDisk::mount(&folder.path().join("data"), "16m").unwrap();
     let properties = ["log.segment.bytes=1048576", "offsets.topic.num.partitions=1", "log.index.size.max.bytes=4096"];
     let place = Place::new(folder.path(), &properties).unwrap();
     let mut process = place.start_ottla().unwrap();
@@ -217,7 +188,7 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
     all_is_there(&place, &acknowledged, "after more was refused");
     assert!(process.ended().unwrap().is_none());
 
-    disk.resize("32m");
+    disk.resize("32m").unwrap();
     in_time("write again", &ErrorCode::None, || acknowledged.write(&mut peer, "log", -1, 100));
     in_time("make a topic again", &ErrorCode::None, || create(&mut peer, "with-room"));
     in_time("commit again", &ErrorCode::None, || commit(&mut peer, 77));
@@ -226,7 +197,7 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
     // Fills the disk again, then kills the broker, and then stops it cleanly.
     while acknowledged.write(&mut peer, "log", 1, VALUE_BYTES[0]) == ErrorCode::None {}
     process.kill().unwrap();
-    disk.resize("48m");
+    disk.resize("48m").unwrap();
     let mut process = place.start_ottla().unwrap();
     all_is_there(&place, &acknowledged, "after a kill on a full disk");
     let mut peer = Peer::connect(&place.bootstrap()).unwrap();
@@ -234,7 +205,7 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
     in_time("write after the kill", &ErrorCode::None, || acknowledged.write(&mut peer, "log", -1, 100));
     while acknowledged.write(&mut peer, "log", 1, VALUE_BYTES[0]) == ErrorCode::None {}
     process.terminate(STOP_MAX).unwrap();
-    disk.resize("64m");
+    disk.resize("64m").unwrap();
     let _process = place.start_ottla().unwrap();
     all_is_there(&place, &acknowledged, "after a stop on a full disk");
     // A real library reads it all, and its group is served again.

@@ -19,6 +19,7 @@ pub mod ottla_broker;
 pub mod pages;
 pub mod ports;
 pub mod process;
+pub mod small_disk;
 
 pub use apache_kafka::ApacheKafka;
 pub use ottla_broker::OttlaBroker;

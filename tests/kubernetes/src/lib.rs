@@ -6,6 +6,7 @@
 pub mod broker;
 pub mod controllers;
 pub mod operator;
+pub mod pods;
 pub mod worker;
 
 use std::io::Write;
