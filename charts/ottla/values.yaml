@@ -54,8 +54,12 @@ kafkaMirrorMaker2:
     tag: ""
     digest: ""
 
-# error, warn, info, debug or trace; or a filter in the syntax of Rust's tracing crate.
+# error, warn, info, debug or trace, and optionally levels of single loggers: info,kube_client=debug.
 logLevel: info
+# A log4j2.properties whose levels and JSON layout override that. A change takes effect without a restart.
+logConfiguration: ""
+# The name of the ConfigMap that holds it; if empty, the operator's name followed by -logging.
+logConfigMap: ""
 # The interval at which every resource is reconciled, even without changes.
 fullReconciliationIntervalMs: 120000
 # How long one reconciliation may take.
@@ -80,7 +84,7 @@ rbac:
   kafkaAccess: true
   # Lets the operator serve KafkaConnect, KafkaConnector, KafkaMirrorMaker2 and their older forms.
   kafkaConnect: true
-  # A ClusterRole to read nodes by name, for racks and for listeners of type nodeport.
+  # A ClusterRole to read nodes and volumes: for racks, for listeners of type nodeport, and to recognize lost local volumes.
   readNodes: true
   # A ClusterRole to read four CRDs. Without it, deleting the KafkaTopic CRD may delete topics.
   readDefinitions: true
@@ -155,3 +159,35 @@ operatorNetworkPolicy:
 metricsService:
   enabled: false
   annotations: {}
+
+# PodMonitors for brokers, workers and the operator. `auto` creates them if the Prometheus Operator's CRD exists.
+# Turn them off if you have your own: pods that are scraped twice count twice in dashboards.
+podMonitors:
+  enabled: auto
+  # The labels that your Prometheus selects PodMonitors by, such as {release: kube-prometheus-stack}.
+  labels: {}
+  # Such as 30s. Defaults to the interval of your Prometheus.
+  interval: ""
+  # Ignores the rules and allow lists of `metricsConfig`, in case they rename or drop what the dashboards query.
+  defaultNames: false
+
+# A PrometheusRule with the alerts of files/alerts.yaml. `auto` creates it if the Prometheus Operator's CRD exists.
+alerts:
+  enabled: auto
+  # The labels that your Prometheus selects rules by.
+  labels: {}
+  # The names of alerts to leave out.
+  disabled: []
+  # The address at which you publish docs/runbooks.md. If set, each alert links to its section in `runbook_url`.
+  runbookUrl: ""
+
+# A ConfigMap for each dashboard in files/dashboards, for the sidecar of Grafana's chart.
+dashboards:
+  enabled: false
+  # Defaults to the operator's namespace.
+  namespace: null
+  # The label that the sidecar looks for.
+  label: grafana_dashboard
+  labelValue: "1"
+  annotations: {}
+  extraLabels: {}

@@ -1,5 +1,5 @@
-//! `cargo xtask chart`: regenerates the chart's copy of the CRDs and the plain YAML in `deploy/`. With `--check`,
-//! verifies that these are up to date and that the chart is valid with every values file in `ci/`.
+//! `cargo xtask chart`: regenerates the chart's copy of the CRDs, its dashboards, and the plain YAML in `deploy/`. With
+//! `--check`, verifies that these are up to date and that the chart is valid with every values file in `ci/`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,10 +7,14 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
 
-use crate::{kubernetes, place, program, progress};
+use crate::{dashboards, kubernetes, place, program, progress};
 
 /// The namespace of the plain YAML. Strimzi's quick start has the same.
 const NAMESPACE: &str = "kafka";
+/// The chart's folder of generated dashboards.
+const DASHBOARDS: &str = "files/dashboards";
+/// The kinds of the Prometheus Operator that the chart creates if they are defined.
+const MONITORING_KINDS: &str = "monitoring.coreos.com/v1/PodMonitor,monitoring.coreos.com/v1/PrometheusRule";
 
 /// The arguments of `cargo xtask chart`.
 #[derive(clap::Args)]
@@ -30,10 +34,11 @@ struct Derived {
 pub fn run(arguments: &Arguments) -> Result<()> {
     let helm = kubernetes::helm()?;
     let chart = place::checkout().join("charts/ottla");
-    let definitions = definitions(&chart)?;
-    let obsolete = obsolete(&chart, &definitions)?;
+    let mut parts = definitions(&chart)?;
+    parts.extend(dashboards(&chart)?);
+    let obsolete = obsolete(&chart, &parts)?;
     if arguments.check {
-        let stale: Vec<String> = definitions
+        let stale: Vec<String> = parts
             .iter()
             .filter(|file| !file.is_fresh())
             .map(|file| file.path.display().to_string())
@@ -43,18 +48,17 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             bail!("stale: {}; regenerate with `cargo xtask chart`", stale.join(", "));
         }
         inspect(&helm, &chart)?;
-        let plain = plain(&helm, &chart)?;
-        if !plain.is_fresh() {
-            bail!("stale: {}; regenerate with `cargo xtask chart`", plain.path.display());
+        for plain in plain(&helm, &chart)? {
+            ensure!(plain.is_fresh(), "stale: {}; regenerate with `cargo xtask chart`", plain.path.display());
         }
         return Ok(());
     }
     for path in obsolete {
         fs::remove_file(&path).with_context(|| format!("remove {}", path.display()))?;
     }
-    definitions.iter().try_for_each(Derived::write)?;
+    parts.iter().try_for_each(Derived::write)?;
     inspect(&helm, &chart)?;
-    plain(&helm, &chart)?.write()
+    plain(&helm, &chart)?.iter().try_for_each(Derived::write)
 }
 
 impl Derived {
@@ -70,7 +74,7 @@ impl Derived {
 /// Returns the chart's copies of the CRDs.
 fn definitions(chart: &Path) -> Result<Vec<Derived>> {
     let source = place::checkout().join("crds/yaml");
-    yaml_files(&source)?
+    files(&source, "yaml")?
         .into_iter()
         .map(|path| {
             let text = fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
@@ -80,16 +84,24 @@ fn definitions(chart: &Path) -> Result<Vec<Derived>> {
         .collect()
 }
 
-/// Returns the copies whose original no longer exists.
-fn obsolete(chart: &Path, definitions: &[Derived]) -> Result<Vec<PathBuf>> {
-    let mut copies = yaml_files(&chart.join("crds"))?;
-    copies.retain(|copy| !definitions.iter().any(|definition| definition.path == *copy));
-    Ok(copies)
+/// Returns the chart's dashboards.
+fn dashboards(chart: &Path) -> Result<Vec<Derived>> {
+    let source = chart.join("dashboards.yaml");
+    let description = fs::read_to_string(&source).with_context(|| format!("read {}", source.display()))?;
+    let rendered = dashboards::render(&description).with_context(|| source.display().to_string())?;
+    Ok(rendered.into_iter().map(|(name, text)| Derived { path: chart.join(DASHBOARDS).join(name), text }).collect())
+}
+
+/// Returns the generated files whose source no longer exists.
+fn obsolete(chart: &Path, parts: &[Derived]) -> Result<Vec<PathBuf>> {
+    let mut present = [files(&chart.join("crds"), "yaml")?, files(&chart.join(DASHBOARDS), "json")?].concat();
+    present.retain(|path| !parts.iter().any(|part| part.path == *path));
+    Ok(present)
 }
 
 /// Checks that the chart passes helm's linter and renders with each values file in `ci/`.
 fn inspect(helm: &Path, chart: &Path) -> Result<()> {
-    for values in yaml_files(&chart.join("ci"))? {
+    for values in files(&chart.join("ci"), "yaml")? {
         let step = progress::step(format!("the chart with {}", values.file_name().unwrap_or_default().display()));
         program::run(Command::new(helm).args(["lint", "--strict", "--quiet"]).arg(chart).arg("--values").arg(&values))?;
         let rendered =
@@ -106,19 +118,16 @@ fn inspect(helm: &Path, chart: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Renders the operator as plain YAML, for installation without helm.
-fn plain(helm: &Path, chart: &Path) -> Result<Derived> {
-    let rendered = program::output(
-        Command::new(helm).args(["template", "ottla", "--namespace", NAMESPACE, "--skip-crds"]).arg(chart),
-    )?;
-    // Helm's own comments and labels do not apply to plain YAML.
-    let objects: String = rendered
-        .lines()
-        .filter(|line| !line.starts_with("# Source:") && line.trim() != "app.kubernetes.io/managed-by: Helm")
-        // Releases of helm differ in the blank lines between documents.
-        .filter(|line| !line.is_empty())
-        .map(|line| format!("{line}\n"))
-        .collect();
+/// Renders the operator and its monitoring as plain YAML, for installation without helm.
+fn plain(helm: &Path, chart: &Path) -> Result<[Derived; 2]> {
+    let objects = render(helm, chart, &[])?;
+    ensure!(!objects.contains("monitoring.coreos.com"), "the chart needs the Prometheus Operator by default");
+    let templates = "templates/pod-monitors.yaml";
+    let only = ["--api-versions", MONITORING_KINDS, "--show-only", templates, "--show-only", "templates/alerts.yaml"];
+    let monitoring = format!(
+        "# PodMonitors and alerts for the Prometheus Operator. Rendered from charts/ottla by `cargo xtask chart`: change it there.\n{}",
+        render(helm, chart, &only)?
+    );
     let text = format!(
         "# The operator in the namespace {NAMESPACE}, which it serves. Rendered from charts/ottla by `cargo xtask chart`: change it there.\n\
          # The definitions of the custom resources come first: see README.md beside this file.\n\
@@ -130,14 +139,33 @@ fn plain(helm: &Path, chart: &Path) -> Result<Derived> {
          \x20   pod-security.kubernetes.io/enforce: restricted\n\
          {objects}"
     );
-    Ok(Derived { path: place::checkout().join("deploy/ottla.yaml"), text })
+    let files = [("deploy/ottla.yaml", text), ("deploy/monitoring.yaml", monitoring)];
+    Ok(files.map(|(file, text)| Derived { path: place::checkout().join(file), text }))
 }
 
-fn yaml_files(directory: &Path) -> Result<Vec<PathBuf>> {
+/// Renders the chart with its default values.
+fn render(helm: &Path, chart: &Path, options: &[&str]) -> Result<String> {
+    let rendered = program::output(
+        Command::new(helm)
+            .args(["template", "ottla", "--namespace", NAMESPACE, "--skip-crds"])
+            .args(options)
+            .arg(chart),
+    )?;
+    // Helm's own comments and labels do not apply to plain YAML.
+    Ok(rendered
+        .lines()
+        .filter(|line| !line.starts_with("# Source:") && line.trim() != "app.kubernetes.io/managed-by: Helm")
+        // Releases of helm differ in the blank lines between documents.
+        .filter(|line| !line.is_empty())
+        .map(|line| format!("{line}\n"))
+        .collect())
+}
+
+fn files(directory: &Path, wanted: &str) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(directory).with_context(|| format!("list {}", directory.display()))? {
         let path = entry?.path();
-        if path.extension().is_some_and(|extension| extension == "yaml") {
+        if path.extension().is_some_and(|extension| extension == wanted) {
             files.push(path);
         }
     }

@@ -11,6 +11,7 @@ mod build;
 mod chart;
 mod codegen;
 mod crds;
+mod dashboards;
 mod demo;
 mod dist;
 mod docs;
@@ -48,7 +49,7 @@ enum Task {
     },
     /// Generate the CustomResourceDefinitions as YAML.
     Crds(crds::Arguments),
-    /// Generate the chart's copy of the CRDs, and the plain YAML in deploy/.
+    /// Generate the chart's copy of the CRDs, its dashboards, and the plain YAML in deploy/.
     Chart(chart::Arguments),
     /// Run a real Kubernetes of one or more nodes on this machine.
     Kubernetes(kubernetes::Arguments),

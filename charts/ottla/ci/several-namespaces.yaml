@@ -23,3 +23,6 @@ deploymentStrategy: {type: Recreate}
 featureGates: +UseBackgroundPodDeletion
 labelsExclusionPattern: "^(foo|bar)"
 certManager: true
+podMonitors: {enabled: true, labels: {release: monitoring, app: strimzi}, interval: 15s, defaultNames: true}
+alerts: {enabled: true, labels: {role: alert-rules}, disabled: [OttlaClusterSkewed], runbookUrl: "https://wiki.example.com/runbooks.html"}
+dashboards: {enabled: true, namespace: grafana, annotations: {grafana_folder: Kafka}, extraLabels: {team: streaming}}

@@ -1,0 +1,43 @@
+{{- $values := .Values.podMonitors | default dict }}
+{{- if include "ottla.isWanted" (list . $values "PodMonitor") }}
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: ottla-clusters
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "ottla.labelsWith" (list . $values.labels) | nindent 4 }}
+spec:
+  namespaceSelector:
+    {{- if .Values.watchAnyNamespace }}
+    any: true
+    {{- else }}
+    matchNames: {{ include "ottla.namespaces" . | splitList "," | toJson }}
+    {{- end }}
+  selector:
+    matchLabels:
+      app.kubernetes.io/managed-by: ottla-operator
+    matchExpressions:
+      - {key: strimzi.io/kind, operator: In, values: [Kafka, KafkaConnect, KafkaMirrorMaker2]}
+  podMetricsEndpoints:
+    - port: tcp-prometheus
+      {{- if $values.defaultNames }}
+      params: {names: [default]}
+      {{- end }}
+      {{- include "ottla.endpoint" $values | nindent 6 }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ include "ottla.name" . }}
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "ottla.labelsWith" (list . $values.labels) | nindent 4 }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "ottla.selector" . | nindent 6 }}
+  podMetricsEndpoints:
+    - port: http
+      {{- include "ottla.endpoint" $values | nindent 6 }}
+{{- end }}
