@@ -41,6 +41,9 @@ enum Run {
         /// Run clusters of several nodes, not one node.
         #[arg(long)]
         clusters: bool,
+        /// Run clusters in which the balancer moves replicas.
+        #[arg(long, conflicts_with = "clusters")]
+        balancing: bool,
     },
     /// Inject a power loss or an I/O error at every operation of a log.
     LogCrashes {
@@ -86,6 +89,8 @@ enum Run {
         #[arg(long, default_value = EARLIER)]
         from: String,
     },
+    /// Cause each problem that has an alert in a cluster that Prometheus scrapes, and run its runbook.
+    Monitoring,
     /// Fuzz the decoders with cargo-fuzz, which is installed if it is missing.
     Fuzz {
         /// The time for all targets together.
@@ -129,7 +134,14 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     // Read before the run, because the checkout may change during it.
     let commit = commit()?;
     let finding = match &arguments.run {
-        Run::Simulation { minutes, seeds, from, clusters } => simulation(*minutes, *seeds, *from, *clusters)?,
+        Run::Simulation { minutes, seeds, from, clusters, balancing } => {
+            let world = match (clusters, balancing) {
+                (true, _) => ("simulation --clusters", Some("--cluster")),
+                (_, true) => ("simulation --balancing", Some("--balancing")),
+                _ => ("simulation", None),
+            };
+            simulation(*minutes, *seeds, *from, world)?
+        }
         Run::LogCrashes { seeds, from } => log_crashes(*seeds, *from)?,
         Run::Quorum => quorum()?,
         Run::OddValues => odd_values()?,
@@ -138,6 +150,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Connect { scenarios, only, seed } => connect(scenarios, only.as_deref(), *seed)?,
         Run::ConnectDemo => connect_demo(),
         Run::Upgrade { from } => upgrade(from)?,
+        Run::Monitoring => monitoring()?,
         Run::Fuzz { minutes } => hostile::fuzz(*minutes)?,
         Run::HostileFrames => hostile::attack("hostile-frames", "frames")?,
         Run::HalfOpen => hostile::attack("half-open", "half_open")?,
@@ -156,7 +169,12 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     }
 }
 
-fn simulation(minutes: u64, seeds: Option<u64>, from: Option<u64>, clusters: bool) -> Result<Finding> {
+fn simulation(
+    minutes: u64,
+    seeds: Option<u64>,
+    from: Option<u64>,
+    (name, option): (&'static str, Option<&str>),
+) -> Result<Finding> {
     let step = progress::step("build the simulation");
     let mut build = cargo(&["build", "--quiet", "--profile", "simulation", "--package", "ottla-simulation"]);
     program::run(&mut build)?;
@@ -167,9 +185,7 @@ fn simulation(minutes: u64, seeds: Option<u64>, from: Option<u64>, clusters: boo
     let mut command = Command::new("nice");
     command.args(["-n", "10"]).arg(place::target().join("simulation").join("ottla-simulation"));
     command.arg("--keep-going").args(["--seeds", &format!("{from}..{to}")]);
-    if clusters {
-        command.arg("--cluster");
-    }
+    command.args(option);
     if seeds.is_none() {
         command.args(["--minutes", &minutes.to_string()]);
     }
@@ -189,7 +205,6 @@ fn simulation(minutes: u64, seeds: Option<u64>, from: Option<u64>, clusters: boo
         (Err(_), false) => Some(failures),
         (Err(error), true) => Some(format!("{error:#}")),
     };
-    let name = if clusters { "simulation --clusters" } else { "simulation" };
     Ok(Finding { name, seeds: format!("from {from}"), figures: last, failure })
 }
 
@@ -275,6 +290,16 @@ fn connect(scenarios: &[String], only: Option<&str>, seed: Option<u64>) -> Resul
     println!("{}\n", table.join("\n"));
     let selection = if scenarios.is_empty() { String::new() } else { format!(", only {}", scenarios.join(" ")) };
     Ok(Finding { name: "connect", seeds: format!("{seed}{selection}"), figures: figures.join("; "), failure })
+}
+
+fn monitoring() -> Result<Finding> {
+    packages::unpack_prometheus()?;
+    let programs = ["ottla-server", "ottla-operator", "ottla-connect", "ottla-cli"].map(|name| ["--package", name]);
+    program::run(cargo(&["test", "--quiet", "--no-run"]).args(programs.as_flattened()))?;
+    let mut command = cargo(&["test", "--package", "ottla-test-monitoring", "--", "--ignored", "--nocapture"]);
+    let (figures, failure) =
+        listen(&mut command, "monitoring", "dashboards and alerts", |line| line.contains(" alerts fired"))?;
+    Ok(Finding { name: "monitoring", seeds: "both spellings".to_owned(), figures: figures.join(", "), failure })
 }
 
 fn connect_demo() -> Finding {

@@ -122,17 +122,39 @@ pub fn ensure(packages: &[Package]) -> Result<()> {
         bail!("these Debian packages are missing and only root can install them: apt-get install {}", names.join(" "));
     }
     let step = progress::step(format!("install {}", names.join(", ")));
-    let apt = || {
-        let mut command = Command::new("apt-get");
-        // Another apt (an unattended upgrade, say) may hold the lock for a while.
-        command.env("DEBIAN_FRONTEND", "noninteractive").args(["-qq", "-o", "DPkg::Lock::Timeout=300"]);
-        command
-    };
     program::run(apt().arg("update")).context("ask Debian for its list of packages")?;
     program::run(apt().args(["install", "--yes", "--no-install-recommends"]).args(&names))
         .context("install Debian packages; on another system install their like by hand")?;
     step.done();
     Ok(())
+}
+
+/// Unpacks Debian's Prometheus and promtool into the cache, for `tests/monitoring`. Installing the package would add a
+/// user and start a service.
+pub fn unpack_prometheus() -> Result<()> {
+    let folder = cache::folder("programs")?.join("prometheus");
+    let _lock = cache::fill(&folder)?;
+    if folder.exists() {
+        return Ok(());
+    }
+    let step = progress::step("unpack prometheus");
+    let draft = cache::folder("programs/prometheus.draft")?;
+    let download = || program::run(apt().args(["download", "prometheus"]).current_dir(&draft));
+    // The list of packages may be missing or stale, and only root can update it.
+    download()
+        .or_else(|_| program::run(apt().arg("update")).and_then(|()| download()))
+        .context("download prometheus")?;
+    program::run(Command::new("sh").args(["-c", "dpkg-deb --extract *.deb . && rm *.deb"]).current_dir(&draft))?;
+    fs::rename(&draft, &folder).with_context(|| format!("make {}", folder.display()))?;
+    step.done();
+    Ok(())
+}
+
+fn apt() -> Command {
+    let mut command = Command::new("apt-get");
+    // Another apt (an unattended upgrade, say) may hold the lock for a while.
+    command.env("DEBIAN_FRONTEND", "noninteractive").args(["-qq", "-o", "DPkg::Lock::Timeout=300"]);
+    command
 }
 
 /// Returns the path of the program `name`, which is installed into the cache on first use. The name and the version must

@@ -42,6 +42,7 @@ const SLOW: &[&str] = &[
     "ottla-test-differential",
     "ottla-test-hostile",
     "ottla-test-local",
+    "ottla-test-monitoring",
     "ottla-test-kubernetes",
     "ottla-test-end-to-end",
 ];
@@ -150,6 +151,7 @@ fn check_and_install(report: &Report) -> Result<Running> {
         report.run(&job);
     }
     let installed = [
+        packages::unpack_prometheus(),
         install::python().map(drop),
         install::javascript().map(drop),
         install::go().map(drop),

@@ -54,7 +54,7 @@ impl Lanes {
                 lanes.background.push(Job::test(binary).in_background());
             } else if is_listed(&binary, SENSITIVE) {
                 lanes.sensitive.push(Job::test(binary));
-            } else if binary.package == "ottla-test-kubernetes" {
+            } else if is_listed(&binary, &["ottla-test-kubernetes", "ottla-test-monitoring"]) {
                 lanes.api_server.push(Job::test(binary));
             } else if binary.package == "ottla-test-end-to-end" {
                 let mut job = Job::test(binary);

@@ -1,0 +1,216 @@
+//! Causes each problem that has an alert. Every function checks that its alerts are quiet, causes the problem, waits
+//! for the alerts, and repairs the problem.
+
+use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
+
+use serde_json::json;
+
+use crate::live::await_panels;
+use crate::testbed::Testbed;
+
+const BROKERS: [&str; 3] = ["shop-blue-0", "shop-blue-1", "shop-blue-2"];
+
+/// Kills one broker and then a second. The first comes back with a broken disk, and as the only replica of some partitions.
+pub(crate) fn brokers_fail(testbed: &mut Testbed) {
+    let of_one = [
+        "OttlaPodDown",
+        "OttlaBrokerFenced",
+        "OttlaPartitionsOffline",
+        "OttlaPartitionsUnderMinIsr",
+        "OttlaPartitionsUnderReplicated",
+        "OttlaResourceNotReady",
+    ];
+    testbed.run(
+        "ottla topics create single --partitions 3 --replication-factor 1
+         ottla topics create strict --partitions 3 --config min.insync.replicas=3",
+    );
+    testbed.await_quiet(&[&of_one[..], &["OttlaNoActiveController", "OttlaDiskFailed"]].concat());
+    testbed.pods.stop(BROKERS[2]);
+    for alert in of_one {
+        testbed.await_alert(alert);
+    }
+    testbed.await_quiet(&["OttlaNoActiveController"]);
+    testbed.pods.stop(BROKERS[1]);
+    testbed.await_alert("OttlaNoActiveController");
+
+    let directory = volume(testbed, 2, 1).join("kafka-log2");
+    std::fs::rename(&directory, directory.with_extension("away")).unwrap();
+    std::fs::write(&directory, "not a directory").unwrap();
+    BROKERS.into_iter().for_each(|broker| testbed.pods.start(broker));
+    assert_eq!(testbed.await_alert("OttlaDiskFailed")["pod"], BROKERS[2]);
+
+    testbed.pods.stop(BROKERS[2]);
+    std::fs::remove_file(&directory).unwrap();
+    std::fs::rename(directory.with_extension("away"), &directory).unwrap();
+    testbed.pods.start(BROKERS[2]);
+    testbed.await_success("ottla topics delete single --if-exists; ottla topics delete strict --if-exists");
+}
+
+/// Leaves partitions with only a replica that is out of sync.
+pub(crate) fn unclean_election(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaUncleanLeaderElection", "OttlaPartitionsUnderReplicated"]);
+    testbed
+        .run("ottla topics create risky --config min.insync.replicas=1 --config unclean.leader.election.enable=false");
+    assign(testbed, "risky", 1, &[1, 2]);
+    testbed.pods.stop(BROKERS[2]);
+    testbed.await_success("echo lost | ottla produce risky");
+    testbed.pods.stop(BROKERS[1]);
+    testbed.pods.start(BROKERS[2]);
+    testbed.await_alert("OttlaPartitionsOffline");
+    testbed.await_success("ottla configs alter --topic risky --add-config unclean.leader.election.enable=true");
+    testbed.await_alert("OttlaUncleanLeaderElection");
+    testbed.pods.start(BROKERS[1]);
+    testbed.await_success("ottla topics delete risky --if-exists");
+}
+
+pub(crate) fn disk_fills(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaDiskAlmostFull"]);
+    let file = volume(testbed, 0, 1).join("filler");
+    testbed.run(&format!("fallocate --length 110MiB {}", file.display()));
+    assert_eq!(testbed.await_alert("OttlaDiskAlmostFull")["pod"], BROKERS[0]);
+    std::fs::remove_file(file).unwrap();
+}
+
+/// Damages a segment, and then turns compaction on.
+pub(crate) fn compaction_fails(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaCompactionFailing"]);
+    testbed.run(
+        "ottla topics create table --config segment.bytes=1048576 --config min.insync.replicas=3
+         seq --format key:%0999g 3000 | ottla produce table -K :",
+    );
+    let segments = [0, 1].map(|id| volume(testbed, 0, id).join("kafka-log0/table-0/00000000000000000000.log"));
+    let segment = segments.iter().find_map(|path| std::fs::File::options().write(true).open(path).ok()).unwrap();
+    segment.write_all_at(b"damage", 200).unwrap();
+    testbed.run("ottla configs alter --topic table --add-config cleanup.policy=compact");
+    assert_eq!(testbed.await_alert("OttlaCompactionFailing")["pod"], BROKERS[0]);
+    testbed.run("ottla topics delete table");
+}
+
+/// Kills a producer in a transaction whose records are an hour old.
+pub(crate) fn transaction_hangs(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaTransactionHanging"]);
+    let input = testbed.pods.hosts().with_file_name("input");
+    testbed.run(&format!("ottla topics create open; mkfifo {}", input.display()));
+    let options = "--timestamp 1h --transactional-id open --transaction-timeout 10m";
+    // Opened for writing too, the pipe never ends.
+    let producer = testbed.spawn(&format!("ottla produce open {options} <> {}", input.display()));
+    testbed.run(&format!("echo open > {}", input.display()));
+    testbed.await_alert("OttlaTransactionHanging");
+    drop(producer);
+    testbed.await_success("echo end | ottla produce open --transactional-id open");
+}
+
+/// Lets a group stop in the middle of records that are an hour old.
+pub(crate) fn group_lags(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaConsumerGroupLagging"]);
+    testbed.run("ottla topics create mail; seq 3 | ottla produce mail --timestamp 1h");
+    testbed.run("ottla groups reset-offsets sleepy --topic mail --to-offset 1 --execute");
+    assert_eq!(testbed.await_alert("OttlaConsumerGroupLagging")["consumergroup"], "sleepy");
+    testbed.run("ottla groups reset-offsets sleepy --topic mail --to-latest --execute");
+}
+
+/// Puts all of a topic on one broker, and follows the runbook while another broker is down.
+pub(crate) fn skew(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaClusterSkewed", "OttlaProposalWaiting", "OttlaRebalanceBlocked"]);
+    testbed.run("ottla topics create hot --partitions 24 --replication-factor 1");
+    assign(testbed, "hot", 24, &[0]);
+    testbed.run("seq --format %09999g 8000 | sed 's/^0*\\(.*\\)/\\1:&/' | ottla produce hot -K :");
+    let labels = testbed.await_alert("OttlaClusterSkewed");
+    testbed.await_alert("OttlaProposalWaiting");
+    testbed.pods.stop(BROKERS[2]);
+    testbed.await_alert("OttlaPartitionsUnderReplicated");
+    testbed.run_runbook("OttlaClusterSkewed", 1, &labels);
+    testbed.await_alert("OttlaRebalanceBlocked");
+    await_panels(testbed, |place| place.contains("Why a rebalance waits"));
+    testbed.pods.start(BROKERS[2]);
+    testbed.await_success("kubectl wait -n $NAMESPACE --for condition=Ready --timeout 0 kafkarebalance/shop-even");
+    testbed.await_quiet(&["OttlaClusterSkewed"]);
+    testbed.run("ottla topics delete hot");
+}
+
+/// Deletes a Service that a quota keeps the operator from creating again.
+pub(crate) fn reconciliation_fails(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaReconciliationsFailing"]);
+    testbed.run(
+        "kubectl create quota none -n $NAMESPACE --hard services=0
+         kubectl delete service shop-kafka-bootstrap -n $NAMESPACE",
+    );
+    assert_eq!(testbed.await_alert("OttlaReconciliationsFailing")["kind"], "Kafka");
+    testbed.run("kubectl delete quota none -n $NAMESPACE");
+}
+
+pub(crate) fn topic_is_refused(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaTopicsOrUsersNotReady"]);
+    patch(testbed, "kafkatopic/orders", &json!({"partitions": 1}));
+    assert_eq!(testbed.await_alert("OttlaTopicsOrUsersNotReady")["kind"], "KafkaTopic");
+    patch(testbed, "kafkatopic/orders", &json!({"partitions": 3}));
+}
+
+/// Renews the clients CA for five days, and then again by the runbook.
+pub(crate) fn certificate_expires(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaCertificateExpiring"]);
+    patch(testbed, "kafka/shop", &json!({"clientsCa": {"validityDays": 5, "renewalDays": 1}}));
+    testbed.run("kubectl annotate secret shop-clients-ca-cert -n $NAMESPACE strimzi.io/force-renew=true");
+    let labels = testbed.await_alert("OttlaCertificateExpiring");
+    patch(testbed, "kafka/shop", &json!({"clientsCa": {"validityDays": 365}}));
+    testbed.run_runbook("OttlaCertificateExpiring", 1, &labels);
+}
+
+pub(crate) fn operator_stops(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaOperatorDown"]);
+    testbed.operator = None;
+    testbed.await_alert("OttlaOperatorDown");
+    testbed.start_operator();
+}
+
+/// Gives the mirror old records, and one that its target refuses.
+pub(crate) fn mirror_fails(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaMirrorLagging", "OttlaConnectorFailed"]);
+    testbed.run("ottla topics create old; seq 3 | ottla produce old --timestamp 1h");
+    assert_eq!(testbed.await_alert("OttlaMirrorLagging")["topic"], "from.old");
+    testbed.run(
+        "ottla topics create from.wide --config max.message.bytes=200
+         ottla topics create wide
+         seq --format %0999g 1 | ottla produce wide",
+    );
+    testbed.await_alert("OttlaConnectorFailed");
+    testbed.run("ottla configs alter --topic from.wide --delete-config max.message.bytes");
+    testbed.run("kubectl delete pod copy-mirrormaker2-0 -n $NAMESPACE");
+}
+
+/// Adds two brokers and kills both, which leaves the quorum intact.
+pub(crate) fn outage(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaHealingSuspended"]);
+    let pool = json!({
+        "apiVersion": "kafka.strimzi.io/v1",
+        "kind": "KafkaNodePool",
+        "metadata": {"name": "green", "labels": {"strimzi.io/cluster": "shop"}},
+        "spec": {"replicas": 2, "roles": ["broker"], "storage": {"type": "persistent-claim", "size": "128Mi"}},
+    });
+    testbed.run(&format!("echo '{pool}' | kubectl create -n $NAMESPACE --validate=false -f -"));
+    testbed.await_success(
+        "kubectl wait -n $NAMESPACE --for condition=Ready --timeout 0 pod/shop-green-3 pod/shop-green-4",
+    );
+    let added = ["shop-green-3", "shop-green-4"];
+    added.into_iter().for_each(|broker| testbed.pods.stop(broker));
+    assert_eq!(testbed.await_alert("OttlaHealingSuspended")["reason"], "outage");
+    added.into_iter().for_each(|broker| testbed.pods.start(broker));
+    testbed.await_quiet(&["OttlaHealingSuspended"]);
+}
+
+/// Merges fields into the spec of a resource.
+pub(crate) fn patch(testbed: &Testbed, resource: &str, spec: &serde_json::Value) {
+    testbed.run(&format!("kubectl patch {resource} -n $NAMESPACE --type merge --patch '{}'", json!({"spec": spec})));
+}
+
+/// Moves all partitions of a topic to these brokers.
+fn assign(testbed: &Testbed, topic: &str, partitions: usize, brokers: &[i32]) {
+    let moves: Vec<_> =
+        (0..partitions).map(|at| json!({"topic": topic, "partition": at, "replicas": brokers})).collect();
+    testbed.run(&format!("echo '{}' | ottla reassign execute /dev/stdin", json!({"version": 1, "partitions": moves})));
+}
+
+fn volume(testbed: &Testbed, broker: usize, id: usize) -> PathBuf {
+    testbed.pods.all()[BROKERS[broker]].path(&format!("/var/lib/kafka/data-{id}"))
+}
