@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use ottla_balance::Placer;
 use ottla_vocabulary::NodeId;
 use ottla_wire::ErrorCode;
 use ottla_wire::create_partitions_request::CreatePartitionsTopic;
 
-use super::create_topics::{check_assignment, duplicate, new_partition, nobody_active, usable_brokers};
-use super::place::{Random, place};
+use super::create_topics::{check_assignment, duplicate, new_partition, nobody_active};
+use super::place::{Random, place, placer};
 use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 
 /// Adds partitions, or only validates the request. The reply has one result per topic, in order.
@@ -29,9 +30,10 @@ pub fn decide_create_partitions(
     let mut records = Vec::new();
     let mut replies = Vec::with_capacity(topics.len());
     let mut named = BTreeSet::new();
+    let mut placer = placer(context);
     for topic in topics {
         let made = match named.insert(&*topic.name) {
-            true => create_partitions(context, topic, random, admit),
+            true => create_partitions(context, topic, &mut placer, random, admit),
             false => Err(duplicate()),
         };
         replies.push(made.map(|made| records.extend(made)));
@@ -45,6 +47,7 @@ pub fn decide_create_partitions(
 fn create_partitions(
     context: Context<'_>,
     request: &CreatePartitionsTopic<'_>,
+    placer: &mut Placer<'_>,
     random: &mut Random<'_>,
     admit: &mut Admit<'_>,
 ) -> Result<Vec<Record>, Refusal> {
@@ -85,7 +88,7 @@ fn create_partitions(
     let factor = topic.partitions.values().next().map_or(0, |first| first.target_factor());
     let replicas: Vec<Vec<NodeId>> = match &request.assignments {
         Some(named) => named.iter().map(|assignment| assignment.broker_ids.iter().map(NodeId).collect()).collect(),
-        None => place(&usable_brokers(context), added, i16::try_from(factor).unwrap_or(i16::MAX), random)?,
+        None => place(placer, Some(&**topic), added, i16::try_from(factor).unwrap_or(i16::MAX), random)?,
     };
     let mut records = Vec::with_capacity(added);
     for (index, replicas) in (present..).zip(replicas) {

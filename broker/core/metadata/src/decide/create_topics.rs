@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_balance::Placer;
 use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId, TopicName, Uuid};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
@@ -10,7 +11,7 @@ use ottla_wire::{ErrorCode, TopicRecord};
 
 use super::configs::{ConfigChange, alter_new_topic};
 use super::effective::effective;
-use super::place::{Random, UsableBroker, place};
+use super::place::{Random, place, placer};
 use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, draw_id, outcome};
 use crate::image::{Partition, Resource, Settings};
 
@@ -40,9 +41,10 @@ fn create_topics(
     let mut results = Vec::with_capacity(topics.len());
     let mut ids = BTreeSet::new();
     let mut named = BTreeSet::new();
+    let mut placer = placer(context);
     for topic in topics {
         let made = match named.insert(&*topic.name) {
-            true => create_topic(context, topic, may_describe(&topic.name), random, admit, &mut ids),
+            true => create_topic(context, topic, may_describe(&topic.name), &mut placer, random, admit, &mut ids),
             false => Err(duplicate()),
         };
         match made {
@@ -79,6 +81,7 @@ fn create_topic(
     context: Context<'_>,
     topic: &CreatableTopic<'_>,
     may_describe: bool,
+    placer: &mut Placer<'_>,
     random: &mut Random<'_>,
     admit: &mut Admit<'_>,
     ids: &mut BTreeSet<Uuid>,
@@ -88,7 +91,7 @@ fn create_topic(
     let changes: Vec<ConfigChange> = settings.iter().map(|(key, value)| ConfigChange::set(key, value)).collect();
     let config_records = alter_new_topic(context, &Resource::topic(name.as_str()), &changes)?;
     let partitions =
-        if topic.assignments.is_empty() { placed(context, topic, random)? } else { assigned(context, topic)? };
+        if topic.assignments.is_empty() { placed(context, topic, placer, random)? } else { assigned(context, topic)? };
     admit(partitions.len())?;
     let id = draw_id(random, |id| context.image.topics.get(TopicId(id)).is_none() && ids.insert(id));
     let result = answer(context, &name, id, &partitions, may_describe.then_some(&settings));
@@ -183,6 +186,7 @@ fn assigned(context: Context<'_>, topic: &CreatableTopic<'_>) -> Result<Vec<Part
 fn placed(
     context: Context<'_>,
     topic: &CreatableTopic<'_>,
+    placer: &mut Placer<'_>,
     random: &mut Random<'_>,
 ) -> Result<Vec<Partition>, Refusal> {
     let defaults = &context.config.topics;
@@ -206,17 +210,10 @@ fn placed(
         let message = format!("Unable to replicate the partition {replication_factor} time(s): {why}");
         Refusal::new(ErrorCode::InvalidReplicationFactor, message)
     };
-    let placed = place(&usable_brokers(context), count, replication_factor, random)
+    let placed = place(placer, None, count, replication_factor, random)
         .map_err(|refusal| unable(refusal.message.as_deref().unwrap_or_default()))?;
     let nobody = || unable("All brokers are currently fenced or in controlled shutdown.");
     placed.into_iter().map(|replicas| new_partition(context, replicas).ok_or_else(nobody)).collect()
-}
-
-/// Returns the brokers that new replicas can be placed on.
-pub(super) fn usable_brokers(context: Context<'_>) -> Vec<UsableBroker> {
-    let brokers = context.image.cluster.brokers.values();
-    let usable = brokers.filter(|broker| !broker.in_controlled_shutdown && broker.has_uncordoned_directory());
-    usable.map(|broker| UsableBroker { id: broker.id, rack: broker.rack.clone(), fenced: broker.fenced }).collect()
 }
 
 /// Validates a manual replica assignment.

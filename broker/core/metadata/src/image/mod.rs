@@ -24,7 +24,7 @@ pub use credentials::{Account, Credentials};
 pub use features::{Features, MetadataVersion};
 pub use partition::{LeaderRecovery, Partition, directory};
 pub use tokens::{Token, Tokens};
-pub use topics::{Topic, Topics};
+pub use topics::{Holdings, Topic, Topics};
 
 /// The cluster at one offset of the metadata log.
 #[derive(Clone, Debug, PartialEq)]

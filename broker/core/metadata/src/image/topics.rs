@@ -39,6 +39,17 @@ pub struct Topics {
     /// The names that contain `.` or `_`, grouped by the metric name that they would share.
     colliding: Shards<String, BTreeSet<TopicName>>,
     partition_count: usize,
+    /// The brokers that have replicas. Keeping the counts here makes placing a topic independent of the cluster's size.
+    holdings: BTreeMap<NodeId, Holdings>,
+}
+
+/// What a broker holds, counting reassignments in progress as finished.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Holdings {
+    /// The number of its replicas.
+    pub replicas: usize,
+    /// The number of partitions whose preferred leader it is.
+    pub leaders: usize,
 }
 
 impl Topics {
@@ -55,6 +66,11 @@ impl Topics {
     /// Returns the total number of partitions.
     pub fn partition_count(&self) -> usize {
         self.partition_count
+    }
+
+    /// Returns what a broker holds.
+    pub fn holdings(&self, broker: NodeId) -> Holdings {
+        self.holdings.get(&broker).copied().unwrap_or_default()
     }
 
     /// Returns the topic with this id.
@@ -135,6 +151,7 @@ impl Topics {
         let topic = self.by_id.remove(&id)?;
         self.by_name.remove(&topic.name);
         self.partition_count -= topic.partitions.len();
+        topic.partitions.values().for_each(|partition| self.count(partition, -1));
         let key = topic.name.collision_key();
         if let Some(mut names) = self.colliding.remove(&key) {
             names.remove(&topic.name);
@@ -148,9 +165,30 @@ impl Topics {
     /// Inserts or replaces a partition. Returns `false` if the topic does not exist.
     pub(crate) fn set_partition(&mut self, id: TopicId, index: PartitionIndex, partition: Partition) -> bool {
         let Some(topic) = self.by_id.get_mut(&id) else { return false };
-        let former = Arc::make_mut(topic).partitions.insert(index, Arc::new(partition));
+        let partition = Arc::new(partition);
+        let former = Arc::make_mut(topic).partitions.insert(index, Arc::clone(&partition));
         self.partition_count += usize::from(former.is_none());
+        if former.as_ref().is_none_or(|old| old.replicas != partition.replicas || old.removing != partition.removing) {
+            self.count(&partition, 1);
+            if let Some(former) = former {
+                self.count(&former, -1);
+            }
+        }
         true
+    }
+
+    /// Adds a partition to the holdings of its brokers, or subtracts it.
+    fn count(&mut self, partition: &Partition, sign: isize) {
+        let staying = partition.replicas.iter().filter(|replica| !partition.removing.contains(replica));
+        for (position, broker) in staying.enumerate() {
+            let held = self.holdings.entry(*broker).or_default();
+            held.replicas = held.replicas.saturating_add_signed(sign);
+            held.leaders = held.leaders.saturating_add_signed(if position == 0 { sign } else { 0 });
+            // Equal topics must compare equal, whatever their history.
+            if held.replicas == 0 {
+                self.holdings.remove(broker);
+            }
+        }
     }
 }
 
@@ -183,6 +221,25 @@ mod tests {
         assert_eq!(topics.remove(id(1)).unwrap().name, name("a.b"));
         assert_eq!((topics.len(), topics.partition_count(), topics.by_name(&name("a.b"))), (0, 0, None));
         assert_eq!(topics.collision(&name("a_b")), None);
+    }
+
+    #[test]
+    fn holdings_follow_reassignments_and_deletions() {
+        let on = |replicas: &[i32], removing: &[i32]| Partition {
+            replicas: replicas.iter().copied().map(NodeId).collect(),
+            removing: removing.iter().copied().map(NodeId).collect(),
+            ..Partition::default()
+        };
+        let held = |topics: &Topics| [1, 2, 3].map(|id| topics.holdings(NodeId(id))).map(|h| (h.replicas, h.leaders));
+        let mut topics = Topics::default();
+        topics.create(name("a"), id(1));
+        topics.set_partition(id(1), PartitionIndex(0), on(&[1, 2], &[]));
+        topics.set_partition(id(1), PartitionIndex(1), on(&[1, 3], &[]));
+        assert_eq!(held(&topics), [(2, 2), (1, 0), (1, 0)]);
+        topics.set_partition(id(1), PartitionIndex(0), on(&[3, 2, 1], &[1]));
+        assert_eq!(held(&topics), [(1, 1), (1, 0), (2, 1)]);
+        topics.remove(id(1));
+        assert_eq!(topics.holdings, BTreeMap::new());
     }
 
     #[test]
