@@ -9,12 +9,14 @@ use ottla_test_scenarios::{scenarios, scripts};
 scenarios! { ottla_test_local::play:
     a_killed_broker_comes_back_with_every_record_and_every_offset
     a_paused_cluster_is_left_alone_until_it_is_not
+    a_rebalance_empties_a_broker_and_fills_it_again_under_load
     a_setting_restarts_brokers_only_if_they_read_it_at_their_start
     a_topic_grows_changes_its_configuration_and_never_shrinks
     a_user_gets_a_certificate_and_is_told_what_its_cluster_lacks
     a_wrong_field_is_named_and_the_running_cluster_stays_as_it_was
     groups_depend_on_no_single_broker_once_there_are_three
     nodes_leave_and_pools_replace_each_other_under_load
+    scaling_fills_new_brokers_and_empties_leaving_ones
     three_brokers_from_the_age_of_zookeeper_can_lose_any_one
     topics_are_adopted_have_one_owner_and_can_be_left_alone
     what_cannot_be_served_safely_is_not_opened

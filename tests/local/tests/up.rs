@@ -3,6 +3,11 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+mod up {
+    mod advice;
+    mod healing;
+}
+
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -188,4 +193,24 @@ fn an_interrupted_up_ends_its_nodes() {
     signal("INT", up).unwrap();
     wait("no process is left", || Ok(local.processes()?.is_empty().then_some(()))).unwrap();
     assert!(local.log_of_up().contains("their data stays"), "{}", local.log_of_up());
+}
+
+#[test]
+fn logging_changes_the_levels_and_the_format_of_a_running_node() {
+    let local = cluster();
+    start(&local);
+    let before = Local::nodes(&local).unwrap();
+    let loggers = "{logger.requestlogger.level: DEBUG, appender.console.layout.type: JsonTemplateLayout}";
+    let logging = format!("\n  kafka:\n    logging: {{type: inline, loggers: {loggers}}}\n");
+    local.write("kafka.yaml", &manifest("kafka.yaml").replace("\n  kafka:\n", &logging)).unwrap();
+    let line = wait("a request is logged as JSON", || {
+        local.said(&["topics", "list"])?;
+        let log = local.said(&["logs", before.keys().next().unwrap()])?;
+        let mut lines = log.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+        Ok(lines.find(|line| line["api"] == "Metadata"))
+    })
+    .unwrap();
+    assert_eq!([&line["level"], &line["target"]], ["DEBUG", "kafka.request.logger"]);
+    assert_eq!(Local::nodes(&local).unwrap(), before);
+    local.end().unwrap();
 }

@@ -18,6 +18,9 @@ pub fn comparable(status: &Value) -> Value {
         conditions.retain(|condition| !condition["message"].as_str().unwrap_or_default().contains(OF_PROCESSES));
         conditions.iter_mut().for_each(|condition| hide(condition, "lastTransitionTime"));
     }
+    if let Some(automatic) = status.get_mut("autoRebalance") {
+        hide(automatic, "lastTransitionTime");
+    }
     for listener in status["listeners"].as_array_mut().into_iter().flatten() {
         hide(listener, "addresses");
         hide(listener, "bootstrapServers");

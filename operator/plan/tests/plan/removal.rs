@@ -363,7 +363,7 @@ fn a_broker_is_cordoned_before_it_stops_and_its_id_is_usable_again() {
 
         namespace.converge(&mut kafka, &mut fewer);
         assert_eq!(pods(&namespace).len(), 3);
-        fewer.push(broker("d", 2));
+        fewer.push(broker("d", 1));
         namespace.converge(&mut kafka, &mut fewer);
         assert!(namespace.brokers.contains_key(&id));
         assert_eq!(namespace.cordoned(), [].into());

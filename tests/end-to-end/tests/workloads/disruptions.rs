@@ -1,5 +1,5 @@
-//! A multi-node cluster on a real Kubernetes with one zone per machine: racks, restarts, a drain, a replaced disk. A
-//! producer runs throughout, and every acknowledged record is read afterwards.
+//! A multi-node cluster on a real Kubernetes with one zone per machine: racks, restarts, a drain, a replaced disk, a lost
+//! volume. A producer runs throughout, and every acknowledged record is read afterwards.
 
 use std::collections::BTreeSet;
 
@@ -61,7 +61,28 @@ fn each_rack_has_a_broker_and_restarts_drained_machines_and_new_disks_lose_nothi
         namespace.wait(&format!("pod/{first}"), "another and ready", is_another).unwrap();
         namespace.wait_ready(&kafka()).unwrap();
         assert_ne!(namespace.get(&claim).unwrap()["metadata"]["uid"], disk);
+
+        lose_volume(&namespace, &format!("{CLUSTER}-dual-role-1"));
     });
     check_all_there(&namespace, bootstrap, &acknowledged);
     namespace.discard().unwrap();
+}
+
+/// Deletes a pod and its PersistentVolume, and waits until the operator has given the node a new one.
+fn lose_volume(namespace: &Namespace, pod: &str) {
+    namespace.ask(&["annotate", &kafka(), "ottla.io/healing-graces=volume=1s"]).unwrap();
+    let claim = format!("pvc/data-{pod}");
+    let before = namespace.get(&claim).unwrap();
+    let volume = format!("pv/{}", before["spec"]["volumeName"].as_str().unwrap());
+    namespace.ask(&["delete", &volume, "--wait=false"]).unwrap();
+    namespace.patch(&volume, &json!({"metadata": {"finalizers": null}})).unwrap();
+    namespace.wait(&claim, "lost", |found| found["status"]["phase"] == "Lost").unwrap();
+    namespace.ask(&["delete", "pod", pod, "--wait=false"]).unwrap();
+    let is_new =
+        |found: &Value| found["metadata"]["uid"] != before["metadata"]["uid"] && found["status"]["phase"] == "Bound";
+    namespace.wait(&claim, "another and bound", is_new).unwrap();
+    let is_whole = |found: &Value| found["status"]["readyBrokers"] == "3/3" && found["status"]["phase"] == "Ready";
+    namespace.wait(&kafka(), "whole again", is_whole).unwrap();
+    let reasons = namespace.ask(&["get", "events", "--output=jsonpath={.items[*].reason}"]).unwrap();
+    assert!(reasons.contains("VolumeLost"), "{reasons}");
 }
