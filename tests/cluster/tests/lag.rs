@@ -244,18 +244,21 @@ fn the_series_equal_those_of_kafka_exporter() {
         let leader = fixture.cluster.partitions("single").unwrap()[2].leader;
         fixture.kill(leader);
         fixture.expect("kafka_brokers 2");
-        println!("{} with a broker down", compare(&fixture, &address, shows_all, Some("2 single")));
+        println!("{} with a broker down", compare(&fixture, &address, shows_all, Some((2, "single"))));
     }
 }
 
 /// Waits until both have the same series and values, apart from the differences that `docs/lag.md` lists. Returns their number.
-fn compare(fixture: &Fixture, exporter: &str, shows_all: bool, leaderless: Option<&str>) -> usize {
+fn compare(fixture: &Fixture, exporter: &str, shows_all: bool, leaderless: Option<(i32, &str)>) -> usize {
     let is_comparable = |name: &str| {
         let is_ours = name.starts_with("ottla_") || name.starts_with("kafka_consumergroup_lag_seconds");
         let is_without_members = ["g-gone", "g-\\\"all", "g-ahead"].iter().any(|group| name.contains(group));
         let is_hidden = !shows_all && (is_without_members || name.contains("g-modern")) && !name.contains("_members");
-        let has_no_leader =
-            leaderless.is_some_and(|labels| name.starts_with("kafka_consumergroup_lag ") && name.ends_with(labels));
+        let has_no_leader = leaderless.is_some_and(|(number, topic)| {
+            let is_of_partition =
+                name.starts_with("kafka_consumergroup_") && name.ends_with(&format!(" {number} {topic}"));
+            is_of_partition || (name.starts_with("kafka_consumergroup_current_offset_sum") && name.ends_with(topic))
+        });
         !is_ours && !is_hidden && !has_no_leader && name != "kafka_consumergroup_members g-modern"
     };
     let comparable = |series: Series| -> Series {
@@ -271,7 +274,8 @@ fn compare(fixture: &Fixture, exporter: &str, shows_all: bool, leaderless: Optio
             .collect()
     };
     let attempt = || {
-        let (ours, theirs) = (comparable(fixture.series()?), comparable(parse(&http::get(exporter, "/metrics")?)));
+        let (_, page) = http::call(exporter, "GET", "/metrics", "", TIMEOUT)?;
+        let (ours, theirs) = (comparable(fixture.series()?), comparable(parse(&page)));
         let differing = ours.keys().chain(theirs.keys()).filter(|name| ours.get(*name) != theirs.get(*name));
         let differing: BTreeMap<_, _> = differing.map(|name| (name, (ours.get(name), theirs.get(name)))).collect();
         ensure!(differing.is_empty(), "ours and theirs differ: {differing:?}");
