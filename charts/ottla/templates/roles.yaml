@@ -19,8 +19,12 @@ rules:
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkatopics]
     verbs: [patch]
+  # Answered annotations are removed. The operator creates and deletes resources of its own, for scaling and healing.
   - apiGroups: [kafka.strimzi.io]
-    resources: [kafkas/status, kafkanodepools/status, kafkatopics/status, kafkausers/status]
+    resources: [kafkarebalances]
+    verbs: [get, list, watch, create, patch, delete]
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkas/status, kafkanodepools/status, kafkatopics/status, kafkausers/status, kafkarebalances/status]
     verbs: [patch]
   {{- if dig "kafkaAccess" true .Values.rbac }}
   - apiGroups: [access.strimzi.io]
@@ -133,6 +137,10 @@ rules:
   # Clients of listeners of type nodeport are told the address of the node.
   - apiGroups: [""]
     resources: [nodes]
+    verbs: [get, list]
+  # A local volume is lost if no node has the label that the volume requires. Both are read only for a pod that cannot be scheduled.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
     verbs: [get]
 {{- end }}
 {{- if .Values.leaderElection.enable }}
@@ -160,7 +168,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [kafka.strimzi.io]
-    resources: [kafkas, kafkanodepools, kafkatopics, kafkausers]
+    resources: [kafkas, kafkanodepools, kafkatopics, kafkausers, kafkarebalances]
     verbs: [get, list, watch]
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkaconnects, kafkaconnects2is, kafkamirrormaker2s, kafkamirrormakers, kafkaconnectors]
@@ -179,7 +187,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [kafka.strimzi.io]
-    resources: [kafkas, kafkanodepools, kafkanodepools/scale, kafkatopics, kafkausers]
+    resources: [kafkas, kafkanodepools, kafkanodepools/scale, kafkatopics, kafkausers, kafkarebalances]
     verbs: [create, patch, update, delete, deletecollection]
   - apiGroups: [kafka.strimzi.io]
     resources:

@@ -11,12 +11,16 @@ use serde_json::Value;
 use crate::access;
 use crate::addresses;
 use crate::certificates::{self, Certificates};
+use crate::cruise_control;
 use crate::difference;
 use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
 use crate::hosts;
 use crate::inspect::inspect;
 use crate::internal_topics;
+use crate::lost_disks;
+use crate::logging;
+use crate::metrics;
 use crate::model::Cluster;
 use crate::names;
 use crate::object::{Object, ObjectKind};
@@ -38,6 +42,7 @@ use crate::services;
 use crate::settings::Settings;
 use crate::status::{self, Report};
 use crate::suspended;
+use crate::upkeep;
 use crate::validate;
 use crate::world::{self, World};
 
@@ -101,7 +106,7 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
         operator_version: &settings.operator_version,
         now,
     };
-    let status = status::of_kafka(&report);
+    let mut status = status::of_kafka(&report);
     let pool_statuses = status::of_pools(&report, pools);
     let Some(cluster) = cluster else {
         let mut plan = Plan { notes, status, pool_statuses, ..suspended::plan(kafka, inquiry, settings) };
@@ -110,6 +115,7 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
         }
         return plan;
     };
+    let upkeep = Some(upkeep::conclude(cluster.upkeep.clone(), &mut status, inquiry.world, now));
     Plan {
         // After its deadline, a restart counts as an outage.
         again_at: decided.again_at.into_iter().chain(status::restart_deadline(&status)).min(),
@@ -119,6 +125,8 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
         access: Some(access::to_cluster(&cluster.name, &cluster.namespace, inquiry)),
         topics: cluster.topics,
         users: cluster.users,
+        upkeep,
+        balancing: cluster.balancing,
         ..decided
     }
 }
@@ -135,6 +143,9 @@ fn decide(
     let world = inquiry.world;
     inquiry.need_ports(platform::missing_ports(cluster));
     let removal = removal::decide(kafka, cluster, inquiry, now, findings);
+    upkeep::observe(cluster, world, findings);
+    cruise_control::observe(cluster, world, findings);
+    let replacement = lost_disks::decide(cluster, inquiry, now, findings);
     let has_rejected_listener = validate::listener_count(kafka) != cluster.listeners.len();
     let exposure = addresses::decide(cluster, inquiry, now, findings);
     let [offsets, transactions] = internal_topics::decide(cluster, inquiry, now);
@@ -144,6 +155,8 @@ fn decide(
     let volume_removal = remove_volume::decide(cluster, inquiry, now, findings);
     let certificates = certificates::decide(cluster, inquiry, now, findings);
     cluster.trusted.clone_from(&certificates.authorities);
+    let log_levels = logging::decide(cluster, inquiry, findings);
+    metrics::decide(cluster, inquiry, findings);
     let cluster = &*cluster;
     let objects = render::objects(cluster, &certificates, world, settings, now);
     check(kafka, cluster, &objects, inquiry, findings);
@@ -168,25 +181,20 @@ fn decide(
             matches!(target.kind, ObjectKind::Service | ObjectKind::Ingress | ObjectKind::Route | ObjectKind::TlsRoute);
         (has_rejected_listener && has_address) || removal.held.contains(&target) || exposure.held.contains(&target)
     };
-    actions.extend(unwanted.into_iter().filter(|action| !is_held(action)));
+    let is_of_balancer = |action: &Action| cruise_control::is_of_balancer(&action.target(), &cluster.name);
+    actions.extend(unwanted.into_iter().filter(|action| !is_held(action) && !is_of_balancer(action)));
     actions.extend(roll::propagate_requests(cluster, world));
     let services_at = services::inspect(cluster, inquiry, now, findings);
     let times = [certificates.due_at, services_at, removal.again_at, volume_removal.again_at, exposure.again_at];
     let times = times.into_iter().chain([offsets.again_at, transactions.again_at, quotas.again_at]);
     let nodes = cluster.platform.machine().map(|_| render::nodes(cluster, &objects, world));
     let mut plan = Plan { objects, nodes, actions, waits, again_at: times.flatten().min(), ..Plan::default() };
-    decide_for_pods(
-        &mut plan,
-        cluster,
-        &certificates,
-        (volume_removal.moves, volume_removal.occupied),
-        inquiry,
-        now,
-        findings,
-    );
+    let of_volumes = (volume_removal.moves, volume_removal.occupied);
+    decide_for_pods(&mut plan, cluster, &certificates, of_volumes, inquiry, now, findings);
+    replacement.add_to(&mut plan);
     // Last, because after a refusal no further action on the same pod is tried.
     plan.actions.extend(quotas.action);
-    Plan { issued: certificates.issued, ..plan }
+    Plan { issued: certificates.issued, log_levels, ..plan }
 }
 
 /// Adds the steps for running pods to a plan that has the steps for all other objects: in-place changes and the next

@@ -10,6 +10,8 @@
 //! - [`names`], [`parts`], `render` and [`inspect`] build and check the objects.
 //! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
 //! - `founding`, `removal`, `add_volume` and `remove_volume` handle the changes whose order matters most.
+//! - [`lost_disks`] replaces volumes that are gone, and [`upkeep`] lists the facts for healing and automatic rebalances.
+//! - [`cruise_control`] holds the settings for rebalances.
 //! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
 //! - `addresses` finds the addresses for clients, and `hosts` those of machines for node ports.
 //! - `certificates` issues certificates, and [`window`] decides when they may be renewed.
@@ -35,6 +37,7 @@ mod add_volume;
 mod addresses;
 pub mod binding;
 mod certificates;
+pub mod cruise_control;
 pub mod difference;
 pub mod document;
 mod effect;
@@ -45,6 +48,9 @@ mod hosts;
 pub mod inspect;
 mod internal_topics;
 pub mod kafka;
+pub mod lost_disks;
+pub mod logging;
+pub mod metrics;
 pub mod model;
 pub mod names;
 mod new_disks;
@@ -52,7 +58,6 @@ pub mod object;
 mod orphans;
 mod ownership;
 pub mod parts;
-pub mod placement;
 pub mod plan;
 pub mod platform;
 mod pool_size;
@@ -73,6 +78,7 @@ pub mod status;
 mod suspended;
 pub mod topics;
 mod upgrade;
+pub mod upkeep;
 pub mod users;
 pub mod validate;
 pub mod window;

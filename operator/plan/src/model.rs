@@ -95,6 +95,14 @@ pub struct Cluster {
     pub topics: Option<TopicController>,
     /// The user controller, if enabled.
     pub users: Option<UserController>,
+    /// The log levels that are asked for.
+    pub logging: crate::logging::Sections,
+    /// How the nodes name their metrics.
+    pub metrics: crate::metrics::Naming,
+    /// The facts for healing and automatic rebalances.
+    pub upkeep: crate::upkeep::Upkeep,
+    /// The settings for rebalances.
+    pub balancing: crate::cruise_control::Balancing,
     /// The fingerprint of the specs and labels of the resources.
     pub asked_for: String,
     /// The serialized resources, kept in case a later version is refused.
@@ -186,6 +194,8 @@ pub struct Node {
 /// A node whose pool was deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Departing {
+    /// Its id.
+    pub id: NodeId,
     /// Its pod.
     pub pod: String,
     /// Whether it is a broker.

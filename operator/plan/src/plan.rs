@@ -52,6 +52,12 @@ pub struct Plan {
     pub topics: Option<crate::model::TopicController>,
     /// The user controller, if enabled.
     pub users: Option<crate::model::UserController>,
+    /// The levels at which the operator logs its work for this cluster.
+    pub log_levels: crate::logging::OperatorLevels,
+    /// The facts for healing and automatic rebalances. `None` for a paused or refused cluster.
+    pub upkeep: Option<crate::upkeep::Upkeep>,
+    /// The settings for rebalances.
+    pub balancing: crate::cruise_control::Balancing,
 }
 
 /// One change to Kubernetes or to the brokers.
@@ -113,15 +119,6 @@ pub enum Action {
         /// The changes.
         quotas: crate::quotas::QuotaChanges,
     },
-    /// Reassign partitions away from a broker that is leaving.
-    Reassign {
-        /// The pod of the broker that they leave.
-        pod: String,
-        /// Where the brokers are reached.
-        access: Access,
-        /// The new replicas by partition, such as `orders-3`.
-        partitions: BTreeMap<String, Vec<NodeId>>,
-    },
     /// Create an internal topic, unless a broker has done so in the meantime.
     CreateTopic {
         /// The pod of a broker.
@@ -137,7 +134,7 @@ pub enum Action {
         /// The topic configuration.
         config: BTreeMap<String, String>,
     },
-    /// Add replicas to partitions.
+    /// Change the number of replicas of partitions of the internal topics.
     Replicate {
         /// The pod of a broker.
         pod: String,
@@ -290,7 +287,6 @@ impl Action {
             | Action::Configure { pod, .. }
             | Action::SetDefaultQuotas { pod, .. }
             | Action::Relabel { pod, .. }
-            | Action::Reassign { pod, .. }
             | Action::CreateTopic { pod, .. }
             | Action::Replicate { pod, .. }
             | Action::Relocate { pod, .. }
@@ -383,14 +379,11 @@ impl fmt::Display for Action {
             Action::SetDefaultQuotas { quotas, .. } => {
                 write!(f, "limit    users by default: {}", listed(quotas.iter()))
             }
-            Action::Reassign { pod, partitions, .. } => {
-                write!(f, "move     Pod {pod}: {} partitions to other brokers", partitions.len())
-            }
             Action::CreateTopic { name, replicas, .. } => {
                 write!(f, "create   topic {name} with replication factor {replicas}")
             }
             Action::Replicate { partitions, .. } => {
-                write!(f, "copy     {} partitions of an internal topic to more brokers", partitions.len())
+                write!(f, "resize   {} partitions of internal topics to the size of the cluster", partitions.len())
             }
             Action::Relocate { pod, partitions, .. } => {
                 let count: usize = partitions.values().map(BTreeSet::len).sum();

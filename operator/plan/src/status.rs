@@ -30,7 +30,7 @@ const STALLED: &str = "Stalled";
 /// The condition of a resource that is on its way to being ready.
 const RECONCILING: &str = "Reconciling";
 /// The condition that announces a planned restart.
-const RESTARTING: &str = "Restarting";
+pub(crate) const RESTARTING: &str = "Restarting";
 /// The phase of a cluster that was ready until a node went down.
 const RECOVERING: &str = "Recovering";
 /// A restart that takes longer counts as an outage. Most take seconds; recovering large logs takes minutes.
@@ -232,7 +232,7 @@ pub(crate) fn restart_deadline(status: &Value) -> Option<Timestamp> {
     Some(Timestamp(begin.as_millisecond() + RESTART_MS_MAX))
 }
 
-fn restarted_pod(condition: &Value) -> Option<&str> {
+pub(crate) fn restarted_pod(condition: &Value) -> Option<&str> {
     condition["message"].as_str()?.split(':').next()
 }
 

@@ -10,6 +10,8 @@ mod authority;
 mod authorization;
 mod config;
 mod configured;
+mod exporter;
+mod cruise_control;
 mod ids;
 mod listeners;
 mod machine;
@@ -19,6 +21,7 @@ mod services;
 mod storage;
 pub mod template;
 pub mod unread;
+mod upkeep;
 mod users;
 
 use std::collections::BTreeSet;
@@ -148,20 +151,17 @@ fn read(
     settings: &Settings,
     findings: &mut Findings,
 ) -> Option<Cluster> {
-    let part = spec.field("kafka").enter();
+    let (name, part) = (kafka.name().to_owned(), spec.field("kafka").enter());
     let template = part.field("template").enter();
     if !part.is_present() {
         findings.refuse(&Subject::Kafka, part.path(), "is missing");
         return None;
     }
-    let name = kafka.name().to_owned();
     if !nodes::check(kafka, pools, &part, findings) {
         return None;
     }
     let broker_count = nodes::broker_count(&part, pools);
-    let asked: Vec<Value> = pools.iter().map(|pool| json!([pool.spec, pool.metadata.labels])).collect();
-    let asked_for = fingerprint::of_value(&json!([kafka.spec, kafka.metadata.labels, asked]));
-    let record = accepted::record(kafka, pools);
+    let (asked_for, record) = (fingerprint_of_specs(kafka, pools), accepted::record(kafka, pools));
     let mut pools = nodes::read(kafka, pools, &part, world, settings, findings);
     let founding = founding::decide(kafka, &mut pools, world, findings);
     founding::await_withdrawal(kafka, &mut pools, world);
@@ -169,8 +169,9 @@ fn read(
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let mut config = config::read(&part.field("config"), broker_count, &listeners, findings);
     config::move_to_listeners(&part.field("config"), &mut config, &mut listeners, findings);
+    exporter::read(&spec.field("kafkaExporter"), &mut config, findings);
     check_versions(&part, findings);
-    let cluster = Cluster {
+    Some(Cluster {
         namespace: kafka.namespace().to_owned(),
         owner: owner(&kafka.metadata, Kind::Kafka),
         inherited_labels: inherited(&kafka.metadata, settings),
@@ -200,14 +201,23 @@ fn read(
         maintenance: authority::maintenance(&spec.field("maintenanceTimeWindows"), findings),
         topics: topics(kafka, spec, settings, findings),
         users: users(kafka, spec, settings, findings),
+        upkeep: upkeep::read(kafka, spec, findings),
+        logging: crate::logging::read(spec),
+        metrics: crate::metrics::read(&part),
+        balancing: cruise_control::read(&spec.field("cruiseControl"), findings),
         asked_for,
         record,
         founding,
         pools,
         departing: Vec::new(),
         name,
-    };
-    Some(cluster)
+    })
+}
+
+/// Returns the fingerprint of the specs and labels of a cluster's resources.
+fn fingerprint_of_specs(kafka: &Kafka, pools: &[&KafkaNodePool]) -> String {
+    let of_pools: Vec<Value> = pools.iter().map(|pool| json!([pool.spec, pool.metadata.labels])).collect();
+    fingerprint::of_value(&json!([kafka.spec, kafka.metadata.labels, of_pools]))
 }
 
 /// Returns the owner reference that makes Kubernetes delete an object together with its resource.

@@ -5,13 +5,17 @@
 mod adoption;
 mod certificates;
 mod convergence;
+mod exporter;
 mod exposure;
 mod failures;
 mod gitops;
 mod golden;
 mod growing;
+mod healing;
 mod laws;
 mod listeners;
+mod logging;
+mod metrics;
 mod new_disks;
 mod nodes;
 mod odd;

@@ -1,11 +1,14 @@
 //! The operator against a real API server, with exactly the chart's permissions: watched namespaces, leader election,
 //! foreign objects, pruning, and metrics.
 //!
-//! There are no nodes, so no pod ever runs. Tests that need pods are in `tests/end-to-end`.
+//! There are no nodes, so no pod ever runs, except as a stand-in process in `rebalances`. Other tests that need pods are
+//! in `tests/end-to-end`.
 
 mod admission;
 mod election;
+mod healing;
 mod ownership;
+mod rebalances;
 mod unserved;
 mod watched_namespaces;
 

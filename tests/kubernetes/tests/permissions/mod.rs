@@ -16,6 +16,12 @@ const NOT_PROVOKED: &[(&str, &str)] = &[
     ("patch kafkaconnectors", "after running workers have carried out a request; see tests/connect"),
     ("patch kafkamirrormaker2s", "after running workers have carried out a request; see tests/connect"),
     ("patch kafkamirrormakers", "after running workers have carried out a request"),
+    ("get persistentvolumes", "for a pod that cannot be scheduled; see tests/operator/healing.rs"),
+    ("list nodes", "for a pod that cannot be scheduled; see tests/operator/healing.rs"),
+    ("get kafkarebalances", "before an obeyed annotation is removed; see tests/operator/rebalances.rs"),
+    ("patch kafkarebalances", "removes an obeyed annotation; see tests/operator/rebalances.rs"),
+    ("create kafkarebalances", "when running brokers are scaled or healed"),
+    ("delete kafkarebalances", "when running brokers have been scaled or healed"),
     ("patch events", "counts an event that repeats"),
     ("create routes/custom-host", "checked by OpenShift, never requested"),
     ("update routes/custom-host", "checked by OpenShift, never requested"),
@@ -156,7 +162,8 @@ fn the_operator_uses_the_permissions_that_it_is_granted_and_no_others() {
 #[test]
 fn the_chart_grants_nothing_that_leads_out_of_a_namespace() {
     let cluster_wide = granted(|role| role["kind"] == "ClusterRole");
-    assert_eq!(Vec::from_iter(cluster_wide), ["get customresourcedefinitions", "get nodes"]);
+    let reads = ["get customresourcedefinitions", "get nodes", "get persistentvolumes", "list nodes"];
+    assert_eq!(Vec::from_iter(cluster_wide), reads);
     let forbidden = [
         "*",
         "escalate ",
