@@ -101,7 +101,7 @@ fn a_cluster_that_was_paused_is_ready_once_its_changes_are_done() {
 fn each_warning_is_a_condition_and_what_is_not_needed_is_none() {
     let mut kafka = smallest();
     kafka.spec["kafka"]["jvmOptions"] = json!({"-Xmx": "4g"});
-    kafka.spec["kafka"]["metricsConfig"] = json!({"type": "jmxPrometheusExporter"});
+    kafka.spec["kafka"]["metricsConfig"] = json!({"type": "strimziMetricsReporter"});
     kafka.spec["kafka"]["config"] = json!({"num.network.threads": 9});
     kafka.spec["zookeeper"] = json!({"replicas": 3, "storage": {"type": "ephemeral"}});
     kafka.spec["entityOperator"] = json!({"topicOperator": {"resources": {"limits": {"cpu": 1}}}});
@@ -113,8 +113,8 @@ fn each_warning_is_a_condition_and_what_is_not_needed_is_none() {
     }
 
     let mut warned = smallest();
-    warned.spec["kafkaExporter"] = json!({});
-    warned.spec["cruiseControl"] = json!({});
+    warned.spec["kafka"]["tieredStorage"] = json!({"type": "custom"});
+    warned.spec["cruiseControl"] = json!({"config": {"a": 1}});
     let (_, warned) = built(&warned);
     let conditions = warned.status["conditions"].as_array().unwrap().iter();
     let warnings: Vec<&Value> =
@@ -122,8 +122,8 @@ fn each_warning_is_a_condition_and_what_is_not_needed_is_none() {
     assert_eq!(
         warnings,
         [
-            "spec.cruiseControl has no effect: it is not built yet",
-            "spec.kafkaExporter has no effect: it is not built yet"
+            "spec.cruiseControl.config.a has no effect: the operator's balancer has no such setting, and serves no REST API",
+            "spec.kafka.tieredStorage has no effect: it is not built yet"
         ]
     );
 }

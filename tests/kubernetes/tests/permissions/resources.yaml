@@ -67,3 +67,8 @@ apiVersion: kafka.strimzi.io/v1beta2
 kind: KafkaMirrorMaker
 metadata: {name: o}
 spec: {replicas: 1, include: t, consumer: {bootstrapServers: "a:9092", groupId: g}, producer: {bootstrapServers: "o:9092"}}
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaRebalance
+metadata: {name: r, labels: {strimzi.io/cluster: c}}
+spec: {}
