@@ -277,6 +277,7 @@ impl<F: Files> Replicas<F> {
     ) -> Result<Option<LogCopy<F>>, NotRelocated> {
         let (reading, end) = (Arc::clone(partition), end_of(&copy.log));
         let bytes_max = PIECE_BYTES.min(copy.log.settings().segment_bytes);
+        let source_end = partition.status().log_end;
         let lacking = self.disks.later(partition.disk(), Work::Upkeep, move || reading.lacking(end, bytes_max)).await?;
         let lacks_little = match &lacking {
             Lacking::Nothing => true,
@@ -291,7 +292,9 @@ impl<F: Files> Replicas<F> {
             if let Lacking::Records(records) = &lacking {
                 this.throttles.relocation.on_copied(records.len() as u64, now.instant);
             }
-            if !lacks_little {
+            // A piece is also short at the end of a segment, or before a large batch.
+            let is_cut_short = matches!(lacking, Lacking::Records(_)) && copy.log.log_end() < source_end;
+            if !lacks_little || is_cut_short {
                 return Ok(Some(copy));
             }
             // Sync before the replica is locked, because it can take long.
