@@ -2,8 +2,7 @@
 //! job ends. A signal stops it cleanly, and a second signal ends the program at once.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
@@ -24,6 +23,8 @@ use crate::values;
 const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
 /// How long requests may keep failing. A new controller is elected much sooner.
 const OUTAGE_MAX: Duration = Duration::from_secs(120);
+/// Signals within this time of the first count as one. `timeout` and a closing terminal send theirs twice.
+const ECHO_MAX: Duration = Duration::from_secs(1);
 /// The most messages that are remembered so as not to repeat them.
 const SAID_MAX: usize = 1000;
 /// What a person must know if the program ends before the job does.
@@ -37,15 +38,15 @@ struct Job<'o> {
     request: Request,
     options: &'o Options,
     progress: Progress,
-    is_stopping: Arc<AtomicBool>,
+    stopped_at: Arc<OnceLock<Instant>>,
     bar: ProgressBar,
     said: BTreeSet<String>,
 }
 
 /// Runs a job until its status is final.
 pub(super) async fn run(admin: &mut Admin, request: Request, options: &Options) -> Result<Outcome> {
-    let (bar, is_stopping) = (progress(Some(0), Unit::Bytes), watch_signals()?);
-    let mut job = Job { request, options, progress: Progress::default(), is_stopping, bar, said: BTreeSet::new() };
+    let (bar, stopped_at) = (progress(Some(0), Unit::Bytes), watch_signals()?);
+    let mut job = Job { request, options, progress: Progress::default(), stopped_at, bar, said: BTreeSet::new() };
     let (mut pause, mut failing_since) = (PAUSES.0, None);
     loop {
         let began = Instant::now();
@@ -73,26 +74,24 @@ pub(super) async fn run(admin: &mut Admin, request: Request, options: &Options) 
     }
 }
 
-/// Returns a flag that Ctrl-C, SIGTERM or the end of the terminal sets. A request is never interrupted, so the job always
-/// knows which moves it has started.
-fn watch_signals() -> Result<Arc<AtomicBool>> {
-    let is_stopping = Arc::new(AtomicBool::new(false));
+/// Returns the time of the first Ctrl-C, SIGTERM or hangup, once there is one. A request is never interrupted, so the
+/// job always knows which moves it has started.
+fn watch_signals() -> Result<Arc<OnceLock<Instant>>> {
+    let stopped_at = Arc::new(OnceLock::new());
     for kind in [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()] {
-        let (mut signals, is_stopping) = (signal(kind).context("cannot handle signals")?, Arc::clone(&is_stopping));
+        let (mut signals, stopped_at) = (signal(kind).context("cannot handle signals")?, Arc::clone(&stopped_at));
         tokio::spawn(async move {
             while signals.recv().await.is_some() {
-                // A closing terminal may send two signals, and the job should still stop cleanly.
-                if is_stopping.swap(true, Ordering::Relaxed) && kind != SignalKind::hangup() {
+                if stopped_at.set(Instant::now()).is_ok() {
+                    print_error("\nstopping: nearly complete moves finish, others are cancelled; Ctrl-C again exits");
+                } else if stopped_at.get().is_some_and(|first| ECHO_MAX < first.elapsed()) {
                     print_error(&format!("\nottla: interrupted; {UNFINISHED}"));
                     std::process::exit(130);
                 }
-                print_error(
-                    "\nstopping: moves that are nearly done finish, and the others are cancelled; Ctrl-C again leaves at once",
-                );
             }
         });
     }
-    Ok(is_stopping)
+    Ok(stopped_at)
 }
 
 impl Job<'_> {
@@ -100,7 +99,7 @@ impl Job<'_> {
         let observation = balancing::observe(admin).await?;
         // Topics may have been created since the proposal.
         self.request.excluded_topics = self.options.excluded(&observation.world);
-        let signals = Signals { stop: self.is_stopping.load(Ordering::Relaxed), ..observation.signals() };
+        let signals = Signals { stop: self.stopped_at.get().is_some(), ..observation.signals() };
         let step = step(&observation.world, &self.request, &signals, &self.progress, values::ago(Duration::ZERO));
         self.progress = step.progress.clone();
         for event in step.events.iter().filter(|event| event.is_warning()) {
