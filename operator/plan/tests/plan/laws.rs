@@ -86,6 +86,7 @@ fn shows(plan: &Plan, base: &Plan, leaf: &Leaf) -> bool {
             && (plan.topics != base.topics
                 || plan.users != base.users
                 || plan.upkeep.as_ref().map(|one| &one.modes) != base.upkeep.as_ref().map(|one| &one.modes)
+                || plan.balancing.capacities != base.balancing.capacities
                 || plan.access != base.access
                 || plan.again_at != base.again_at
                 || plan.questions != base.questions
