@@ -19,6 +19,23 @@ metadata:
     app.kubernetes.io/component: cluster-operator
     app.kubernetes.io/version: "0.1.0"
 ---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: ottla-cluster-operator-logging
+  namespace: kafka
+  labels:
+    app: ottla
+    component: cluster-operator
+    app.kubernetes.io/name: ottla-operator
+    app.kubernetes.io/component: cluster-operator
+    app.kubernetes.io/version: "0.1.0"
+data:
+  log4j2.properties: |
+    # The operator applies changes to this file without a restart. For example:
+    # rootLogger.level = DEBUG
+    # appender.console.layout.type = JsonTemplateLayout
+---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -55,6 +72,10 @@ rules:
   # Clients of listeners of type nodeport are told the address of the node.
   - apiGroups: [""]
     resources: [nodes]
+    verbs: [get, list]
+  # A local volume is lost if no node has the label that the volume requires. Both are read only for a pod that cannot be scheduled.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -118,8 +139,12 @@ rules:
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkatopics]
     verbs: [patch]
+  # Answered annotations are removed. The operator creates and deletes resources of its own, for scaling and healing.
   - apiGroups: [kafka.strimzi.io]
-    resources: [kafkas/status, kafkanodepools/status, kafkatopics/status, kafkausers/status]
+    resources: [kafkarebalances]
+    verbs: [get, list, watch, create, patch, delete]
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkas/status, kafkanodepools/status, kafkatopics/status, kafkausers/status, kafkarebalances/status]
     verbs: [patch]
   - apiGroups: [access.strimzi.io]
     resources: [kafkaaccesses]
@@ -286,6 +311,11 @@ spec:
         runAsNonRoot: true
         seccompProfile:
           type: RuntimeDefault
+      volumes:
+        - name: logging
+          configMap:
+            name: ottla-cluster-operator-logging
+            optional: true
       containers:
         - name: operator
           image: localhost/ottla/operator:0.1.0
@@ -317,6 +347,8 @@ spec:
               value: IfNotPresent
             - name: STRIMZI_LOG_LEVEL
               value: "info"
+            - name: OTTLA_LOG_CONFIGURATION
+              value: /etc/ottla/log4j2.properties
             - name: STRIMZI_FULL_RECONCILIATION_INTERVAL_MS
               value: "120000"
             - name: STRIMZI_OPERATION_TIMEOUT_MS
@@ -339,6 +371,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+          volumeMounts:
+            - name: logging
+              mountPath: /etc/ottla
+              readOnly: true
           livenessProbe:
             httpGet:
               path: /healthy

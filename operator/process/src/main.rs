@@ -7,10 +7,11 @@
 //! Deliberately not here: the contents of objects and statuses, and when to restart a pod, which the plan decides; and
 //! requests to brokers and workers, which `ottla-administration` sends.
 //!
-//! Reading order: the controllers [`kafka`], [`topic`], [`user`], [`binding`] and [`connect`]; then [`observe`],
+//! Reading order: the controllers [`kafka`], [`topic`], [`user`], [`binding`], [`balancer`] and [`connect`]; then [`observe`],
 //! [`apply`] and [`report`]. [`run`] starts everything.
 
 mod apply;
+mod balancer;
 mod binding;
 mod clusters;
 mod compact;
@@ -30,6 +31,7 @@ mod kafka;
 mod keys;
 mod kubernetes;
 mod leader;
+mod logging;
 mod members;
 mod metrics;
 mod observe;
@@ -80,7 +82,7 @@ fn main() -> Result<ExitCode> {
     match arguments.command.unwrap_or(Command::Run) {
         Command::Plan { file } => plan_command::print(&file, &settings.plan),
         Command::Run => {
-            settings.log()?;
+            let follow_log_file = logging::start(settings.log.clone())?;
             // One thread is enough: the operator is mostly idle, and each further thread costs memory.
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
@@ -88,6 +90,7 @@ fn main() -> Result<ExitCode> {
                 .max_blocking_threads(4)
                 .build()
                 .context("start the runtime")?;
+            runtime.spawn(follow_log_file);
             runtime.block_on(run::run(settings))?;
             Ok(ExitCode::SUCCESS)
         }
