@@ -39,6 +39,10 @@ pub enum Jars {
     Debezium,
     /// The sink connector of Apache Iceberg, with support for local Parquet files.
     Iceberg,
+    /// Apache Kafka with the JMX exporter.
+    JmxExporter,
+    /// Apache Kafka with Strimzi's metrics reporter.
+    MetricsReporter,
 }
 
 impl Jars {
@@ -55,6 +59,8 @@ impl Jars {
             Jars::Mirror => "mirror",
             Jars::Debezium => "debezium",
             Jars::Iceberg => "iceberg",
+            Jars::JmxExporter => "jmx-exporter",
+            Jars::MetricsReporter => "metrics-reporter",
         }
     }
 

@@ -1,0 +1,2 @@
+# Without rules, the exporter derives each name from the bean.
+{}

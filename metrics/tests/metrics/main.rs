@@ -1,0 +1,8 @@
+//! Tests of the table and of the three spellings.
+
+#![allow(clippy::unwrap_used)]
+
+mod apache_kafka;
+mod documentation;
+mod pages;
+mod queried;
