@@ -44,6 +44,31 @@ pub struct Health {
     pub failures: u64,
     /// The error of the last call, if it failed.
     pub error: Option<String>,
+    /// Its URL.
+    pub url: String,
+    /// Its HTTP requests, including retries, by the status of the response; 0 if there was none.
+    pub requests: BTreeMap<u16, Timing>,
+}
+
+/// How often something has happened, and how long it took in total.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Timing {
+    /// The number of times.
+    pub count: u64,
+    /// The sum of the durations.
+    pub total: Duration,
+}
+
+impl Timing {
+    pub(crate) fn since(start: Instant) -> Timing {
+        Timing { count: 1, total: start.elapsed() }
+    }
+
+    /// Adds another timing to this one.
+    pub fn add(&mut self, other: Timing) {
+        self.count += other.count;
+        self.total += other.total;
+    }
 }
 
 /// Creates the HTTP clients of one listener, or of the authorizer.
@@ -121,7 +146,17 @@ impl Connector {
             (Some(_), None) => tracing::info!(listener = self.listener, "{setting} works again"),
             _ => {}
         }
-        *health = Health { calls: health.calls + 1, failures: health.failures + u64::from(error.is_some()), error };
+        health.calls += 1;
+        health.failures += u64::from(error.is_some());
+        health.error = error;
+    }
+
+    /// Counts one HTTP request of a call.
+    fn on_request(&self, url: &ServiceUrl, status: u16, start: Instant) {
+        let mut table = self.health.lock();
+        let health = table.entry((self.listener.clone(), url.setting.clone())).or_default();
+        health.url.clone_from(&url.url);
+        health.requests.entry(status).or_default().add(Timing::since(start));
     }
 }
 
@@ -136,9 +171,11 @@ impl Http {
         let _turn = self.turn(url).await?;
         let mut retries = self.config.retries;
         loop {
-            let limit = self.config.read_timeout;
+            let (start, limit) = (Instant::now(), self.config.read_timeout);
             let response = tokio::time::timeout(limit, self.send(url, call)).await;
-            let result = match response.unwrap_or_else(|_| Err(anyhow!("no response within {} s", limit.as_secs()))) {
+            let response = response.unwrap_or_else(|_| Err(anyhow!("no response within {} s", limit.as_secs())));
+            self.connector.on_request(url, response.as_ref().map_or(0, |(status, _)| status.as_u16()), start);
+            let result = match response {
                 Ok((status, body)) if call.is_refused(status, &body) => Ok(Err(status.as_u16())),
                 Ok((status, body)) if status.is_success() => {
                     serde_json::from_slice(&body).context("the response is not JSON").and_then(&read).map(Ok)

@@ -5,6 +5,7 @@
 //! request needs (`api`), and trust stores (`server`).
 //!
 //! Reading order: `http` makes one call, [`oauth`] turns a token into a user, `opa` and `keycloak` are the policies.
+//! [`traces`] sends spans to a collector with the same HTTP client.
 
 mod http;
 mod keycloak;
@@ -12,6 +13,7 @@ pub mod oauth;
 mod opa;
 #[cfg(feature = "rego")]
 mod rego;
+pub mod traces;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +21,7 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use ottla_authorization::policy::Policy;
 use ottla_config::BrokerConfig;
-use ottla_config::broker::oauth::OAuthConfig;
+use ottla_config::broker::oauth::{Method, OAuthConfig};
 use ottla_config::broker::policy::PolicyConfig;
 use ottla_config::broker::service::FAILURES;
 use ottla_vocabulary::{SaslMechanism, Secret, Timestamp};
@@ -27,7 +29,7 @@ use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
 use crate::http::Connector;
-pub use crate::http::{Health, TlsSetup};
+pub use crate::http::{Health, Timing, TlsSetup};
 use crate::keycloak::Keycloak;
 use crate::oauth::{Identity, Rejection, Validator};
 use crate::opa::Opa;
@@ -48,6 +50,23 @@ struct Prepared {
     validator: Validator,
     /// The tasks that download its keys. They end when the validator is dropped.
     _tasks: JoinSet<()>,
+    /// The accepted and the rejected validations.
+    timings: Mutex<[Timing; 2]>,
+}
+
+/// The validations of one mechanism of a listener.
+#[derive(Clone, Debug)]
+pub struct Validations {
+    /// The listener.
+    pub listener: String,
+    /// The mechanism.
+    pub mechanism: SaslMechanism,
+    /// The URL of the provider's keys or of its introspection.
+    pub url: String,
+    /// The validations that accepted the credentials.
+    pub accepted: Timing,
+    /// All others.
+    pub rejected: Timing,
 }
 
 impl Services {
@@ -103,7 +122,7 @@ impl Services {
         let connector = Connector { listener: Some(listener.to_owned()), tls, health: Arc::clone(&self.health) };
         let mut tasks = JoinSet::new();
         let validator = Validator::start(oauth, &connector, &mut tasks).await?;
-        let prepared = Prepared { config: oauth.clone(), validator, _tasks: tasks };
+        let prepared = Prepared { config: oauth.clone(), validator, _tasks: tasks, timings: Mutex::default() };
         self.validators.lock().insert((listener.to_owned(), mechanism), Arc::new(prepared));
         Ok(())
     }
@@ -132,11 +151,13 @@ impl Services {
         let prepared = self.validators.lock().get(&(listener.to_owned(), mechanism)).cloned();
         let unprepared = || Rejection::Unavailable("the listener does not accept access tokens yet".to_owned());
         let prepared = prepared.ok_or_else(unprepared)?;
-        let validator = &prepared.validator;
+        let (validator, start) = (&prepared.validator, tokio::time::Instant::now());
         let identity = match (mechanism, user) {
-            (SaslMechanism::Plain, Some(user)) => validator.by_password(user, secret, now).await?,
-            _ => validator.by_token(user, secret.reveal(), now).await?,
+            (SaslMechanism::Plain, Some(user)) => validator.by_password(user, secret, now).await,
+            _ => validator.by_token(user, secret.reveal(), now).await,
         };
+        prepared.timings.lock()[usize::from(identity.is_err())].add(Timing::since(start));
+        let identity = identity?;
         if let Some(keycloak) = &self.keycloak {
             keycloak.on_login(&identity.token);
         }
@@ -146,6 +167,20 @@ impl Services {
     /// Returns the state of each endpoint that has been called, by its listener (`None` for the authorizer) and its setting.
     pub fn health(&self) -> BTreeMap<(Option<String>, String), Health> {
         self.health.lock().clone()
+    }
+
+    /// Returns the validations of each mechanism that accepts tokens.
+    pub fn validations(&self) -> Vec<Validations> {
+        let validators = self.validators.lock();
+        let all = validators.iter().map(|((listener, mechanism), prepared)| {
+            let url = match &prepared.config.method {
+                Method::Jwks(jwks) => jwks.url.url.clone(),
+                Method::Introspection(introspection) => introspection.url.url.clone(),
+            };
+            let [accepted, rejected] = *prepared.timings.lock();
+            Validations { listener: listener.clone(), mechanism: *mechanism, url, accepted, rejected }
+        });
+        all.collect()
     }
 
     /// Returns the current errors as read-only configuration entries, which the operator turns into conditions.

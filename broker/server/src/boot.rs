@@ -20,6 +20,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::audit::AuditLog;
+use crate::config_file;
 use crate::connection::Limits;
 use crate::connection_set::ConnectionSet;
 use crate::dynamic_listeners::DynamicListeners;
@@ -35,6 +36,7 @@ use crate::peers::TcpNetwork;
 use crate::preflight::Trials;
 use crate::rack;
 use crate::random::seed;
+use crate::request_trace::keep_tracing;
 use crate::security::Security;
 use crate::settings;
 use crate::shell::{Clocks, Reporters, Shell, free_buffers, keep_validators};
@@ -110,6 +112,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     // 1. Read the configuration.
     let options = &host::settle(&rack::settle(options).await?).await?;
     let config = load_config(options)?;
+    levels.configure(&config.ottla.log_levels);
     let stores = Stores::load(&config)?;
     let kerberos = Kerberos::load(&config)?;
     let addresses = addresses(&config, &stores).await?;
@@ -121,11 +124,14 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let (sockets, http_socket) = bind_all(options, &config, addresses, metrics)?;
     steps.done("bound the listeners");
     // 3. Serve health checks from now on: log recovery may take longer than a Kubernetes probe waits.
-    let exposition = Arc::new(Exposition::new(Handle::current()));
+    let mut beside = JoinSet::new();
+    let live = config_file::follow(options, &config.ottla, &mut beside);
+    let exposition = Arc::new(Exposition::new(Handle::current(), live.clone(), options.config.as_deref()));
     let health = Health::start(http_socket, exposition.clone())?;
     // Certificates may also change during recovery.
-    let (mut beside, (configs, in_force)) = (JoinSet::new(), watch::channel(Arc::new(config.clone())));
+    let (configs, in_force) = watch::channel(Arc::new(config.clone()));
     beside.spawn(stores.clone().keep_refreshing(in_force.clone()));
+    beside.spawn(levels.clone().follow(live.clone(), options.log_format.is_some()));
     let services = Arc::new(Services::start(&config, for_service).await?);
     // 4. Open the log directories, the metadata log and the partitions.
     let threads: Arc<dyn Runtime> = Threads::new(clocks, config.log.dirs.len() + 1)?;
@@ -147,10 +153,13 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     steps.done("opened the node");
     // 5. Start the background tasks.
     beside.spawn(free_buffers(Arc::clone(&shell)));
+    beside.spawn(Arc::clone(&exposition).keep_measuring_lag());
+    beside.spawn(exposition.keep_measuring());
     beside.spawn(audit.summarize_periodically());
     beside.spawn(announce_configs(Arc::clone(&shell.node), configs));
     beside.spawn(kerberos.keep_refreshing(in_force));
     beside.spawn(keep_validators(Arc::clone(&shell)));
+    beside.spawn(keep_tracing(Arc::clone(&shell), live.clone()));
     // 6. Accept other controllers first, because the quorum may need them to elect a leader. Accept clients once the
     //    broker is in service.
     let mut accepting = JoinSet::new();

@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use crate::connection_set::Activity;
 use crate::frames::{Ended, Frames};
 use crate::login::Client;
+use crate::metrics::Started;
 use crate::responses::Responses;
 use crate::send::send;
 use crate::shell::{OpenFile, Shell};
@@ -80,7 +81,7 @@ async fn requests(
     // A re-authentication brings a new token.
     let peer = &mut peer.clone();
     let mut frames = Frames::new(Arc::clone(&shell.pool), limits.frame_bytes_max, limits.idle_max);
-    let mut out = Output { shell, owed: Responses::new(), idle_max: limits.idle_max };
+    let mut out = Output { shell, owed: Responses::new(&shell.traffic.requests), idle_max: limits.idle_max };
     loop {
         let is_early = !out.owed.is_empty();
         let frame = tokio::select! {
@@ -119,16 +120,22 @@ async fn requests(
             None => frame,
         };
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
-        let Handled { answer, may_overlap } = guarded(shell, peer, frames.bytes(&frame))?;
+        let started = Started::now(frames.bytes(&frame));
+        let traced = shell.tracer.begin(peer, frames.bytes(&frame));
+        let Handled { mut answer, may_overlap } = guarded(shell, peer, frames.bytes(&frame))?;
+        if let Some(traced) = traced {
+            answer = traced.until(answer);
+        }
         let outlives_peer =
             !may_overlap && matches!(answer, MaybeReady::Later(_)) && expects_no_response(frames.bytes(&frame));
         frames.done(frame);
-        out.owed.push(match answer {
+        let answer = match answer {
             MaybeReady::Later(answer) if outlives_peer => {
                 MaybeReady::Now(timeout(limits.idle_max, answer).await.or(Err(None))?)
             }
             answer => answer,
-        });
+        };
+        out.owed.push(answer, started);
         if !may_overlap {
             out.flush(stream).await?;
         } else if out.owed.is_full() {
@@ -140,7 +147,7 @@ async fn requests(
 /// The sending side of a connection.
 struct Output<'a> {
     shell: &'a Shell,
-    owed: Responses<OpenFile>,
+    owed: Responses<'a, OpenFile>,
     idle_max: Duration,
 }
 

@@ -1,4 +1,4 @@
-//! Serves health, readiness and Prometheus metrics over HTTP: three read-only paths without parameters.
+//! Serves health, readiness and Prometheus metrics over HTTP: three read-only paths.
 //!
 //! A dedicated thread with its own runtime serves them, from before the first log is opened until the last is closed. A
 //! long recovery, a stalled disk or busy workers must not look like a dead process, which Kubernetes would restart.
@@ -41,7 +41,16 @@ pub(crate) trait Answers: Send + Sync + 'static {
     /// Returns the state of the process.
     fn process_state(&self) -> ProcessState;
     /// Returns the metrics in Prometheus' text format.
-    fn metrics(&self) -> String;
+    fn metrics(&self, names: Names) -> String;
+}
+
+/// Which names a scrape asks for.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Names {
+    /// Those that the settings select.
+    Configured,
+    /// The default ones, with `?names=default`.
+    Default,
 }
 
 /// The state of the process.
@@ -141,12 +150,12 @@ impl QueryCache {
         (process_state, at.elapsed())
     }
 
-    async fn metrics(self: &Arc<Self>) -> Option<String> {
+    async fn metrics(self: &Arc<Self>, names: Names) -> Option<String> {
         let answers = Arc::clone(&self.answers);
         let measure = async {
             let place = Arc::clone(&self.measuring).acquire_owned().await.ok()?;
             let measured = tokio::task::spawn_blocking(move || {
-                let text = answers.metrics();
+                let text = answers.metrics(names);
                 drop(place);
                 text
             });
@@ -201,13 +210,14 @@ async fn respond<B>(request: &Request<B>, cache: &Arc<QueryCache>) -> Response<F
         response.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
         return response;
     }
+    let names = if request.uri().query() == Some("names=default") { Names::Default } else { Names::Configured };
     match request.uri().path() {
         "/healthz" => answer(health(cache.process_state().await.0)),
         "/readyz" => {
             let (process_state, age) = cache.process_state().await;
             answer(readiness(process_state, age))
         }
-        "/metrics" => match cache.metrics().await {
+        "/metrics" => match cache.metrics(names).await {
             Some(page) => reply(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", Bytes::from(page)),
             None => answer(Err("the node did not report its metrics in time; it may be waiting for a disk".to_owned())),
         },
@@ -265,7 +275,7 @@ mod tests {
         fn process_state(&self) -> ProcessState {
             self.0.lock().recv().unwrap_or(ProcessState::Ready)
         }
-        fn metrics(&self) -> String {
+        fn metrics(&self, _: Names) -> String {
             self.1.to_owned()
         }
     }
@@ -274,7 +284,7 @@ mod tests {
         fn process_state(&self) -> ProcessState {
             ProcessState::Ready
         }
-        fn metrics(&self) -> String {
+        fn metrics(&self, _: Names) -> String {
             self.0.lock().recv().unwrap_or_default()
         }
     }

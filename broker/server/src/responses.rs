@@ -9,27 +9,33 @@ use std::task::{Context, Poll};
 use ottla_api::Answer;
 use ottla_waiting::MaybeReady;
 
+use crate::metrics::{RequestTimes, Started};
+
 /// How many responses a connection may owe. Idempotent producers have at most five requests in flight.
 const OWED_MAX: usize = 8;
 
 /// A queue of answers, each available or pending.
-pub(crate) struct Responses<D>(VecDeque<MaybeReady<Answer<D>>>);
+pub(crate) struct Responses<'a, D> {
+    queue: VecDeque<(MaybeReady<Answer<D>>, Started)>,
+    /// Counts each request when its answer leaves the queue.
+    times: &'a RequestTimes,
+}
 
-impl<D> Responses<D> {
-    pub(crate) fn new() -> Responses<D> {
-        Responses(VecDeque::new())
+impl<'a, D> Responses<'a, D> {
+    pub(crate) fn new(times: &'a RequestTimes) -> Responses<'a, D> {
+        Responses { queue: VecDeque::new(), times }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.queue.is_empty()
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        OWED_MAX <= self.0.len()
+        OWED_MAX <= self.queue.len()
     }
 
-    pub(crate) fn push(&mut self, answer: MaybeReady<Answer<D>>) {
-        self.0.push_back(answer);
+    pub(crate) fn push(&mut self, answer: MaybeReady<Answer<D>>, started: Started) {
+        self.queue.push_back((answer, started));
     }
 
     /// Waits for the oldest answer, and joins it with the replies behind it that are ready too. Never completes if the
@@ -50,13 +56,16 @@ impl<D> Responses<D> {
 
     /// Removes the oldest answer if it is available and wanted.
     fn pop_ready(&mut self, task: &mut Context<'_>, is_wanted: impl Fn(&Answer<D>) -> bool) -> Option<Answer<D>> {
-        let oldest = self.0.front_mut()?;
+        let (oldest, _) = self.queue.front_mut()?;
         if let MaybeReady::Later(pending) = oldest
             && let Poll::Ready(answer) = pending.as_mut().poll(task)
         {
             *oldest = MaybeReady::Now(answer);
         }
-        match self.0.pop_front_if(|oldest| matches!(oldest, MaybeReady::Now(answer) if is_wanted(answer)))? {
+        let (answer, started) =
+            self.queue.pop_front_if(|(oldest, _)| matches!(oldest, MaybeReady::Now(answer) if is_wanted(answer)))?;
+        self.times.on_answered(started);
+        match answer {
             MaybeReady::Now(answer) => Some(answer),
             MaybeReady::Later(_) => None,
         }
@@ -78,7 +87,7 @@ mod tests {
     }
 
     /// Polls once, and returns the bytes to send. They are empty for an answer that is no reply.
-    fn ready(responses: &mut Responses<()>) -> Option<Vec<u8>> {
+    fn ready(responses: &mut Responses<'_, ()>) -> Option<Vec<u8>> {
         match pin!(responses.next()).poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(Answer::Reply(reply)) => Some(reply.bytes),
             Poll::Ready(_) => Some(Vec::new()),
@@ -88,12 +97,13 @@ mod tests {
 
     #[test]
     fn ready_replies_are_joined_and_never_overtake_a_pending_one() {
-        let (mut responses, (commit, committed)) = (Responses::new(), oneshot::channel());
-        responses.push(MaybeReady::Now(reply(1)));
-        responses.push(MaybeReady::Now(reply(2)));
-        responses.push(MaybeReady::Later(Box::pin(async { reply(committed.await.unwrap()) })));
-        responses.push(MaybeReady::Now(reply(4)));
-        responses.push(MaybeReady::Now(Answer::Close(Close::NoController)));
+        let (times, started) = (RequestTimes::default(), Started::now(&[]));
+        let (mut responses, (commit, committed)) = (Responses::new(&times), oneshot::channel());
+        responses.push(MaybeReady::Now(reply(1)), started);
+        responses.push(MaybeReady::Now(reply(2)), started);
+        responses.push(MaybeReady::Later(Box::pin(async { reply(committed.await.unwrap()) })), started);
+        responses.push(MaybeReady::Now(reply(4)), started);
+        responses.push(MaybeReady::Now(Answer::Close(Close::NoController)), started);
         assert_eq!(ready(&mut responses), Some(vec![1, 2]));
         assert_eq!(ready(&mut responses), None);
         commit.send(3).unwrap();

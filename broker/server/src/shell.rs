@@ -14,6 +14,8 @@ use ottla_waiting::Disks;
 
 use crate::audit::AuditLog;
 use crate::frames::{BUDGET_BYTES, Pool};
+use crate::metrics::RequestTimes;
+use crate::request_trace::Tracer;
 use crate::tls::{Stores, for_service};
 
 /// The open file of a span.
@@ -54,6 +56,7 @@ pub(crate) struct Shell {
     pub(crate) login_pool: Arc<Pool>,
     pub(crate) traffic: Traffic,
     pub(crate) audit: AuditLog,
+    pub(crate) tracer: Tracer,
     pub(crate) services: Arc<Services>,
 }
 
@@ -79,6 +82,8 @@ pub(crate) struct Traffic {
     pub(crate) expired: AtomicU64,
     /// Requests whose handling panicked; anything but 0 is a defect.
     pub(crate) panics: AtomicU64,
+    /// Answered requests, by API.
+    pub(crate) requests: RequestTimes,
 }
 
 impl Shell {
@@ -94,7 +99,18 @@ impl Shell {
         let largest = u64::from(network.request_bytes_max);
         let budget = network.queued_request_bytes_max.unwrap_or(BUDGET_BYTES).max(largest + 1024);
         let (pool, login_pool) = (Pool::new(budget), Pool::new(u64::MAX));
-        Arc::new(Shell { apis, node, disks, clocks, pool, login_pool, traffic: Traffic::default(), audit, services })
+        Arc::new(Shell {
+            apis,
+            node,
+            disks,
+            clocks,
+            pool,
+            login_pool,
+            traffic: Traffic::default(),
+            tracer: Tracer::default(),
+            audit,
+            services,
+        })
     }
 }
 

@@ -17,13 +17,18 @@ mod connection;
 mod coordinators;
 mod crowd;
 mod floor;
+mod lag;
 mod large;
 mod load;
+mod moves;
+mod moving;
 mod operator;
+mod planner;
 mod profile;
 mod replicated;
 mod report;
 mod scenario;
+mod scrape;
 mod server;
 mod stalled;
 mod statistics;
@@ -89,12 +94,17 @@ enum Role {
     /// Serves as the floor.
     #[command(hide = true)]
     Floor(floor::Arguments),
+    /// Computes one large plan.
+    #[command(hide = true)]
+    Planner,
 }
 
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
-    if let Some(Role::Floor(arguments)) = &arguments.role {
-        return floor::serve(arguments);
+    match &arguments.role {
+        Some(Role::Floor(arguments)) => return floor::serve(arguments),
+        Some(Role::Planner) => return planner::run(),
+        None => {}
     }
     let extent = if arguments.brief {
         Extent { produced_bytes: 20 << 20, seconds: 1, partitions: 1000, kills: 3, compacted_bytes: 100 << 20 }

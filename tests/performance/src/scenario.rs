@@ -14,10 +14,15 @@ use crate::connect;
 use crate::connection::Connection;
 use crate::coordinators;
 use crate::crowd;
+use crate::lag;
 use crate::large;
 use crate::load;
+use crate::moves;
+use crate::moving;
+use crate::planner;
 use crate::replicated;
 use crate::report::{Figure, Report};
+use crate::scrape;
 use crate::server::{Server, Whose};
 use crate::stalled;
 use crate::statistics::quantile;
@@ -78,20 +83,30 @@ pub enum Scenario {
     Stalled,
     /// Three nodes and three replicas.
     Replicated,
+    /// Produce latency while replicas move.
+    Moving,
     /// Producing, consuming and handshakes over TLS.
     Tls,
     /// Throughput with 10,000 ACLs.
     Acls,
     /// How soon a changed ACL is in force on three brokers.
     AclChanges,
+    /// A plan for 100 brokers and 100,000 replicas.
+    Planner,
     /// Very many partitions on three nodes.
     Partitions,
+    /// A scrape of the lag of very many partitions and groups.
+    Lag,
+    /// A scrape of a broker with many replicas.
+    Scrape,
     /// A node that is killed with large logs.
     Recovery,
     /// 200 deaths of leaders.
     Kills,
     /// 20 restarts of leaders, and as many deaths of active controllers.
     Restarts,
+    /// Produce latency while a replica moves.
+    Moves,
     /// Compaction of a large log.
     Compaction,
     /// A Connect worker, and the native mirror beside MirrorMaker.
@@ -107,9 +122,11 @@ impl Scenario {
         Scenario::Coordinators,
         Scenario::Stalled,
         Scenario::Replicated,
+        Scenario::Moving,
         Scenario::Tls,
         Scenario::Acls,
         Scenario::AclChanges,
+        Scenario::Planner,
     ];
 
     /// Runs it once against one server.
@@ -128,13 +145,18 @@ impl Scenario {
             Scenario::Coordinators => coordinators::measure(whose, folder, extent, report),
             Scenario::Stalled => stalled::measure(whose, folder, extent, report),
             Scenario::Replicated => replicated::measure(whose, extent, report),
+            Scenario::Moving => moving::measure(whose, extent, report),
             Scenario::Tls => tls::measure(whose, folder, extent, report),
             Scenario::Acls => acls::cost(whose, folder, extent, report),
             Scenario::AclChanges => acls::propagation(whose, report),
+            Scenario::Planner => planner::measure(whose, report),
             Scenario::Partitions => large::partitions(whose, extent, report),
+            Scenario::Lag => lag::measure(whose, extent, report),
+            Scenario::Scrape => scrape::measure(whose, extent, report),
             Scenario::Recovery => large::recovery(whose, extent, report),
             Scenario::Kills => large::kills(whose, extent, report),
             Scenario::Restarts => large::restarts(whose, extent, report),
+            Scenario::Moves => moves::measure(whose, extent, report),
             Scenario::Connect => connect::measure(whose, extent, report),
             Scenario::Compaction => compaction::measure(whose, folder, extent, report),
         }

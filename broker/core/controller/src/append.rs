@@ -5,13 +5,14 @@
 
 use ottla_commit_log::{FileError, Files, FlushOutcome, FlushWork};
 use ottla_config::BrokerConfig;
+use ottla_metadata::Image;
 use ottla_metadata::decide::leadership::UNCLEAN_ELECTION;
 use ottla_metadata::decide::{RECORDS_MAX, Record};
 use ottla_metadata::image::LeaderRecovery;
 use ottla_metadata::log::{BATCH_BYTES_MAX, encode_batch};
 use ottla_quorum::Event;
 use ottla_replicated::Machine;
-use ottla_vocabulary::{Duration, Instant, Now, Offset};
+use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, PartitionIndex, TopicId};
 use ottla_wire::{ErrorCode, MetadataRecord};
 
 use crate::{CommitPoint, Controller, MetadataLogError};
@@ -95,6 +96,10 @@ impl<F: Files> Controller<F> {
             return;
         }
         let Some(leading) = &mut self.leading else { return };
+        let image = leading.state.image();
+        self.unclean_elections += records.iter().filter(|record| is_unclean_election(record, image)).count() as u64;
+        self.counts.appended_records += records.len() as u64;
+        leading.uncommitted.on_append(self.log.end_offset(), now.instant);
         let mut replayed = (base.0..).zip(records).map(|(offset, record)| leading.state.replay(Offset(offset), record));
         if let Some(error) = replayed.find_map(Result::err) {
             // A decision produced a record that replay rejects, so the state is unusable.
@@ -104,7 +109,6 @@ impl<F: Files> Controller<F> {
         if records.iter().any(|record| matches!(record, Record::Config(config) if config.name == UNCLEAN_ELECTION)) {
             leading.unclean_at = now.instant;
         }
-        self.unclean_elections += records.iter().filter(|record| is_unclean_election(record)).count() as u64;
     }
 
     /// Appends an encoded batch. Returns false if that failed, after storing the reason.
@@ -172,8 +176,19 @@ impl<F: Files> Controller<F> {
     }
 }
 
-/// Returns whether a record elects a leader that may lack committed records.
-fn is_unclean_election(record: &Record) -> bool {
-    let recovering = LeaderRecovery::Recovering.code();
-    matches!(record, MetadataRecord::PartitionChange(change) if change.leader_recovery_state == recovering)
+/// Returns whether a record elects a leader that may lack committed records. `image` is the state before the record.
+fn is_unclean_election(record: &Record, image: &Image) -> bool {
+    let MetadataRecord::PartitionChange(change) = record else { return false };
+    if change.leader_recovery_state == LeaderRecovery::Recovering.code() {
+        return true;
+    }
+    // The record leaves the recovery state out if the partition is still recovering from an earlier unclean election.
+    let leader = NodeId(change.leader);
+    let is_election = 0 <= change.leader && change.leader_recovery_state != LeaderRecovery::Recovered.code();
+    is_election
+        && image.topics.partition(TopicId(change.topic_id), PartitionIndex(change.partition_id)).is_some_and(|before| {
+            before.recovery == LeaderRecovery::Recovering
+                && !before.isr.contains(&leader)
+                && !before.elr.contains(&leader)
+        })
 }

@@ -89,7 +89,7 @@ impl<F: Files> ControllerThread<F> {
             let quorum = &self.view.config().quorum;
             (quorum.request_timeout, quorum.retry_backoff)
         };
-        let answer = match self.peers.send(&fetch.to, &fetch.request, timeout).await {
+        let answer = match self.quorum_peers.send(&fetch.to, &fetch.request, timeout).await {
             Ok(answer) => answer,
             Err(error) => {
                 tracing::debug!(from = %fetch.to, "fetch the metadata log: {error}");
@@ -258,6 +258,7 @@ impl<F: Files> Controller<F> {
         }
         // Also after a transient error: a controller does not fetch again until all of its log is synced.
         if end < self.log.end_offset() {
+            self.counts.fetched_records += (self.log.end_offset().0 - end.0).unsigned_abs();
             self.on_appended(config, now);
         }
         appended

@@ -112,7 +112,7 @@ impl<F: Files> ControllerThread<F> {
             max_bytes: i32::try_from(bytes_max).unwrap_or(i32::MAX),
             topics: vec![topic].into(),
         };
-        let answer = self.peers.send(&wanted.from, &request, timeout).await?;
+        let answer = self.quorum_peers.send(&wanted.from, &request, timeout).await?;
         let response: FetchSnapshotResponse<'_> = answer.read()?;
         let partition_data = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
         let partition_data = partition_data.ok_or(PeerError::Refused(ErrorCode::from_code(response.error_code)))?;

@@ -13,6 +13,7 @@ use ottla_sasl::TokenKey;
 use ottla_vocabulary::{Duration, Now, Offset};
 
 use crate::brokers::GRACE;
+use crate::metrics::Uncommitted;
 use crate::{Controller, Leading, MetadataLogError, context_of, voters_record};
 
 impl<F: Files> Controller<F> {
@@ -122,6 +123,9 @@ impl<F: Files> Controller<F> {
                     if self.quorum.is_leader() {
                         self.first_high_watermark.get_or_insert(offset);
                     }
+                    if let Some(leading) = &mut self.leading {
+                        leading.uncommitted.on_commit(offset, now.instant, &mut self.counts);
+                    }
                 }
                 Action::LeaderChanged(epoch_state) => {
                     self.round = round; // earlier requests to other voters are obsolete
@@ -199,8 +203,8 @@ impl<F: Files> Controller<F> {
         let balance_at = replication.leader_rebalance.then(|| now.instant + replication.leader_rebalance_interval);
         let sweep_at = config.tokens.as_ref().map(|tokens| now.instant + tokens.sweep_interval);
         let unclean_at = now.instant + replication.unclean_election_interval;
-        self.leading =
-            Some(Leading { state, sessions, balance_at, unclean_at, sweep_at, token_index: TokenIndex::default() });
+        let (token_index, uncommitted) = (TokenIndex::default(), Uncommitted::default());
+        self.leading = Some(Leading { state, sessions, balance_at, unclean_at, sweep_at, token_index, uncommitted });
         self.append_whole(&decision.records, now);
         if self.refusal.is_some() {
             // Nothing can be decided without the bootstrap records.

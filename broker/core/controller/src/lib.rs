@@ -48,7 +48,7 @@ use ottla_metadata::{Metadata, Sessions, SnapshotId};
 use ottla_peers::ClusterView;
 use ottla_peers::network::Address;
 use ottla_quorum::{Quorum, ReplicaKey, Timeouts, Voters};
-use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, Timestamp};
+use ottla_vocabulary::{Instant, NodeId, Now, Offset, Timestamp};
 use ottla_waiting::Entropy;
 use ottla_wire::ErrorCode;
 
@@ -57,7 +57,8 @@ pub use self::client::OWN_TIMEOUT;
 pub use self::membership::VoterChange;
 use self::metadata_log::MetadataLog;
 pub use self::metadata_log::{METADATA_TOPIC, METADATA_TOPIC_ID, MetadataLogError, metadata_partition};
-pub use self::metrics::QuorumMetrics;
+use self::metrics::Uncommitted;
+pub use self::metrics::{LogCounts, QuorumMetrics};
 use self::outbox::VoterRequest;
 pub use self::queries::{MetadataFetch, MetadataRead, SnapshotPiece};
 pub use self::thread::{ActiveController, ControllerThread, METADATA_DISK};
@@ -122,9 +123,7 @@ pub struct Controller<F: Files> {
     pub(crate) timed_out_heartbeats: u64,
     /// The number of unclean leader elections, for metrics.
     unclean_elections: u64,
-    /// The number of syncs of the log, and their total duration.
-    syncs: u64,
-    sync_time: Duration,
+    counts: LogCounts,
 }
 
 /// The state of an active controller. It is dropped with the leadership, because part of it may never be committed.
@@ -141,6 +140,7 @@ struct Leading {
     /// When expired delegation tokens are removed next.
     sweep_at: Option<Instant>,
     token_index: TokenIndex,
+    uncommitted: Uncommitted,
 }
 
 /// The arguments of [`Controller::open`].
@@ -196,8 +196,7 @@ impl<F: Files> Controller<F> {
             failure: None,
             timed_out_heartbeats: 0,
             unclean_elections: 0,
-            syncs: 0,
-            sync_time: Duration::ZERO,
+            counts: LogCounts::default(),
         };
         controller.perform(config, actions, now)?;
         Ok(controller)

@@ -1,6 +1,11 @@
 //! The metrics of the metadata quorum as plain values.
 
-use ottla_vocabulary::{Duration, NodeId, Offset};
+use std::collections::VecDeque;
+
+use ottla_vocabulary::{Duration, Instant, NodeId, Offset};
+
+/// How many uncommitted batches are timed. Further ones are left out of the mean.
+const TIMED_MAX: usize = 1024;
 
 /// The metadata quorum as this node knows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,8 +30,40 @@ pub struct QuorumMetrics {
     pub timed_out_heartbeats: u64,
     /// The number of unclean leader elections.
     pub unclean_elections: u64,
-    /// The number of syncs of the log. With a single voter, each sync is a commit.
-    pub syncs: u64,
-    /// The total duration of those syncs.
-    pub sync_time: Duration,
+    /// The node that this one has voted for in this epoch.
+    pub voted: Option<NodeId>,
+    /// What has happened to the log since the start.
+    pub counts: LogCounts,
+}
+
+/// The counters of the metadata log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LogCounts {
+    /// The records of decisions that this node has appended as the leader.
+    pub appended_records: u64,
+    /// The records that it has fetched from a leader.
+    pub fetched_records: u64,
+    /// The appended batches that were committed.
+    pub commits: u64,
+    /// The sum of their times from append to commit.
+    pub commit_time: Duration,
+}
+
+/// The end offset and the append time of a leader's batches that are not committed yet.
+#[derive(Debug, Default)]
+pub(crate) struct Uncommitted(VecDeque<(Offset, Instant)>);
+
+impl Uncommitted {
+    pub(crate) fn on_append(&mut self, end: Offset, now: Instant) {
+        if self.0.len() < TIMED_MAX {
+            self.0.push_back((end, now));
+        }
+    }
+
+    pub(crate) fn on_commit(&mut self, high_watermark: Offset, now: Instant, counts: &mut LogCounts) {
+        while let Some((_, appended)) = self.0.pop_front_if(|(end, _)| *end <= high_watermark) {
+            counts.commits += 1;
+            counts.commit_time += now.since(appended);
+        }
+    }
 }

@@ -66,7 +66,7 @@ impl<F: Files> ControllerThread<F> {
                 let quorum = &self.view.config().quorum;
                 (quorum.request_timeout, quorum.retry_backoff)
             };
-            match request.send(&self.peers, timeout).await {
+            match request.send(&self.quorum_peers, timeout).await {
                 Ok(event) => {
                     self.submit(move |controller, config, now| controller.on_event(config, event, now)).await;
                     return;

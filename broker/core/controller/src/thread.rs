@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicBool;
 use ottla_commit_log::{FileError, Files};
 use ottla_config::BrokerConfig;
 use ottla_peers::network::Address;
-use ottla_peers::{ClusterView, PeerAnswer, PeerError, Peers};
+use ottla_peers::{ClusterView, PeerAnswer, PeerError, PeerTraffic, Peers};
 use ottla_quorum::{Event, Quorum, Role};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Now, Offset};
 use ottla_waiting::backlog::Backlog;
@@ -76,6 +76,8 @@ pub struct ControllerThread<F: Files> {
     pub(crate) term: Watched<Term>,
     pub(crate) tail: Watched<Tail>,
     pub(crate) peers: Arc<Peers>,
+    /// Sends and counts the quorum's own requests: fetches and elections.
+    pub(crate) quorum_peers: Peers,
     /// The controller's next deadline.
     due: Due,
     /// Bounds the memory of queued requests.
@@ -98,7 +100,19 @@ impl<F: Files> ControllerThread<F> {
         let due = Due::new(controller.next_deadline());
         let controller = Lock::new(ranks::CONTROLLER, Some(controller));
         let (backlog, is_joining) = (Arc::default(), AtomicBool::new(view.config().quorum.auto_join));
-        Arc::new(ControllerThread { controller, term, tail, peers, due, backlog, is_joining, view, disks })
+        let quorum_peers = peers.counted_separately();
+        Arc::new(ControllerThread {
+            controller,
+            term,
+            tail,
+            peers,
+            quorum_peers,
+            due,
+            backlog,
+            is_joining,
+            view,
+            disks,
+        })
     }
 
     /// Returns the active controller, as far as this node knows.
@@ -114,6 +128,11 @@ impl<F: Files> ControllerThread<F> {
     /// Returns the state of the metadata quorum as this node knows it.
     pub fn metrics(&self) -> QuorumMetrics {
         self.term.read(|term| term.metrics)
+    }
+
+    /// Returns the traffic of this node's fetches of the metadata log and of its elections.
+    pub fn quorum_traffic(&self) -> PeerTraffic {
+        self.quorum_peers.traffic()
     }
 
     /// Returns why the metadata log can no longer be written, if it cannot.
@@ -225,13 +244,8 @@ impl<F: Files> ControllerThread<F> {
     fn sync(self: &Arc<Self>) {
         let begun = self.act(|controller, _, now| controller.begin_flush(now.instant)).flatten();
         if let Some(work) = begun {
-            let began = self.disks.runtime().now().instant;
             let outcome = work.run();
-            self.act(|controller, config, now| {
-                controller.syncs += 1;
-                controller.sync_time += now.instant.since(began);
-                controller.finish_flush(config, outcome, now);
-            });
+            self.act(|controller, config, now| controller.finish_flush(config, outcome, now));
         }
     }
 
@@ -341,8 +355,8 @@ impl<F: Files> Controller<F> {
                 log_bytes: self.log_bytes(),
                 timed_out_heartbeats: self.timed_out_heartbeats,
                 unclean_elections: self.unclean_elections,
-                syncs: self.syncs,
-                sync_time: self.sync_time,
+                voted: self.quorum().election_state().voted.map(|voted| voted.id),
+                counts: self.counts,
             },
         }
     }

@@ -63,13 +63,27 @@ struct Connection {
     exchange: Exchange,
 }
 
+/// The requests of one [`Peers`] and their responses, for metrics.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PeerTraffic {
+    /// The requests that were sent.
+    pub requests: u64,
+    /// Their size.
+    pub request_bytes: u64,
+    /// The responses that have arrived.
+    pub responses: u64,
+    /// Their size.
+    pub response_bytes: u64,
+}
+
 /// Connections to the other nodes.
 pub struct Peers {
     network: Arc<dyn Network>,
     disks: Disks,
     /// The client id sent with every request.
     client_id: String,
-    idle: Lock<BTreeMap<Address, Vec<Connection>>>,
+    idle: Arc<Lock<BTreeMap<Address, Vec<Connection>>>>,
+    traffic: Lock<PeerTraffic>,
 }
 
 impl std::fmt::Debug for Peers {
@@ -81,12 +95,23 @@ impl std::fmt::Debug for Peers {
 impl Peers {
     /// Creates a client without connections.
     pub fn new(network: Arc<dyn Network>, disks: Disks, client_id: String) -> Peers {
-        Peers { network, disks, client_id, idle: Lock::new(ranks::TABLE, BTreeMap::new()) }
+        let traffic = Lock::new(ranks::TABLE, PeerTraffic::default());
+        Peers { network, disks, client_id, idle: Arc::new(Lock::new(ranks::TABLE, BTreeMap::new())), traffic }
     }
 
     /// Returns a client with the same settings and a separate connection pool.
     pub fn another(&self) -> Peers {
         Peers::new(Arc::clone(&self.network), self.disks.clone(), self.client_id.clone())
+    }
+
+    /// Returns a client that shares these connections, and counts its traffic separately.
+    pub fn counted_separately(&self) -> Peers {
+        Peers { idle: Arc::clone(&self.idle), ..self.another() }
+    }
+
+    /// Returns the traffic of this client so far.
+    pub fn traffic(&self) -> PeerTraffic {
+        self.traffic.with(|traffic| *traffic)
     }
 
     /// Sends a request to a node and waits at most `timeout` for the response.
@@ -111,8 +136,16 @@ impl Peers {
         };
         let version = exchange.version::<Request>(i16::MAX).ok_or(PeerError::Unserved(Request::NAME))?;
         let (frame, asked) = exchange.frame(request, version)?;
+        self.traffic.with(|traffic| {
+            traffic.requests += 1;
+            traffic.request_bytes += frame.len() as u64;
+        });
         match link.exchange(frame).await {
             Ok((frame, link)) => {
+                self.traffic.with(|traffic| {
+                    traffic.responses += 1;
+                    traffic.response_bytes += (size_of::<u32>() + frame.len()) as u64;
+                });
                 asked.body(&frame)?;
                 self.keep(to, Connection { link, exchange });
                 Ok(PeerAnswer { frame, asked })

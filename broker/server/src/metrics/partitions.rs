@@ -1,16 +1,17 @@
 //! The metrics of this broker's partitions: their replication, their logs and their traffic.
 
 use ottla_node::NodeMetrics;
+use ottla_replicas::counts::Traffic;
 use ottla_replicas::metrics::PartitionMetrics;
 
 use super::Page;
 
 pub(super) fn render(page: &mut Page, measures: &NodeMetrics) {
     partition_counts(page, &measures.partitions);
-    let help = "Log directories that are offline.";
-    page.single("kafka_log_logmanager_offlinelogdirectorycount", "gauge", help, measures.offline_directories);
-    each_partition(page, &measures.partitions);
-    traffic(page, measures);
+    page.add("kafka_log_logmanager_offlinelogdirectorycount", &[], measures.offline_directories);
+    measures.partitions.iter().for_each(|partition| one_partition(page, partition));
+    traffic(page, "", &measures.all);
+    measures.topics.iter().for_each(|(topic, counts)| traffic(page, topic.as_str(), counts));
 }
 
 // As in Kafka, only the leader reports on a partition's replicas, because dashboards sum over all brokers.
@@ -23,95 +24,53 @@ fn is_at_min_isr(partition: &PartitionMetrics) -> bool {
     partition.is_leader && partition.in_sync == partition.in_sync_min
 }
 
+/// As in Kafka, a replica that a reassignment is adding is not missed.
+fn is_under_replicated(partition: &PartitionMetrics) -> bool {
+    partition.is_leader && partition.in_sync + partition.adding < partition.replicas
+}
+
 fn partition_counts(page: &mut Page, partitions: &[PartitionMetrics]) {
-    type Test = fn(&PartitionMetrics) -> bool;
-    let families: [(&'static str, &str, Test); 6] = [
-        ("kafka_server_replicamanager_leadercount", "Partitions that this broker leads.", |one| one.is_leader),
-        ("kafka_server_replicamanager_partitioncount", "Partitions with a replica on this broker.", |_| true),
-        (
-            "kafka_server_replicamanager_underreplicatedpartitions",
-            "Led partitions with a replica that is out of sync.",
-            |one| one.is_leader && one.in_sync < one.replicas,
-        ),
-        (
-            "kafka_server_replicamanager_underminisrpartitioncount",
-            "Led partitions whose ISR is below min.insync.replicas.",
-            is_under_min_isr,
-        ),
-        (
-            "kafka_server_replicamanager_atminisrpartitioncount",
-            "Led partitions whose ISR is exactly at min.insync.replicas.",
-            is_at_min_isr,
-        ),
-        ("kafka_server_replicamanager_offlinereplicacount", "Offline replicas on this broker.", |one| one.has_failed),
-    ];
-    for (name, help, test) in families {
-        page.single(name, "gauge", help, partitions.iter().filter(|partition| test(partition)).count());
-    }
+    let mut count = |name: &str, test: fn(&PartitionMetrics) -> bool| {
+        page.add(name, &[], partitions.iter().filter(|partition| test(partition)).count());
+    };
+    count("kafka_server_replicamanager_leadercount", |one| one.is_leader);
+    count("kafka_server_replicamanager_partitioncount", |_| true);
+    count("kafka_server_replicamanager_underreplicatedpartitions", is_under_replicated);
+    count("kafka_server_replicamanager_underminisrpartitioncount", is_under_min_isr);
+    count("kafka_server_replicamanager_atminisrpartitioncount", is_at_min_isr);
+    count("kafka_server_replicamanager_offlinereplicacount", |one| one.has_failed);
 }
 
-fn each_partition(page: &mut Page, partitions: &[PartitionMetrics]) {
-    type Value = fn(&PartitionMetrics) -> i128;
-    let families: [(&'static str, &str, Value); 6] = [
-        ("kafka_cluster_partition_underminisr", "1 on the leader if the ISR is below min.insync.replicas.", |one| {
-            i128::from(is_under_min_isr(one))
-        }),
-        ("kafka_cluster_partition_atminisr", "1 on the leader if the ISR is exactly at min.insync.replicas.", |one| {
-            i128::from(is_at_min_isr(one))
-        }),
-        ("kafka_cluster_partition_replicascount", "Replicas of a partition on its leader; 0 on followers.", |one| {
-            if one.is_leader { one.replicas as i128 } else { 0 }
-        }),
-        ("kafka_log_log_size", "Bytes of a partition's segments.", |one| i128::from(one.bytes)),
-        ("kafka_log_log_logstartoffset", "The log start offset of a partition.", |one| i128::from(one.log_start.0)),
-        ("kafka_log_log_logendoffset", "The log end offset of a partition.", |one| i128::from(one.log_end.0)),
-    ];
-    for (name, help, value) in families {
-        page.family(name, "gauge", help);
-        for one in partitions {
-            let index = one.index.to_string();
-            page.sample(&[("topic", one.topic.as_str()), ("partition", &index)], value(one));
-        }
-    }
+fn one_partition(page: &mut Page, one: &PartitionMetrics) {
+    let labels = [one.topic.as_str(), &one.index.to_string()];
+    page.add("kafka_cluster_partition_underminisr", &labels, is_under_min_isr(one));
+    page.add("kafka_cluster_partition_atminisr", &labels, is_at_min_isr(one));
+    page.add("kafka_cluster_partition_replicascount", &labels, if one.is_leader { one.replicas } else { 0 });
+    page.add("kafka_cluster_partition_laststableoffsetlag", &labels, (one.high_watermark.0 - one.last_stable.0).max(0));
+    page.add("kafka_log_log_size", &labels, one.bytes);
+    page.add("kafka_log_log_logstartoffset", &labels, one.log_start.0);
+    page.add("kafka_log_log_logendoffset", &labels, one.log_end.0);
 }
 
-fn traffic(page: &mut Page, measures: &NodeMetrics) {
-    type Count = fn(&ottla_replicas::counts::Traffic) -> u64;
-    let families: [(&'static str, &str, Count); 8] = [
-        ("kafka_server_brokertopicmetrics_bytesin_total", "Bytes written by producers.", |one| one.bytes_in),
-        ("kafka_server_brokertopicmetrics_bytesout_total", "Bytes read by consumers.", |one| one.bytes_out),
-        ("kafka_server_brokertopicmetrics_messagesin_total", "Records written by producers.", |one| one.records_in),
-        ("kafka_server_brokertopicmetrics_bytesrejected_total", "Bytes of rejected batches.", |one| one.bytes_rejected),
-        (
-            "kafka_server_brokertopicmetrics_totalproducerequests_total",
-            "Produce requests, counted per partition.",
-            |one| one.produces,
-        ),
-        (
-            "kafka_server_brokertopicmetrics_failedproducerequests_total",
-            "Failed produce requests, counted per partition.",
-            |one| one.failed_produces,
-        ),
-        ("kafka_server_brokertopicmetrics_totalfetchrequests_total", "Fetch requests, counted per partition.", |one| {
-            one.fetches
-        }),
-        (
-            "kafka_server_brokertopicmetrics_failedfetchrequests_total",
-            "Failed fetch requests, counted per partition.",
-            |one| one.failed_fetches,
-        ),
-    ];
-    for (name, help, count) in families {
-        page.family(name, "counter", help);
-        page.sample(&[], count(&measures.all));
-        for (topic, traffic) in &measures.topics {
-            page.sample(&[("topic", topic.as_str())], count(traffic));
-        }
+fn traffic(page: &mut Page, topic: &str, traffic: &Traffic) {
+    for (name, count) in [
+        ("kafka_server_brokertopicmetrics_bytesin_total", traffic.bytes_in),
+        ("kafka_server_brokertopicmetrics_bytesout_total", traffic.bytes_out),
+        ("kafka_server_brokertopicmetrics_messagesin_total", traffic.records_in),
+        ("kafka_server_brokertopicmetrics_bytesrejected_total", traffic.bytes_rejected),
+        ("kafka_server_brokertopicmetrics_totalproducerequests_total", traffic.produces),
+        ("kafka_server_brokertopicmetrics_failedproducerequests_total", traffic.failed_produces),
+        ("kafka_server_brokertopicmetrics_totalfetchrequests_total", traffic.fetches),
+        ("kafka_server_brokertopicmetrics_failedfetchrequests_total", traffic.failed_fetches),
+    ] {
+        page.add(name, &[topic], count);
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use ottla_metrics::Spelling;
+    use ottla_metrics::table::Process;
     use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex, TopicName};
 
     use super::*;
@@ -126,6 +85,7 @@ mod tests {
                 index: PartitionIndex(0),
                 is_leader,
                 replicas: 3,
+                adding: 1,
                 in_sync,
                 in_sync_min: 2,
                 bytes: 0,
@@ -137,11 +97,13 @@ mod tests {
                 leader_epoch: LeaderEpoch(0),
                 has_failed: false,
             };
-            let mut page = Page::default();
-            each_partition(&mut page, &[partition]);
+            assert_eq!(is_under_replicated(&partition), is_leader && in_sync == 1);
+            let mut page = Page::new(Process::Node, Spelling::Default);
+            one_partition(&mut page, &partition);
+            let text = page.finish();
             for (name, value) in ["underminisr", "atminisr", "replicascount"].into_iter().zip(expected) {
                 let sample = format!("kafka_cluster_partition_{name}{{topic=\"t\",partition=\"0\"}} {value}\n");
-                assert!(page.text.contains(&sample), "{sample} is missing in {}", page.text);
+                assert!(text.contains(&sample), "{sample} is missing in {text}");
             }
         }
     }

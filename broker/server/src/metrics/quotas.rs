@@ -9,26 +9,19 @@ use super::Page;
 /// How many clients are shown for each kind of quota. Clients choose their ids, and every id is a time series.
 const CLIENTS_MAX: usize = 1000;
 
-/// The name of a family, its help text, and its value.
-type Family = (&'static str, &'static str, fn(&Reading) -> f64);
+/// The name of a metric, and its value.
+type Family = (&'static str, fn(&Reading) -> f64);
 
 pub(super) fn render(page: &mut Page, usage: &ClientUsage, now: Instant) {
-    let measures = Kind::ALL.map(|kind| (kind, usage.measure(kind, CLIENTS_MAX, now)));
-    page.family("ottla_quota_throttles_total", "counter", "Requests and connections that exceeded a quota.");
-    for (kind, (totals, _)) in &measures {
-        page.sample(&[("quota", kind.key())], totals.throttles);
-    }
-    page.family("ottla_quota_throttle_seconds_total", "counter", "The sum of their throttle times.");
-    for (kind, (totals, _)) in &measures {
-        page.sample(&[("quota", kind.key())], totals.throttle_ms as f64 / 1000.0);
-    }
-    for (kind, (_, readings)) in measures.iter().filter(|(_, (_, readings))| !readings.is_empty()) {
-        for (name, help, value) in families(*kind) {
-            page.family(name, "gauge", help);
-            for one in readings {
+    for kind in Kind::ALL {
+        let (totals, readings) = usage.measure(kind, CLIENTS_MAX, now);
+        page.add("ottla_quota_throttles_total", &[kind.key()], totals.throttles);
+        page.add("ottla_quota_throttle_seconds_total", &[kind.key()], totals.throttle_ms as f64 / 1000.0);
+        for (name, value) in families(kind) {
+            for one in &readings {
                 match kind {
-                    Kind::Connection => page.sample(&[("ip", &one.client_id)], value(one)),
-                    _ => page.sample(&[("user", &one.user), ("client_id", &one.client_id)], value(one)),
+                    Kind::Connection => page.add(name, &[&one.client_id], value(one)),
+                    _ => page.add(name, &[&one.user, &one.client_id], value(one)),
                 }
             }
         }
@@ -36,31 +29,24 @@ pub(super) fn render(page: &mut Page, usage: &ClientUsage, now: Instant) {
 }
 
 fn families(kind: Kind) -> &'static [Family] {
-    const THROTTLE: &str = "The mean of a client's recent throttle times, in milliseconds.";
     match kind {
         Kind::Produce => &[
-            ("kafka_server_produce_byte_rate", "Bytes per second that a client produces.", |one| one.rate),
-            ("kafka_server_produce_throttle_time", THROTTLE, |one| one.throttle_ms),
+            ("kafka_server_produce_byte_rate", |one| one.rate),
+            ("kafka_server_produce_throttle_time", |one| one.throttle_ms),
         ],
         Kind::Fetch => &[
-            ("kafka_server_fetch_byte_rate", "Bytes per second that a client fetches.", |one| one.rate),
-            ("kafka_server_fetch_throttle_time", THROTTLE, |one| one.throttle_ms),
+            ("kafka_server_fetch_byte_rate", |one| one.rate),
+            ("kafka_server_fetch_throttle_time", |one| one.throttle_ms),
         ],
         Kind::Request => &[
-            ("kafka_server_request_request_time", "Percent of a thread that a client's requests take.", |one| one.rate),
-            ("kafka_server_request_throttle_time", THROTTLE, |one| one.throttle_ms),
+            ("kafka_server_request_request_time", |one| one.rate),
+            ("kafka_server_request_throttle_time", |one| one.throttle_ms),
         ],
         Kind::Mutation => &[
-            ("kafka_server_controllermutation_mutation_rate", "Partitions per second that a client changes.", |one| {
-                one.rate
-            }),
-            ("kafka_server_controllermutation_tokens", "Partitions that a client may still change.", |one| one.tokens),
-            ("kafka_server_controllermutation_throttle_time", THROTTLE, |one| one.throttle_ms),
+            ("kafka_server_controllermutation_mutation_rate", |one| one.rate),
+            ("kafka_server_controllermutation_tokens", |one| one.tokens),
+            ("kafka_server_controllermutation_throttle_time", |one| one.throttle_ms),
         ],
-        Kind::Connection => &[(
-            "kafka_server_socket_server_metrics_connection_accept_rate",
-            "Connections per second that are accepted from an address.",
-            |one| one.rate,
-        )],
+        Kind::Connection => &[("kafka_server_socket_server_metrics_connection_accept_rate", |one| one.rate)],
     }
 }

@@ -4,10 +4,12 @@
 
 mod listeners;
 mod logins;
+mod metrics;
 mod pages;
 mod policy;
 mod quotas;
 mod telemetry;
+mod traces;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -416,53 +418,9 @@ async fn readiness_and_the_metrics_of_the_dashboards_are_served() {
     assert!(get(broker.http, "/readyz").starts_with("HTTP/1.1 200"));
     assert!(get(broker.http, "/healthz").starts_with("HTTP/1.1 200"));
     let metrics = get(broker.http, "/metrics");
-    for name in [
-        "kafka_server_replicamanager_leadercount",
-        "kafka_server_replicamanager_partitioncount",
-        "kafka_server_replicamanager_underreplicatedpartitions",
-        "kafka_server_replicamanager_underminisrpartitioncount",
-        "kafka_cluster_partition_underminisr",
-        "kafka_cluster_partition_atminisr",
-        "kafka_cluster_partition_replicascount",
-        "kafka_controller_kafkacontroller_activecontrollercount 1",
-        "kafka_controller_kafkacontroller_offlinepartitionscount",
-        "kafka_controller_controllerstats_uncleanleaderelections_total",
-        "kafka_log_logmanager_offlinelogdirectorycount 0",
-        "kafka_log_log_size",
-        "kafka_log_logcleanermanager_max_dirty_percent",
-        "kafka_log_logcleanermanager_uncleanable_partitions_count",
-        "ottla_compaction_backlog_bytes",
-        "kafka_server_brokertopicmetrics_bytesin_total",
-        "kafka_server_brokertopicmetrics_bytesout_total",
-        "kafka_server_brokertopicmetrics_messagesin_total",
-        "kafka_server_brokertopicmetrics_totalproducerequests_total",
-        "kafka_server_brokertopicmetrics_failedproducerequests_total",
-        "kafka_server_brokertopicmetrics_totalfetchrequests_total",
-        "kafka_server_brokertopicmetrics_failedfetchrequests_total",
-        "kafka_network_socketserver_networkprocessoravgidle_percent{networkProcessor=\"0\"}",
-        "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
-        "kafka_server_kafkaserver_linux_disk_read_bytes",
-        "kafka_server_kafkaserver_linux_disk_write_bytes",
-        "kafka_server_socket_server_metrics_connection_count{listener=\"PLAIN-9092\",networkProcessor=\"0\"} 1\n",
-        "kafka_server_socket_server_metrics_connection_count{listener=\"REPLICATION-9091\",networkProcessor=\"0\"} 0\n",
-        "kafka_server_socket_server_metrics_connection_count{listener=\"CONTROLLER\",networkProcessor=\"0\"} 0\n",
-        "process_open_fds",
-        "process_resident_memory_bytes",
-        "kafka_server_raftmetrics_current_leader",
-        "kafka_server_raftmetrics_current_vote",
-        "kafka_server_raftmetrics_current_epoch",
-        "kafka_server_raftmetrics_current_state{current_state=\"leader\"} 1",
-        "kafka_server_raftmetrics_high_watermark",
-        "kafka_server_raftmetrics_log_end_offset",
-        "kafka_server_raftmetrics_append_records_rate",
-        "kafka_server_raftmetrics_commit_latency_avg",
-        "kafka_server_kafkaserver_brokerstate 3",
-    ] {
-        assert!(metrics.contains(name), "{name} is missing");
-    }
-    // These are not measured, and a constant 0 would look like a stalled quorum.
-    for name in ["kafka_server_raftmetrics_fetch_records_rate", "kafka_server_raftchannelmetrics"] {
-        assert!(!metrics.contains(name), "{name} cannot be measured");
+    for (listener, count) in [("PLAIN-9092", 1), ("REPLICATION-9091", 0), ("CONTROLLER", 0)] {
+        let sample = format!("_connection_count{{listener=\"{listener}\",networkProcessor=\"0\"}} {count}\n");
+        assert!(metrics.contains(&sample), "{sample} is missing in {metrics}");
     }
     broker.running.stop().await.unwrap();
 }

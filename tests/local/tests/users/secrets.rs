@@ -190,8 +190,9 @@ async fn no_marked_secret_shows_anywhere() {
         dump += &document.to_string();
     }
     marks.of_state(&serde_json::from_slice(&std::fs::read(local.state().join("state.json")).unwrap()).unwrap());
-    for expected in [" TRACE ", "Connection is Refused", "ottla_service_failures_total{", "listener own is not opened"]
-    {
+    let metrics =
+        ["ottla_service_failures_total{", "oauth_http_requests_count_total{", "oauth_validation_requests_count"];
+    for expected in [" TRACE ", "Connection is Refused", "listener own is not opened"].into_iter().chain(metrics) {
         assert!(shown.contains(expected), "{expected}");
     }
     assert!(30 <= marks.0.len() && marks.0.keys().any(|place| place.ends_with("/ca.key")), "{:?}", marks.0.keys());

@@ -134,6 +134,11 @@ fn a_leader_that_may_lack_records_is_counted_as_unclean_and_one_that_was_killed_
     std::fs::remove_file(folder.path().join(".ottla_lives")).unwrap();
     let world = World::new(folder.path(), "");
     assert_eq!(world.node.metrics().quorum.unclean_elections, 3);
+    // The partitions are still marked as recovering from that election.
+    drop(world);
+    std::fs::remove_file(folder.path().join(".ottla_lives")).unwrap();
+    let world = World::new(folder.path(), "");
+    assert_eq!(world.node.metrics().quorum.unclean_elections, 3);
 }
 
 /// Between two terms of this node, another leader may have committed different records at the decision's offsets.
