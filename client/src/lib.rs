@@ -50,6 +50,7 @@ pub mod record;
 pub mod relay;
 pub mod socket;
 pub mod tls;
+pub mod traffic;
 pub mod transaction;
 
 pub use admin::{Admin, ConfigChange, ConfigEntry, ConfigSource, Effect, NewTopic, Partition, Settings, Topic};

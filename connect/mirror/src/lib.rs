@@ -19,7 +19,7 @@ use serde_json::Value;
 use tokio::sync::{mpsc, oneshot, watch};
 
 pub use endpoint::Endpoint;
-pub use report::{Report, Sample};
+pub use report::{ClientKind, Report, Sample};
 
 /// Everything that a worker gives a task.
 #[derive(Debug)]
@@ -111,7 +111,14 @@ impl Context {
         let policy = &self.settings.policy;
         let client_id = format!("ottla-mirror-{}-{}", policy.source, policy.target);
         let endpoint = Endpoint::new(&client::config(role, &self.config, &self.worker), &client_id);
-        endpoint.map_err(|error| SettingError::new(format!("{}{}", role.prefix(), error.key), error.message))
+        let mut endpoint =
+            endpoint.map_err(|error| SettingError::new(format!("{}{}", role.prefix(), error.key), error.message))?;
+        endpoint.settings.traffic = self.report.traffic(match role {
+            Role::SourceConsumer | Role::TargetConsumer => ClientKind::Consumer,
+            Role::SourceProducer | Role::TargetProducer | Role::Writer => ClientKind::Producer,
+            Role::SourceAdmin | Role::TargetAdmin => ClientKind::Admin,
+        });
+        Ok(endpoint)
     }
 
     /// Returns the endpoint of the cluster that has the offset syncs.

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use ottla_client::traffic::Traffic;
 use ottla_client::{ClientError, ErrorCode};
 use ottla_vocabulary::Timestamp;
 use parking_lot::Mutex;
@@ -21,6 +23,17 @@ const WINDOW: Duration = Duration::from_secs(30);
 pub struct Report {
     state: Arc<Mutex<State>>,
     problem: watch::Sender<Option<String>>,
+}
+
+/// The kinds of clients, whose traffic is counted separately.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ClientKind {
+    /// Reads records.
+    Consumer,
+    /// Writes records.
+    Producer,
+    /// Describes and changes a cluster.
+    Admin,
 }
 
 /// The current value of a gauge.
@@ -51,6 +64,10 @@ struct State {
     failures: BTreeMap<String, Ongoing>,
     topics: BTreeSet<String>,
     records_written: u64,
+    record_failures: u64,
+    /// The number of records in each partition's queue.
+    queues: Vec<Arc<AtomicU64>>,
+    clients: BTreeMap<ClientKind, Arc<Traffic>>,
     meters: Vec<Meter>,
 }
 
@@ -114,6 +131,21 @@ impl Report {
         self.state.lock().records_written
     }
 
+    /// Returns the number of records that were read and are not acknowledged yet.
+    pub fn records_queued(&self) -> u64 {
+        self.state.lock().queues.iter().map(|queue| queue.load(Ordering::Relaxed)).sum()
+    }
+
+    /// Returns the number of attempts that failed on a batch that is unreadable or too large.
+    pub fn record_failures(&self) -> u64 {
+        self.state.lock().record_failures
+    }
+
+    /// Returns the traffic of each kind of client that is in use.
+    pub fn clients(&self) -> BTreeMap<ClientKind, Arc<Traffic>> {
+        self.state.lock().clients.clone()
+    }
+
     /// Returns the metrics, under the names that Strimzi's rules give to those of MirrorMaker.
     pub fn samples(&self) -> Vec<Sample> {
         self.state.lock().meters.iter_mut().flat_map(Meter::samples).collect()
@@ -168,6 +200,22 @@ impl Report {
         if !state.topics.contains(topic) {
             state.topics.insert(topic.to_owned());
         }
+    }
+
+    pub(crate) fn on_record_failure(&self) {
+        self.state.lock().record_failures += 1;
+    }
+
+    /// Adds a queue, whose owner keeps its number of records current.
+    pub(crate) fn queue(&self) -> Arc<AtomicU64> {
+        let queue = Arc::default();
+        self.state.lock().queues.push(Arc::clone(&queue));
+        queue
+    }
+
+    /// Returns the counters for a kind of client.
+    pub(crate) fn traffic(&self, kind: ClientKind) -> Arc<Traffic> {
+        Arc::clone(self.state.lock().clients.entry(kind).or_default())
     }
 
     /// Adds a meter.

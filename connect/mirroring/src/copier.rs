@@ -75,6 +75,11 @@ impl Copier {
         self.queued_bytes
     }
 
+    /// Returns the number of queued records.
+    pub fn queued_records(&self) -> u64 {
+        self.queue.iter().map(|batch| batch.count as u64).sum()
+    }
+
     /// Returns whether more should be fetched. While many small batches wait, the source accumulates further ones,
     /// which can then be merged.
     pub fn has_room(&self, bytes_max: usize) -> bool {

@@ -8,9 +8,10 @@ use crate::client;
 pub const UNKNOWN: &str = client::UNKNOWN;
 
 /// Keys that are honored with any valid value.
-const HONORED: [&str; 9] = [
+const HONORED: [&str; 10] = [
     "group.id",
     "internal.topics.automatic.creation.enable",
+    "prometheus.metrics.reporter.allowlist",
     "prometheus.metrics.reporter.listener",
     "rebalance.timeout.ms",
     "rest.advertised.host.name",
@@ -21,7 +22,7 @@ const HONORED: [&str; 9] = [
 ];
 
 /// Keys that tune parts of Apache's worker that do not exist here.
-const WITHOUT_EFFECT: [&str; 13] = [
+const WITHOUT_EFFECT: [&str; 12] = [
     // The native workers have their own group protocol, and move tasks without a delay.
     "connect.protocol",
     "scheduled.rebalance.max.delay.ms",
@@ -37,8 +38,6 @@ const WITHOUT_EFFECT: [&str; 13] = [
     "key.converter.schemas.enable",
     "value.converter.schemas.enable",
     "topic.creation.enable",
-    // There are few enough metrics to serve all.
-    "prometheus.metrics.reporter.allowlist",
 ];
 
 /// The prefixes of the settings of the three internal topics, and of the signatures that native workers do not need.

@@ -24,6 +24,8 @@ pub(crate) struct WorkerProperties {
     pub(crate) settings: WorkerSettings,
     /// The cluster that holds the group and the internal topics.
     pub(crate) endpoint: Endpoint,
+    /// The file itself.
+    pub(crate) path: std::path::PathBuf,
 }
 
 impl WorkerProperties {
@@ -44,7 +46,7 @@ impl WorkerProperties {
         let all = to_config(&file);
         let client_id = all.get("client.id").cloned().unwrap_or_else(|| format!("connect-{}", settings.group_id));
         let endpoint = Endpoint::new(&all, &client_id).map_err(|why| anyhow!("{why}"))?;
-        Ok(WorkerProperties { all, settings, endpoint })
+        Ok(WorkerProperties { all, settings, endpoint, path: path.to_owned() })
     }
 
     /// Resolves the placeholders of a connector or a task with the worker's providers, and adds inherited settings.

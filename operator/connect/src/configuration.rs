@@ -5,6 +5,7 @@ mod logging;
 mod properties;
 
 use k8s_openapi::api::core::v1::EnvVar;
+use ottla_metrics::{AllowList, Rules};
 use ottla_plan::finding::{Findings, Reason, Subject};
 use ottla_plan::fingerprint;
 use ottla_plan::names::Keys;
@@ -67,7 +68,11 @@ pub(crate) fn build(
     }
 
     let mut files = Keys::from([(names::PROPERTIES_FILE.to_owned(), text(&properties))]);
-    files.extend(metrics_rules(workers, references, findings).map(|rules| (names::METRICS_FILE.to_owned(), rules)));
+    let rules = metrics_rules(workers, references, findings);
+    if workers.runtime == Runtime::Native {
+        check_native_metrics(workers, rules.as_deref(), findings);
+    }
+    files.extend(rules.map(|rules| (names::METRICS_FILE.to_owned(), rules)));
     // Workers reload the logging configuration, so that is left out.
     let fingerprint = fingerprint::of_value(&json!([files, references.digest()]));
     let logging = logging::file(&workers.logging, references, findings);
@@ -78,10 +83,30 @@ pub(crate) fn build(
     Configuration { properties, files, credentials: credentials.files, connectors, variables, fingerprint }
 }
 
-/// Returns the configuration of the JMX exporter as JSON, if workers run the exporter.
+/// Checks that the native worker can follow the rules or the allow list.
+fn check_native_metrics(workers: &Workers, rules: Option<&str>, findings: &mut Findings) {
+    let checked = match (&workers.metrics, rules) {
+        (Some(Metrics::Reporter { allow_list }), _) => AllowList::parse(&allow_list.join(","))
+            .map(|_| Vec::new())
+            .map_err(|why| format!("values.allowList: each entry {why}")),
+        (_, Some(rules)) => Rules::parse(rules).map(|rules| rules.warnings().to_vec()),
+        (_, None) => return,
+    };
+    if let Err(why) = &checked {
+        let message = format!("spec.metricsConfig: {why}; correct it");
+        findings.refuse_as(&Subject::Workers, Reason::InvalidResource, message);
+    }
+    for warning in checked.unwrap_or_default() {
+        findings.warn(&Subject::Workers, Reason::UnsupportedFields, format!("spec.metricsConfig: {warning}"));
+    }
+}
+
+/// Returns the configuration of the JMX exporter as JSON, if it names the workers' metrics.
 fn metrics_rules(workers: &Workers, references: &mut References<'_>, findings: &mut Findings) -> Option<String> {
-    let entry = match workers.metrics.as_ref().filter(|_| workers.runtime == Runtime::Java)? {
+    let entry = match workers.metrics.as_ref()? {
         Metrics::Reporter { .. } => return None,
+        // An empty map only used to switch the metrics on.
+        Metrics::InlineExporter(rules) if workers.runtime == Runtime::Native && *rules == json!({}) => return None,
         Metrics::InlineExporter(rules) => return Some(rules.to_string()),
         Metrics::Exporter(entry) => entry,
     };

@@ -4,6 +4,7 @@
 //! sends the partition through recovery, so that a problem in one partition holds no memory that the others need.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ottla_client::relay::{Burst, Found, Position, Relay, Route};
@@ -82,6 +83,7 @@ struct Meters {
     age: MeterId,
     latency: MeterId,
     lag: MeterId,
+    queued: Arc<AtomicU64>,
 }
 
 impl Meters {
@@ -91,9 +93,9 @@ impl Meters {
         let mut labels = Vec::from(labels.map(|(label, value)| (label, value.to_owned())));
         labels.push(partition.clone());
         let meter = |name, unit| context.report.meter(name, unit, labels.clone());
-        // Strimzi's dashboard selects the lag by the client id of Java's consumer, which JMX puts in quotes.
+        // Strimzi's dashboard selects the lag by the client id of Java's consumer.
         let connector = context.config.get("name").map_or("", String::as_str);
-        let client_id = format!("\"{}->{}|{connector}|replication-consumer\"", policy.source, policy.target);
+        let client_id = format!("{}->{}|{connector}|replication-consumer", policy.source, policy.target);
         let consumer = vec![("clientid", client_id), ("topic", source.0.clone()), partition];
         Meters {
             records: meter("kafka_connect_mirror_mirrorsourceconnector_record", Unit::Count),
@@ -101,6 +103,7 @@ impl Meters {
             age: meter("kafka_connect_mirror_mirrorsourceconnector_record_age", Unit::Millis),
             latency: meter("kafka_connect_mirror_mirrorsourceconnector_replication_latency", Unit::Millis),
             lag: context.report.meter("kafka_consumer_fetch_manager_records_lag", Unit::Gauge, consumer),
+            queued: context.report.queue(),
         }
     }
 }
@@ -266,6 +269,7 @@ impl Partition {
             }
             Ok(true)
         });
+        self.meters.queued.store(copier.queued_records(), Ordering::Relaxed);
         if let Some(end) = fetched.end {
             context.report.measure(self.meters.lag, (end.0 - copier.fetch_offset().0).max(0) as f64);
         }
@@ -279,6 +283,7 @@ impl Partition {
                 self.source.resolve(context);
             }
             Err(error) => {
+                context.report.on_record_failure();
                 let (attempt, offset) = (&self.source.attempt, copier.fetch_offset());
                 let remedy = match error {
                     CopyError::Read(BatchError::Legacy { .. }) => "use the Java runtime for such old records",
@@ -340,6 +345,7 @@ impl Partition {
     fn acknowledge(&mut self, context: &Context, offset: Offset) {
         let State::Copying(copier) = &mut self.state else { return };
         let batch = copier.acknowledge(offset);
+        self.meters.queued.fetch_sub(batch.count as u64, Ordering::Relaxed);
         let run = copier.cursor().run;
         if !std::mem::replace(&mut self.has_written, true) {
             self.syncs[0] = Some((batch.sources[0].0, offset));
@@ -390,6 +396,7 @@ impl Partition {
              {bytes} on source topic {}, whose configuration is mirrored, or in the target's brokers",
             self.source.name.0
         );
+        context.report.on_record_failure();
         self.target.report(context, Failure::lasting(text));
         self.recover(Reason::Uncertain, PROBLEM_PAUSE);
     }
@@ -404,6 +411,7 @@ impl Partition {
     }
 
     fn wait(&mut self, stored: Stored, reason: Reason, pause_min: Duration) {
+        self.meters.queued.store(0, Ordering::Relaxed);
         let pause = RECOVERY_PAUSE_STEP.saturating_mul(self.recoveries).clamp(pause_min, PROBLEM_PAUSE);
         self.recoveries = self.recoveries.saturating_add(1);
         self.state = State::Waiting(stored, reason, Instant::now() + pause);

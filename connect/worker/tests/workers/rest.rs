@@ -58,6 +58,17 @@ fn a_connector_is_paused_stopped_rewound_and_deleted() {
     );
     let metric = r#"kafka_connect_worker_connector_running_task_count{connector="\"a->b\""} 1"#;
     eventually(|| http::get(&worker.metrics, "/metrics").unwrap(), |page| page.contains(metric));
+    let value = |page: &str, name: &str| {
+        let line = page.lines().find(|line| line.starts_with(name) && line.contains("a->b-0"));
+        line.and_then(|line| line.rsplit(' ').next()?.parse::<u64>().ok())
+    };
+    for name in
+        ["kafka_consumer_incoming_byte_total", "kafka_producer_outgoing_byte_total", "kafka_producer_connection_count"]
+    {
+        eventually(|| http::get(&worker.metrics, "/metrics").unwrap(), |page| Some(0) < value(page, name));
+    }
+    let metric = r#"_source_record_active_count{connector="\"a->b\"",task="0"} 0"#;
+    eventually(|| http::get(&worker.metrics, "/metrics").unwrap(), |page| page.contains(metric));
 
     worker.expect(202, "PUT", "/pause", NONE);
     worker.await_states(&["PAUSED"; 2]);

@@ -73,8 +73,11 @@ pub(super) fn of(workers: &Workers) -> Properties {
     } else if let Some(metrics) = &workers.metrics {
         set(&mut all, REPORTER_LISTENER, format!("http://:{METRICS_PORT}"));
         // The class selects the names of the series.
-        if matches!(metrics, Metrics::Reporter { .. }) {
+        if let Metrics::Reporter { allow_list } = metrics {
             add_to_list(&mut all, "metric.reporters", REPORTER);
+            if !allow_list.is_empty() {
+                set(&mut all, "prometheus.metrics.reporter.allowlist", allow_list.join(","));
+            }
         }
     }
     if workers.has_tracing {

@@ -45,7 +45,7 @@ pub enum Logging {
     External(ConfigMapEntry),
 }
 
-/// How workers serve metrics. The native runtime serves the same series for all variants.
+/// How workers serve metrics.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Metrics {
     /// Through the JMX exporter, with its configuration in a ConfigMap.
