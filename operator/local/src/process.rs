@@ -396,6 +396,9 @@ fn write_node_files(folder: &Path, node: &WantedNode, rack: Option<&str>) -> std
     if let Some(rack) = rack {
         files::write(&folder.join("rack"), rack.as_bytes())?;
     }
+    if let Some(rules) = &node.metrics_rules {
+        files::write(&folder.join(ottla_plan::metrics::RULES_FILE), rules.as_bytes())?;
+    }
     files::write(&folder.join("server.properties"), node.configuration.as_bytes())
 }
 

@@ -11,14 +11,15 @@ use kube::runtime::controller::{Action, Config, Controller};
 use kube::runtime::{reflector, watcher};
 use ottla_crds::resource::{Marker, OfKafka};
 use ottla_crds::{CustomResource, KafkaAccess, Kind};
+use ottla_plan::REFUSED;
 use ottla_plan::binding::{Binding, ObservedBinding, Reference, binding_failed};
-use ottla_plan::{REFUSED, names};
 use serde_json::Value;
 
 use crate::compact::{CompactAccess, CompactKafka};
 use crate::context::{Context, now};
 use crate::dependents::Trigger;
 use crate::error::{Attempt, Error};
+use crate::metrics::Present;
 use crate::settings::Scope;
 use crate::watched::Failures;
 use crate::{apply, discovery, kubernetes, observe, report, wake};
@@ -40,10 +41,7 @@ pub(crate) async fn run(
     let (store, writer) = reflector::store::<CompactAccess>();
     context.metrics.count(Kind::KafkaAccess, {
         let store = store.clone();
-        let counted = |access: &Arc<CompactAccess>| {
-            (access.namespace().to_owned(), access.annotation(names::PAUSE) == Some("true"))
-        };
-        move || store.state().iter().map(counted).collect()
+        move || store.state().iter().map(|access| Present::of(access)).collect()
     });
     let events = watcher(kubernetes::resources(&context.watch_client, namespace), watcher::Config::default());
     let (trigger, triggered) = mpsc::unbounded();
@@ -122,7 +120,7 @@ impl Bindings {
         }
         let plan = binding.plan(access, &observed, now());
         for action in &plan.actions {
-            tracing::info!(access = %format_args!("{}/{}", access.namespace(), access.name()), "{action}");
+            tracing::info!(resource = %format_args!("KafkaAccess {}/{}", access.namespace(), access.name()), "{action}");
             let seen = observed.secrets.iter().find(|secret| secret.key == action.target());
             apply::secret(&self.context, access.namespace(), action, seen).await?;
         }

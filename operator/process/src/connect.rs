@@ -40,6 +40,7 @@ use crate::compact::CompactAny;
 use crate::context::Context;
 use crate::error::Error;
 use crate::observe;
+use crate::metrics::Present;
 use crate::owner::{Reference, reference};
 use crate::watched::Watched;
 
@@ -134,12 +135,14 @@ impl<'a> Connect<'a> {
         let resources = Arc::clone(&self.resources);
         self.context.metrics.count(kind, move || {
             let resources = resources.lock().unwrap_or_else(PoisonError::into_inner);
-            let is_paused = |resource: &CompactAny| resource.0.annotation(names::PAUSE) == Some("true");
-            resources.of_kind(kind).map(|(id, resource)| (id.namespace.clone(), is_paused(resource))).collect()
+            resources.of_kind(kind).map(|(_, resource)| Present::of(&resource.0)).collect()
         });
     }
 
     fn on_change(&self, Change { id, versions }: &Change) {
+        if let Some(latest) = versions.last() {
+            self.context.metrics.on_watched(id.kind, &latest.0);
+        }
         if id.kind == Kind::KafkaConnector {
             // If the label has changed, one cluster loses the connector and another gets it.
             for version in versions {

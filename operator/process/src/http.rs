@@ -27,7 +27,7 @@ use crate::metrics::Metrics;
 const CONNECTIONS_MAX: usize = 32;
 /// A connection that sends no request within this time is closed.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
-const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+const METRICS_TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// Whether the process is ready: reconciling, or on standby.
 #[derive(Clone, Debug, Default)]
@@ -101,7 +101,7 @@ fn answer(path: &str, metrics: &Metrics, readiness: &Readiness) -> Response<Full
             true => (StatusCode::OK, "text/plain", "ready\n".to_owned()),
             false => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", "not ready\n".to_owned()),
         },
-        "/metrics" => (StatusCode::OK, OPEN_METRICS, metrics.text()),
+        "/metrics" => (StatusCode::OK, METRICS_TEXT, metrics.text()),
         _ => (StatusCode::NOT_FOUND, "text/plain", "/healthy, /ready, /metrics\n".to_owned()),
     };
     let mut response = Response::new(Full::new(Bytes::from(body)));

@@ -1,153 +1,156 @@
 //! The operator's metrics, under the names that Strimzi's dashboards and alerts use.
 //!
-//! Counters are updated as reconciliations finish. Resources are counted at each scrape.
+//! Counters are updated as reconciliations finish (`reconciliations`). Resources are counted at each scrape (`resources`).
 
-use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
+mod reconciliations;
+mod resources;
 
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use kube::Resource;
 use ottla_crds::Kind;
-use prometheus_client::encoding::EncodeLabelSet;
-use prometheus_client::metrics::counter::Counter;
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
-use prometheus_client::metrics::histogram::Histogram;
-use prometheus_client::registry::{Registry, Unit};
+use ottla_metrics::table::Process;
+use ottla_metrics::{Page, Spelling};
+use ottla_pki::Role;
+use ottla_vocabulary::Timestamp;
 
-/// Upper bounds in seconds. A settled cluster takes a tenth of a second, a new one a few seconds, and a stuck one the
-/// whole timeout.
-const BUCKETS: [f64; 8] = [0.01, 0.05, 0.1, 0.5, 1.0, 5.0, 30.0, 300.0];
+use self::reconciliations::Reconciliations;
+pub(crate) use self::resources::Present;
+use crate::clusters::Key;
 
-/// The labels of all metrics.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Labels {
-    kind: &'static str,
-    namespace: String,
-}
-
-/// An existing resource: its namespace, and whether it is paused.
-pub(crate) type Present = (String, bool);
 type Census = Box<dyn Fn() -> Vec<Present> + Send>;
+type Collector = Box<dyn Fn(&mut Page) + Send>;
 
 /// The operator's metrics.
+#[derive(Default)]
 pub(crate) struct Metrics {
-    registry: Registry,
-    total: Family<Labels, Counter>,
-    successful: Family<Labels, Counter>,
-    failed: Family<Labels, Counter>,
-    restarts: Family<Labels, Counter>,
-    auto_restarts: Family<Labels, Counter>,
-    seconds: Family<Labels, Histogram>,
-    resources: Family<Labels, Gauge>,
-    paused: Family<Labels, Gauge>,
+    reconciliations: Mutex<Reconciliations>,
+    /// The counters of restarts, by their name, kind and namespace.
+    restarts: Mutex<BTreeMap<(&'static str, &'static str, String), u64>>,
+    expiries: Mutex<BTreeMap<Key, Vec<(Role, Timestamp)>>>,
     censuses: Mutex<Vec<(Kind, Census)>>,
+    collectors: Mutex<Vec<Collector>>,
 }
 
 impl Metrics {
-    /// Creates and registers all metrics.
+    /// Creates the metrics.
     pub(crate) fn new() -> Metrics {
-        let mut metrics = Metrics {
-            registry: Registry::default(),
-            total: Family::default(),
-            successful: Family::default(),
-            failed: Family::default(),
-            restarts: Family::default(),
-            auto_restarts: Family::default(),
-            seconds: Family::new_with_constructor(|| Histogram::new(BUCKETS)),
-            resources: Family::default(),
-            paused: Family::default(),
-            censuses: Mutex::default(),
-        };
-        let registry = metrics.registry.sub_registry_with_prefix("strimzi");
-        registry.register("reconciliations", "Finished reconciliations", metrics.total.clone());
-        registry.register("reconciliations_successful", "Successful reconciliations", metrics.successful.clone());
-        registry.register("reconciliations_failed", "Failed reconciliations", metrics.failed.clone());
-        let what = "How long reconciliations take";
-        registry.register_with_unit("reconciliations_duration", what, Unit::Seconds, metrics.seconds.clone());
-        registry.register("resources", "Existing custom resources", metrics.resources.clone());
-        registry.register("resources_paused", "Custom resources that are paused", metrics.paused.clone());
-        registry.register("auto_restarts", "Automatic restarts of connectors", metrics.auto_restarts.clone());
-        let ours = metrics.registry.sub_registry_with_prefix("ottla");
-        ours.register("pod_restarts", "Pods that the operator has restarted", metrics.restarts.clone());
-        metrics
+        Metrics::default()
     }
 
-    /// Counts a reconciliation.
-    pub(crate) fn reconciled(&self, kind: Kind, namespace: &str, took: Duration, is_done: bool) {
-        let labels = Labels { kind: kind.name(), namespace: namespace.to_owned() };
-        self.total.get_or_create(&labels).inc();
-        // Create both series, so that an alert on failures has a zero to rise from.
-        self.successful.get_or_create(&labels).inc_by(u64::from(is_done));
-        self.failed.get_or_create(&labels).inc_by(u64::from(!is_done));
-        self.seconds.get_or_create(&labels).observe(took.as_secs_f64());
+    /// Notes a resource that a watch has delivered, which may have a new spec.
+    pub(crate) fn on_watched(&self, kind: Kind, resource: &impl Resource) {
+        let meta = resource.meta();
+        let id = (kind, meta.namespace.as_deref().unwrap_or_default(), meta.name.as_deref().unwrap_or_default());
+        lock(&self.reconciliations).on_watched(id, meta.generation, Instant::now());
+    }
+
+    /// Counts a reconciliation. `interval` is the time between two full reconciliations.
+    pub(crate) fn reconciled(&self, id: (Kind, &str, &str), took: Duration, is_done: bool, interval: Duration) {
+        lock(&self.reconciliations).on_finished(id, (took, is_done), interval, Instant::now());
     }
 
     /// Counts a restarted pod of a cluster.
     pub(crate) fn restarted(&self, kind: Kind, namespace: &str) {
-        let labels = Labels { kind: kind.name(), namespace: namespace.to_owned() };
-        self.restarts.get_or_create(&labels).inc();
+        *lock(&self.restarts).entry(("ottla_pod_restarts_total", kind.name(), namespace.to_owned())).or_default() += 1;
     }
 
     /// Counts automatic restarts of connectors. A count of 0 creates the series.
     pub(crate) fn auto_restarted(&self, kind: Kind, namespace: &str, count: u32) {
-        let labels = Labels { kind: kind.name(), namespace: namespace.to_owned() };
-        self.auto_restarts.get_or_create(&labels).inc_by(count.into());
+        let series = ("strimzi_auto_restarts_total", kind.name(), namespace.to_owned());
+        *lock(&self.restarts).entry(series).or_default() += u64::from(count);
+    }
+
+    /// Replaces the expiry times of a cluster's CAs.
+    pub(crate) fn set_expiries(&self, namespace: &str, cluster: &str, expiries: Vec<(Role, Timestamp)>) {
+        let (mut all, key) = (lock(&self.expiries), (namespace.to_owned(), cluster.to_owned()));
+        if expiries.is_empty() {
+            all.remove(&key);
+        } else {
+            all.insert(key, expiries);
+        }
     }
 
     /// Registers a function that lists the resources of a kind at each scrape.
     pub(crate) fn count(&self, kind: Kind, census: impl Fn() -> Vec<Present> + Send + 'static) {
-        self.censuses.lock().unwrap_or_else(PoisonError::into_inner).push((kind, Box::new(census)));
+        lock(&self.censuses).push((kind, Box::new(census)));
     }
 
-    /// Renders all metrics as OpenMetrics text.
+    /// Registers a function that adds metrics at each scrape.
+    pub(crate) fn collect(&self, collector: impl Fn(&mut Page) + Send + 'static) {
+        lock(&self.collectors).push(Box::new(collector));
+    }
+
+    /// Renders all metrics in Prometheus' text format.
     pub(crate) fn text(&self) -> String {
-        self.resources.clear();
-        self.paused.clear();
-        for (kind, census) in &*self.censuses.lock().unwrap_or_else(PoisonError::into_inner) {
-            for (namespace, is_paused) in census() {
-                let labels = Labels { kind: kind.name(), namespace };
-                self.resources.get_or_create(&labels).inc();
-                self.paused.get_or_create(&labels).inc_by(i64::from(is_paused));
+        let mut page = Page::new(Process::Operator, Spelling::Default);
+        lock(&self.reconciliations).render(&mut page, Instant::now());
+        for ((name, kind, namespace), count) in &*lock(&self.restarts) {
+            page.add(name, &[kind, namespace], *count);
+        }
+        for ((namespace, cluster), expiries) in &*lock(&self.expiries) {
+            for (role, at) in expiries {
+                let authority = if *role == Role::Cluster { "cluster-ca" } else { "clients-ca" };
+                page.add("strimzi_certificate_expiration_timestamp_ms", &[cluster, authority, namespace], at.0);
             }
         }
-        let mut text = String::new();
-        // Writing to a string cannot fail.
-        let _ = prometheus_client::encoding::text::encode(&mut text, &self.registry);
-        text
+        for (kind, census) in &*lock(&self.censuses) {
+            resources::render(&mut page, *kind, &census());
+        }
+        lock(&self.collectors).iter().for_each(|collector| collector(&mut page));
+        page.add_process();
+        page.finish()
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::compact::CompactKafka;
 
     #[test]
-    fn the_documented_metrics_exist() {
+    fn names_are_those_that_dashboards_and_alerts_ask_for() {
         let metrics = Metrics::new();
-        metrics.count(Kind::Kafka, || vec![("a".to_owned(), false)]);
-        metrics.reconciled(Kind::Kafka, "a", Duration::ZERO, true);
+        metrics.count(Kind::Kafka, || {
+            let ready = json!([{"type": "Ready", "status": "True"}, {"type": "Warning", "status": "True", "reason": "DeprecatedFields"}]);
+            let paused = json!({"strimzi.io/pause-reconciliation": "true"});
+            let resources = [
+                json!({"metadata": {"namespace": "a", "name": "fine"}, "status": {"conditions": ready}}),
+                json!({"metadata": {"namespace": "a", "name": "odd"}, "status": {"conditions": 7}}),
+                json!({"metadata": {"namespace": "a", "name": "paused", "annotations": paused}}),
+            ];
+            resources.map(|body| Present::of(&serde_json::from_value::<CompactKafka>(body).unwrap())).into()
+        });
+        metrics.reconciled((Kind::Kafka, "a", "odd"), Duration::from_millis(20), false, Duration::from_secs(120));
         metrics.restarted(Kind::Kafka, "a");
-        metrics.auto_restarted(Kind::KafkaConnector, "a", 1);
-        let text = metrics.text();
-        let mut missing = ottla_harness::pages::metric_names("Operator metrics").unwrap();
-        missing.retain(|name| !text.contains(&format!("\n{name}{{")) && !text.contains(&format!("# TYPE {name} ")));
-        assert!(missing.is_empty(), "{missing:?}");
-    }
-
-    #[test]
-    fn names_are_those_that_dashboards_ask_for() {
-        let metrics = Metrics::new();
-        metrics.count(Kind::KafkaTopic, || vec![("a".to_owned(), true), ("a".to_owned(), false)]);
-        metrics.reconciled(Kind::Kafka, "a", Duration::from_millis(20), false);
+        metrics.auto_restarted(Kind::KafkaConnector, "a", 0);
+        metrics.set_expiries("a", "fine", vec![(Role::Clients, Timestamp(5))]);
         let text = metrics.text();
         for line in [
-            "strimzi_reconciliations_total{kind=\"Kafka\",namespace=\"a\"} 1",
-            "strimzi_reconciliations_failed_total{kind=\"Kafka\",namespace=\"a\"} 1",
-            "strimzi_reconciliations_successful_total{kind=\"Kafka\",namespace=\"a\"} 0",
-            "strimzi_reconciliations_duration_seconds_count{kind=\"Kafka\",namespace=\"a\"} 1",
-            "strimzi_resources{kind=\"KafkaTopic\",namespace=\"a\"} 2",
-            "strimzi_resources_paused{kind=\"KafkaTopic\",namespace=\"a\"} 1",
+            r#"strimzi_reconciliations_total{kind="Kafka",namespace="a"} 1"#,
+            r#"strimzi_reconciliations_failed_total{kind="Kafka",namespace="a"} 1"#,
+            r#"strimzi_reconciliations_successful_total{kind="Kafka",namespace="a"} 0"#,
+            r#"strimzi_reconciliations_duration_seconds_bucket{kind="Kafka",namespace="a",le="0.05"} 1"#,
+            r#"strimzi_resources{kind="Kafka",namespace="a"} 3"#,
+            r#"strimzi_resources_paused{kind="Kafka",namespace="a"} 1"#,
+            r#"ottla_resources_not_ready{kind="Kafka",namespace="a"} 1"#,
+            r#"ottla_resource_ready{kind="Kafka",resource_namespace="a",name="odd"} 0"#,
+            r#"strimzi_kafka_resource_info{name="fine",exported_namespace="a",ready="True",warnings="True",deprecated="Warning"} 1"#,
+            r#"strimzi_certificate_expiration_timestamp_ms{cluster="fine",type="clients-ca",resource_namespace="a"} 5"#,
+            r#"strimzi_auto_restarts_total{kind="KafkaConnector",namespace="a"} 0"#,
+            r#"ottla_pod_restarts_total{kind="Kafka",namespace="a"} 1"#,
         ] {
             assert!(text.lines().any(|present| present == line), "{line} is missing:\n{text}");
         }
+        metrics.set_expiries("a", "fine", Vec::new());
+        assert!(!metrics.text().contains("expiration"));
     }
 }

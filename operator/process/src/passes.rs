@@ -11,6 +11,7 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt, TryStreamExt};
 use kube::runtime::watcher::Event;
 use kube::runtime::{WatchStreamExt, watcher};
+use ottla_crds::Kind;
 use ottla_crds::resource::Marker;
 use tokio::time::{Instant, sleep_until};
 
@@ -18,6 +19,7 @@ use crate::clusters::{Clusters, Key, Link};
 use crate::compact::CompactResource;
 use crate::context::Context;
 use crate::members::{Batch, Done, Members};
+use crate::metrics::Present;
 use crate::{kubernetes, wake};
 
 /// How long to sleep when nothing is due. Any event ends the sleep early.
@@ -51,7 +53,7 @@ pub(crate) fn count<K: Marker, M: Default + Send + 'static>(context: &Context, m
     context.metrics.count(K::KIND, move || {
         let members = lock(&members);
         let ours = members.iter().filter(|resource| resource.cluster().is_some());
-        ours.map(|resource| (resource.namespace().to_owned(), resource.is_paused())).collect()
+        ours.map(Present::of).collect()
     });
 }
 
@@ -68,6 +70,7 @@ pub(crate) async fn run<C: Reconciler>(
     let events = wake::log_errors(watcher(api, watcher::Config::default()).default_backoff());
     let events = events.inspect_ok(|event| {
         if let Event::Apply(resource) | Event::InitApply(resource) | Event::Delete(resource) = event {
+            context.metrics.on_watched(C::Kind::KIND, resource);
             context.dependents.wake(C::Kind::KIND, resource.namespace(), resource.name());
         }
     });
@@ -86,7 +89,9 @@ pub(crate) async fn run<C: Reconciler>(
                 context.gone(C::Kind::KIND, gone.namespace(), gone.name());
             }
             let served = if batch.link.is_some() { batch.members.len() } else { 0 };
-            passes.push(reconciler.pass(batch).inspect(move |done| {
+            let levels = batch.link.as_ref().map(|link| link.log_levels).unwrap_or_default();
+            let level = if C::Kind::KIND == Kind::KafkaUser { levels.users } else { levels.topics };
+            let pass = reconciler.pass(batch).inspect(move |done| {
                 tracing::debug!(
                     kind = C::Kind::NAME,
                     namespace = done.key.0,
@@ -94,7 +99,8 @@ pub(crate) async fn run<C: Reconciler>(
                     served,
                     "finished a batch"
                 );
-            }));
+            });
+            passes.push(ottla_logging::at_level(level, pass));
         }
         let next = { lock(members).next() };
         tokio::select! {

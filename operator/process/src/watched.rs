@@ -39,7 +39,7 @@ const SECRET_TTL_MAX: Duration = Duration::from_secs(100);
 
 /// The cached clusters of one namespace, or of all.
 pub(crate) struct Watched {
-    pools: Store<CompactPool>,
+    pub(crate) pools: Store<CompactPool>,
     objects: Vec<(ObjectKind, Store<CompactObject>)>,
     failures: Failures,
     /// How long Secrets and routes are cached. This is shorter than the full reconciliation interval, so each full

@@ -60,6 +60,7 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         _ => names::NO_INITIAL_CONTROLLERS.to_owned(),
     };
     data.insert(names::QUORUM_KEY.to_owned(), quorum);
+    data.extend(cluster.metrics.rules.clone().map(|rules| (crate::metrics::RULES_FILE.to_owned(), rules)));
     let map = ConfigMap {
         metadata: metadata(cluster, &names::pool_config(&cluster.name, &pool.name), &labels, &template),
         data: Some(data),

@@ -27,6 +27,9 @@ pub struct WantedNode {
     pub stateful_set: String,
     /// Its `server.properties`.
     pub configuration: String,
+    /// The rules that name its metrics, for the file [`crate::metrics::RULES_FILE`] beside that one.
+    #[serde(default)]
+    pub metrics_rules: Option<String>,
     /// Its key and trusted certificates, by file name.
     pub certificates: BTreeMap<String, ByteString>,
     /// The directory in which the configuration expects them.
@@ -129,6 +132,7 @@ fn wanted(cluster: &Cluster, pool: &Pool, node: &Node, objects: &[Object], world
         cluster: cluster.name.clone(),
         stateful_set: names::pool(&cluster.name, &pool.name),
         configuration: config[&file].as_str()?.to_owned(),
+        metrics_rules: cluster.metrics.rules.clone(),
         certificates,
         certificates_folder: cluster.platform.certificates(&node.pod),
         format: format.into(),

@@ -32,10 +32,10 @@ fn levels_reach_the_nodes_without_a_restart() {
 fn an_external_file_is_followed_and_a_missing_one_only_warns() {
     let (mut namespace, plain) = built(&smallest());
     let reference = json!({"type": "external", "valueFrom": {"configMapKeyRef": {"name": "mine", "key": "log4j"}}});
-    let kafka = with(&plain, "/kafka/logging", reference);
-    let plan = namespace.plan(&kafka, &[]);
+    let mut kafka = with(&plain, "/kafka/logging", reference);
+    let plan = namespace.converge(&mut kafka, &mut []).pop().unwrap();
     assert!(settings(&plan).is_empty() && plan.is_settled());
-    assert!(messages(&plan.status).concat().contains("spec.kafka.logging: ConfigMap mine does not exist; create it"));
+    assert!(messages(&plan.status).join("; ").contains("spec.kafka.logging: ConfigMap mine does not exist; create it"));
 
     let file = "log4j.rootLogger=DEBUG, C\nlog4j.appender.C.layout=net.logstash.log4j.JSONEventLayoutV1";
     let body = json!({"metadata": {"name": "mine"}, "data": {"log4j": file}});

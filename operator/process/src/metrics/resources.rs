@@ -1,0 +1,107 @@
+//! The number and the state of custom resources.
+//!
+//! The series `strimzi_*_resource_info` are those that Strimzi's example configures in kube-state-metrics, with the labels
+//! that its alerts query. So these alerts work without that program.
+
+use std::collections::BTreeMap;
+
+use ottla_crds::Kind;
+use ottla_crds::resource::Marker;
+use ottla_metrics::Page;
+use ottla_plan::names;
+use serde::Deserialize;
+
+use crate::compact::CompactResource;
+
+/// The annotation that makes a KafkaRebalance a template.
+const TEMPLATE: &str = "strimzi.io/rebalance-template";
+
+/// An existing resource.
+pub(crate) struct Present {
+    namespace: String,
+    name: String,
+    is_paused: bool,
+    is_template: bool,
+    conditions: Vec<Condition>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Status {
+    conditions: Vec<Condition>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Condition {
+    r#type: String,
+    status: String,
+    reason: String,
+}
+
+impl Present {
+    /// Reads the state of a resource.
+    pub(crate) fn of<K: Marker>(resource: &CompactResource<K>) -> Present {
+        let status = resource.status_text().and_then(|text| serde_json::from_str::<Status>(text).ok());
+        Present {
+            namespace: resource.namespace().to_owned(),
+            name: resource.name().to_owned(),
+            is_paused: resource.is_paused() || resource.annotation(names::PAUSE) == Some("true"),
+            is_template: resource.annotation(TEMPLATE) == Some("true"),
+            conditions: status.unwrap_or_default().conditions,
+        }
+    }
+
+    /// Returns the status of a condition; empty if the resource lacks it.
+    fn status(&self, wanted: &str) -> &str {
+        self.conditions.iter().find(|condition| condition.r#type == wanted).map_or("", |condition| &condition.status)
+    }
+}
+
+pub(super) fn render(page: &mut Page, kind: Kind, resources: &[Present]) {
+    // A pool has no condition Ready, and a rebalance has it only once it is over.
+    let has_readiness = !matches!(kind, Kind::KafkaNodePool | Kind::KafkaRebalance);
+    let mut counts = BTreeMap::<&str, [u64; 3]>::new();
+    for resource in resources {
+        let is_ready = resource.status("Ready") == "True";
+        let [all, paused, not_ready] = counts.entry(&resource.namespace).or_default();
+        *all += 1;
+        *paused += u64::from(resource.is_paused);
+        *not_ready += u64::from(!resource.is_paused && !is_ready);
+        if has_readiness && !resource.is_paused && !matches!(kind, Kind::KafkaTopic | Kind::KafkaUser) {
+            page.add("ottla_resource_ready", &[kind.name(), &resource.namespace, &resource.name], is_ready);
+        }
+        render_info(page, kind, resource);
+    }
+    for (namespace, [all, paused, not_ready]) in counts {
+        page.add("strimzi_resources", &[kind.name(), namespace], all);
+        page.add("strimzi_resources_paused", &[kind.name(), namespace], paused);
+        if has_readiness {
+            page.add("ottla_resources_not_ready", &[kind.name(), namespace], not_ready);
+        }
+    }
+}
+
+fn render_info(page: &mut Page, kind: Kind, resource: &Present) {
+    let name = match kind {
+        Kind::Kafka => "strimzi_kafka_resource_info",
+        Kind::KafkaNodePool => "strimzi_kafka_node_pool_resource_info",
+        Kind::KafkaTopic => "strimzi_kafka_topic_resource_info",
+        Kind::KafkaUser => "strimzi_kafka_user_resource_info",
+        Kind::KafkaConnect => "strimzi_kafka_connect_resource_info",
+        Kind::KafkaConnector => "strimzi_kafka_connector_resource_info",
+        Kind::KafkaMirrorMaker2 => "strimzi_kafka_mm2_resource_info",
+        Kind::KafkaAccess => "strimzi_kafka_access_resource_info",
+        Kind::KafkaRebalance => "strimzi_kafka_rebalance_resource_info",
+        _ => return,
+    };
+    let deprecated = resource.conditions.iter().find(|condition| condition.reason == "DeprecatedFields");
+    let deprecated = deprecated.map_or("", |condition| &condition.r#type);
+    let mut labels =
+        vec![&*resource.name, &resource.namespace, resource.status("Ready"), resource.status("Warning"), deprecated];
+    if kind == Kind::KafkaRebalance {
+        let template = if resource.is_template { "true" } else { "" };
+        labels.extend([resource.status("ProposalReady"), resource.status("Rebalancing"), template]);
+    }
+    page.add(name, &labels, 1);
+}
