@@ -87,6 +87,7 @@ fn is_batch_due(progress: &Progress, now_ms: i64) -> bool {
 
 /// Plans, starts the next batch, and returns the status.
 fn advance(world: &World, request: &Request, now_ms: i64, step: &mut Step) -> Status {
+    let world: &World = &step.progress.restore_loads(world);
     let progress = &mut step.progress;
     let Plan { mut moves, mut obstacles, report } = plan_with(world, request, None, &pauses(progress, now_ms));
     obstacles.retain(|obstacle| match obstacle {

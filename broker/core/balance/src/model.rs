@@ -1,7 +1,7 @@
 //! The planner's working copy of a cluster: indexes in place of names, and running totals for every broker and disk.
 //!
 //! [`Model::assign`] is the only way to change it. `build` fills it from a world, `law` says which changes are legal,
-//! and `bands` measures how far it is from balance.
+//! and `bands` measures how far it is from balance. The functions of the search's inner loop are marked `inline`.
 
 mod bands;
 mod build;
@@ -37,6 +37,8 @@ pub(crate) struct Model<'a> {
     /// For each tracked topic and each broker, how many more replicas of the topic the broker may have.
     topic_room: Vec<i32>,
     topic_count: usize,
+    /// For each limit of replicas per rack, from 0 on, how many replicas of a partition the members can hold.
+    rack_room: Vec<usize>,
     /// For each dimension, 1 divided by the mean share.
     pub(crate) unit: Vector,
     /// The price of all planned changes.
@@ -126,18 +128,21 @@ pub(crate) struct Dice(pub(crate) u64);
 
 impl Model<'_> {
     /// Returns the planned replicas of a partition.
+    #[inline]
     pub(crate) fn slots(&self, part: usize) -> &[Slot] {
         let Part { offset, count, .. } = self.parts[part];
         &self.slots[offset as usize..][..count as usize]
     }
 
     /// Returns the replicas that a partition had before planning.
+    #[inline]
     pub(crate) fn homes(&self, part: usize) -> &[Slot] {
         let Part { offset, home_count, .. } = self.parts[part];
         &self.homes[offset as usize..][..home_count as usize]
     }
 
     /// Returns the replica that a broker had before planning.
+    #[inline]
     pub(crate) fn home(&self, part: usize, node: usize) -> Option<Slot> {
         self.homes(part).iter().copied().find(|home| home.node() == node)
     }
@@ -153,11 +158,13 @@ impl Model<'_> {
     }
 
     /// Returns the position of a broker among the planned replicas.
+    #[inline]
     pub(crate) fn position(&self, part: usize, node: usize) -> Option<usize> {
         self.slots(part).iter().position(|slot| slot.node() == node)
     }
 
     /// Returns the load of one replica.
+    #[inline]
     pub(crate) fn load_of(&self, part: usize, slot: Slot, leads: bool) -> Vector {
         let Part { leading, follower_cpu, .. } = &self.parts[part];
         let mut load = if leads { *leading } else { [0.0; Dimension::ALL.len()] };
@@ -171,11 +178,13 @@ impl Model<'_> {
     }
 
     /// Returns the price of having a replica on a broker.
+    #[inline]
     pub(crate) fn copy_price(&self, part: usize, slot: Slot) -> f64 {
         if self.home(part, slot.node()).is_some() { 0.0 } else { slot.bytes as f64 + COPY_PRICE }
     }
 
     /// Returns the price of a broker leading.
+    #[inline]
     pub(crate) fn leader_price(&self, part: usize, node: usize) -> f64 {
         if self.homes(part).first().is_some_and(|first| first.node() == node) { 0.0 } else { LEADER_PRICE }
     }
@@ -254,6 +263,7 @@ impl Model<'_> {
     }
 
     /// Returns how many more replicas of a partition's topic a broker may have, if the topic is tracked.
+    #[inline]
     pub(crate) fn topic_room(&self, part: usize, node: usize) -> Option<i32> {
         self.parts[part].topic.map(|topic| self.topic_room[topic as usize * self.nodes.len() + node])
     }
@@ -302,6 +312,7 @@ impl Disk<'_> {
 
 impl Part<'_> {
     /// Returns the bytes that a new replica copies.
+    #[inline]
     pub(crate) fn bytes(&self) -> u64 {
         self.leading[Dimension::Disk as usize] as u64
     }
@@ -315,14 +326,17 @@ impl Part<'_> {
 }
 
 impl Slot {
+    #[inline]
     pub(crate) fn new(node: usize, disk: usize, bytes: u64) -> Slot {
         Slot { node: node as u32, disk: disk as u32, bytes }
     }
 
+    #[inline]
     pub(crate) fn node(self) -> usize {
         self.node as usize
     }
 
+    #[inline]
     pub(crate) fn disk(self) -> usize {
         self.disk as usize
     }

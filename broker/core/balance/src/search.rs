@@ -6,19 +6,23 @@
 
 mod refine;
 
-use crate::model::{COPY_PRICE, LEADER_PRICE, Measure, Model, Slot, Vector, WEIGHTS};
+use crate::model::{COPY_PRICE, Dice, LEADER_PRICE, Measure, Model, Slot, Vector, WEIGHTS};
 use crate::{Dimension, Mode};
 
-/// The trials that a descent may use for each replica. Real clusters need a fraction of it.
-const TRIALS_PER_REPLICA: u64 = 150;
+/// The trials that a descent may use for each replica. A plan that runs out is valid, and the next one goes on.
+const TRIALS_PER_REPLICA: u64 = 15;
 /// The trials that a descent may use in any cluster.
 const TRIALS_MIN: u64 = 1_000_000;
-/// A visit stops looking at more brokers after this many trials, if it has found a change.
-const VISIT_TRIALS: u64 = 600;
+/// A visit tries this many replicas for each other broker, and stops after this many trials if it has found a change.
+const VISIT_TRIALS: u64 = 256;
+/// The partitions among which a visit looks for a leader change before it looks for a copy.
+const LEADER_SAMPLE: usize = 16;
 /// The most brokers that a visit looks at, in each direction.
 const PARTNERS_MAX: usize = 16;
 /// A visit makes the best of every so many changes that it found, which spreads the cost of finding them.
-const CHANGES_PER_PICK: usize = 12;
+const CHANGES_PER_PICK: usize = 6;
+/// The price, in average replicas, that is added to every copy in the ranking while a disk is outside its band.
+const BALLAST_REPLICAS: f64 = 4.0;
 /// The least gain for copying a whole broker's data. A perfect move for the disk alone gains 1 or 2.
 const YIELD_MIN: f64 = 0.05;
 /// Gains below this are rounding errors.
@@ -29,8 +33,8 @@ struct Search<'m, 'a> {
     model: &'m mut Model<'a>,
     /// The price of copying all replicas of an average broker.
     broker_price: f64,
-    /// The price that a leader change must be worth: an eighth of an average replica's.
-    leader_hurdle: f64,
+    /// The price of copying an average replica.
+    replica_price: f64,
     may_copy: bool,
     /// The brokers that changed since their last visit.
     is_due: Vec<bool>,
@@ -72,7 +76,7 @@ pub(crate) fn balance(model: &mut Model<'_>) {
     let may_copy = model.request.mode != Mode::Leaders;
     let mut search = Search {
         broker_price: price / members as f64,
-        leader_hurdle: price / replicas as f64 / 8.0,
+        replica_price: price / replicas as f64,
         may_copy: false,
         is_due: vec![true; model.nodes.len()],
         trials: 0,
@@ -81,8 +85,14 @@ pub(crate) fn balance(model: &mut Model<'_>) {
         journal: None,
         model,
     };
+    // Leaders go first, but get little of the work: copies shift the load that they would fine-tune.
+    let trials_max = std::mem::replace(&mut search.trials_max, TRIALS_MIN / 10 + replicas as u64);
     search.descend();
+    search.trials_max = trials_max;
     search.may_copy = may_copy;
+    if may_copy {
+        search.spread_topics();
+    }
     // A change elsewhere can open a way for a broker that was stuck.
     loop {
         search.is_due.fill(true);
@@ -112,10 +122,32 @@ impl Search<'_, '_> {
     /// Makes the best changes for one broker: of leaders if any help, because they are free, and else of replicas.
     fn visit(&mut self, node: usize) -> bool {
         let mut found = Vec::new();
-        self.find_leader_changes(node, &mut found);
+        self.find_leader_changes(node, if self.may_copy { LEADER_SAMPLE } else { usize::MAX }, &mut found);
         if found.is_empty() && self.may_copy {
             self.find_copies(node, &mut found);
+            if found.is_empty() && LEADER_SAMPLE < self.model.nodes[node].held.len() {
+                self.find_leader_changes(node, 2 * VISIT_TRIALS as usize, &mut found);
+            }
         }
+        self.apply_best(found)
+    }
+
+    /// Spreads the topics that crowd brokers. This goes first: now these copies also serve the other dimensions, and
+    /// later, with brokers at the edges of their bands, each would need a second copy in exchange.
+    fn spread_topics(&mut self) {
+        for node in 0..self.model.nodes.len() {
+            while self.trials < self.trials_max && 0 < self.model.nodes[node].topic_excess {
+                let mut found = Vec::new();
+                self.find_spreads(node, &self.partners(node, true), &mut found);
+                if !self.apply_best(found) {
+                    break;
+                }
+            }
+        }
+    }
+
+    /// Makes the best of these changes. Returns whether there were any.
+    fn apply_best(&mut self, mut found: Vec<(f64, Change)>) -> bool {
         let Some(last) = found.len().checked_sub(1).map(|last| last / CHANGES_PER_PICK) else { return false };
         let order = |a: &(f64, Change), b: &(f64, Change)| {
             b.0.total_cmp(&a.0).then_with(|| (a.1.part, a.1.from, a.1.to).cmp(&(b.1.part, b.1.from, b.1.to)))
@@ -133,14 +165,16 @@ impl Search<'_, '_> {
         true
     }
 
-    fn find_leader_changes(&mut self, node: usize, found: &mut Vec<(f64, Change)>) {
+    /// Looks for leader changes among at most `count` of a broker's partitions.
+    fn find_leader_changes(&mut self, node: usize, count: usize, found: &mut Vec<(f64, Change)>) {
         let led = [Dimension::BytesOut, Dimension::Cpu, Dimension::Leaders, Dimension::LeaderBytesIn];
         let excesses = led.map(|dimension| self.model.nodes[node].excess(dimension));
         let (gives, takes) = (excesses.iter().any(|e| 0.0 < *e), excesses.iter().any(|e| *e < 0.0));
         if !gives && !takes {
             return;
         }
-        for position in 0..self.model.nodes[node].held.len() {
+        let enough = self.trials + VISIT_TRIALS;
+        for position in self.positions(node).take(count) {
             let part = self.model.nodes[node].held[position] as usize;
             let leader = self.model.slots(part)[0].node();
             if leader != node && takes {
@@ -151,24 +185,61 @@ impl Search<'_, '_> {
                     self.consider(Change { part, from: node, to, copies: false }, found);
                 }
             }
+            if enough <= self.trials && !found.is_empty() {
+                return;
+            }
         }
     }
 
     fn find_copies(&mut self, node: usize, found: &mut Vec<(f64, Change)>) {
         let (targets, sources) = (self.partners(node, true), self.partners(node, false));
-        let start = self.trials;
-        for rank in 0..PARTNERS_MAX {
+        let enough = self.trials + VISIT_TRIALS;
+        let is_outside = Dimension::ALL.into_iter().any(|dimension| self.model.nodes[node].excess(dimension) != 0.0);
+        for rank in (0..PARTNERS_MAX).filter(|_| is_outside) {
             let pairs = [targets.get(rank).map(|to| (node, *to)), sources.get(rank).map(|from| (*from, node))];
             for (from, to) in pairs.into_iter().flatten() {
-                for position in 0..self.model.nodes[from].held.len() {
+                for position in self.positions(from).take(VISIT_TRIALS as usize) {
                     let part = self.model.nodes[from].held[position] as usize;
                     self.consider(Change { part, from, to, copies: true }, found);
                 }
+                if enough <= self.trials && !found.is_empty() {
+                    return;
+                }
             }
-            if !found.is_empty() && start + VISIT_TRIALS <= self.trials {
+        }
+        if found.is_empty() {
+            self.find_spreads(node, &targets, found);
+        }
+    }
+
+    /// Looks for copies among the replicas of the topics that crowd a broker, which are too rare for a sample.
+    fn find_spreads(&mut self, node: usize, targets: &[usize], found: &mut Vec<(f64, Change)>) {
+        if self.model.nodes[node].topic_excess == 0 {
+            return;
+        }
+        self.trials += self.model.nodes[node].held.len() as u64 / 4;
+        let (crowding, enough) = (self.crowding(node), self.trials + VISIT_TRIALS);
+        for &to in targets.iter().take(PARTNERS_MAX) {
+            crowding.iter().for_each(|&part| self.consider(Change { part, from: node, to, copies: true }, found));
+            if enough <= self.trials && !found.is_empty() {
                 return;
             }
         }
+    }
+
+    /// Returns the positions of a broker's partitions. Visits stop early, so each starts somewhere else.
+    fn positions(&self, node: usize) -> impl Iterator<Item = usize> + use<> {
+        let count = self.model.nodes[node].held.len();
+        let start = (Dice(self.trials).roll() % count.max(1) as u64) as usize;
+        let start = if count as u64 <= VISIT_TRIALS { 0 } else { start };
+        (start..count).chain(0..start)
+    }
+
+    /// Returns the partitions of the topics that crowd a broker.
+    fn crowding(&self, node: usize) -> Vec<usize> {
+        let held = &self.model.nodes[node].held;
+        let is_crowding = |part: &usize| self.model.topic_room(*part, node).is_some_and(|room| room < 0);
+        held.iter().map(|part| *part as usize).filter(is_crowding).collect()
     }
 
     /// Returns the brokers that can best take what a broker has too much of, or give what it lacks. Those of its own
@@ -208,13 +279,19 @@ impl Search<'_, '_> {
     /// Returns the gain per byte of a change, or `None` if it is illegal or not worth its price.
     fn worth(&self, change: Change) -> Option<f64> {
         let effect = self.effect(change).filter(|effect| self.is_worthwhile(*effect))?;
-        Some(effect.gain.penalty / effect.price.max(LEADER_PRICE))
+        // While bytes must move anyway, they are no cost. Ranking by bytes would then fill a broker's counts and rates
+        // with small replicas, and leave no room for the large ones that its disk needs.
+        let excess = |node: usize| self.model.nodes[node].excess(Dimension::Disk);
+        let moves_bytes = change.copies && (0.0 < excess(change.from) || excess(change.to) < 0.0);
+        let ballast = if moves_bytes { BALLAST_REPLICAS * self.replica_price } else { 0.0 };
+        Some(effect.gain.penalty / (effect.price.max(LEADER_PRICE) + ballast))
     }
 
     /// Returns whether a change lowers the imbalance, and either brings a load into its band or gains enough for its
     /// price. Without the second test, a plan would copy much data for nothing when the bands cannot be reached.
     fn is_worthwhile(&self, Effect { gain, price }: Effect) -> bool {
-        let hurdle = if price <= 0.0 { 0.0 } else { price.max(self.leader_hurdle) };
+        // Even a leader change disturbs clients, so it must be worth a part of an average copy.
+        let hurdle = if price <= 0.0 { 0.0 } else { price.max(self.replica_price / 8.0) };
         EPSILON < gain.penalty && (0 < gain.violations || YIELD_MIN * hurdle <= gain.penalty * self.broker_price)
     }
 

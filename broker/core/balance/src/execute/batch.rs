@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::{NodeId, TopicName, TopicPartition};
 
-use super::progress::Flight;
+use super::progress::{Flight, pack};
 use super::{Step, Wait};
 use crate::{Limits, Move, MoveKind, Partition, Reason, ReplicaState, World};
 
@@ -46,7 +46,7 @@ pub(super) fn start(
             wait = Some(Wait::UnderMinInSync(endangered.name.clone()));
         } else if traffic.admit(partition, &one, limits) {
             budget -= one.total_bytes();
-            launch(one, now_ms, step);
+            launch(partition, one, now_ms, step);
         } else {
             // This matters only if the job has nothing in flight, and then the traffic is someone else's.
             wait = wait.or(Some(Wait::ForeignMoves(step.foreign_moves)));
@@ -56,13 +56,14 @@ pub(super) fn start(
     wait
 }
 
-fn launch(one: Move, now_ms: i64, step: &mut Step) {
+fn launch(partition: &Partition, one: Move, now_ms: i64, step: &mut Step) {
     let is_election = matches!(one.reason, Reason::PreferredLeader(_));
     let flight = Flight {
         to: one.to.iter().map(|id| id.0).collect(),
         relocated: one.relocated().map(|destination| (destination.broker.0, destination.path.clone())).collect(),
         is_leader_only: one.kind() == MoveKind::Leader,
         elects: is_election || one.from.first() != one.to.first(),
+        load: pack(partition.load),
         bytes: one.total_bytes(),
         copied_ms: now_ms,
         backlog: one.total_bytes(),

@@ -1,11 +1,14 @@
 //! The state that a job keeps between steps. It is small enough for a ConfigMap, whatever the size of the cluster.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use ottla_vocabulary::TopicPartition;
 use serde::{Deserialize, Serialize};
 
-/// The most rests that are remembered: about 150 KiB with typical names. Those that end first are dropped.
+use crate::{Load, World};
+
+/// The most rests that are remembered: up to 350 KiB with typical names. Those that end first are dropped.
 const RESTS_MAX: usize = 2000;
 
 /// The state of a job. A new job starts with the default, or with [`Progress::next_job`].
@@ -52,6 +55,8 @@ pub(super) struct Flight {
     pub(super) is_leader_only: bool,
     /// Whether the preferred leader should be elected at the end.
     pub(super) elects: bool,
+    /// The partition's load when the move started, as [`pack`] returns it.
+    pub(super) load: [u64; 4],
     pub(super) bytes: u64,
     pub(super) copied: u64,
     /// When `copied` last changed.
@@ -81,6 +86,9 @@ pub(super) struct Rest {
     pub(super) retry_ms: i64,
     /// The number of moves that failed in this job.
     pub(super) failures: u32,
+    /// The partition's load before its last move, and until when that counts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) load: Option<([u64; 4], i64)>,
 }
 
 impl Progress {
@@ -116,9 +124,33 @@ impl Progress {
         self.finished_bytes + self.wasted_bytes + self.flights.values().map(|flight| flight.bytes).sum::<u64>()
     }
 
+    /// Returns the world with the load that moved partitions had before. A new replica or leader starts measuring at
+    /// zero, so without this, load would seem to vanish with each move, and its source would seem as busy as ever.
+    pub(super) fn restore_loads<'a>(&self, world: &'a World) -> Cow<'a, World> {
+        let resting = self.rests.iter().filter_map(|(name, rest)| Some((name, rest.load?.0)));
+        let all = resting.chain(self.flights.iter().map(|(name, flight)| (name, flight.load)));
+        let named = all.filter_map(|(name, load)| Some((TopicPartition::from_folder(name)?, load)));
+        let loads: BTreeMap<_, _> = named.filter(|(_, load)| *load != [0; 4]).collect();
+        if loads.is_empty() {
+            return Cow::Borrowed(world);
+        }
+        let mut world = world.clone();
+        for partition in &mut world.partitions {
+            let Some(before) = loads.get(&partition.name) else { continue };
+            let now = pack(partition.load);
+            let [bytes_in, bytes_out, leader_cpu_micros, follower_cpu_micros] =
+                std::array::from_fn(|index| now[index].max(before[index]));
+            partition.load = Load { bytes_in, bytes_out, leader_cpu_micros, follower_cpu_micros };
+        }
+        Cow::Owned(world)
+    }
+
     /// Drops the rests that have ended, and the oldest ones beyond the bound. Failures are kept longest.
     pub(super) fn trim_rests(&mut self, now_ms: i64) {
-        self.rests.retain(|_, rest| now_ms < rest.until_ms || 0 < rest.failures);
+        self.rests.retain(|_, rest| {
+            rest.load = rest.load.filter(|(_, until_ms)| now_ms < *until_ms);
+            now_ms < rest.until_ms || 0 < rest.failures || rest.load.is_some()
+        });
         if let Some(surplus) = self.rests.len().checked_sub(RESTS_MAX).filter(|surplus| 0 < *surplus) {
             let mut order: Vec<_> = self.rests.iter().map(|(name, r)| (r.failures, r.until_ms, name.clone())).collect();
             order.sort_unstable();
@@ -127,4 +159,9 @@ impl Progress {
             }
         }
     }
+}
+
+/// Returns a load in the compact form in which it is stored.
+pub(super) fn pack(load: Load) -> [u64; 4] {
+    [load.bytes_in, load.bytes_out, load.leader_cpu_micros, load.follower_cpu_micros]
 }

@@ -11,6 +11,8 @@ use crate::{BrokerState, Destination, DirectoryState, Limits, Partition, Replica
 /// How long the cluster may fail to show a move, an election or a cancellation before it counts as rejected. Brokers
 /// learn of changes within milliseconds, but the shell may have crashed between storing and applying.
 const GRACE_MS: i64 = 15_000;
+/// How long a moved partition counts with its former load: twice the period over which brokers average it.
+const SETTLING_MS: i64 = 10 * 60_000;
 /// A move that copies, but gets no closer to its leader for this many `stuck_after`, is stuck too.
 const CHASE_FACTOR: i64 = 12;
 
@@ -196,6 +198,9 @@ impl Watched<'_> {
         rest.until_ms = rest.until_ms.max(self.now_ms + optional_ms);
         rest.retry_ms = self.now_ms + all_ms;
         rest.failures += u32::from(has_failed);
+        if matches!(end, End::Finished) && flight.load != [0; 4] {
+            rest.load = Some((flight.load, self.now_ms + SETTLING_MS));
+        }
     }
 
     fn adding(&self) -> impl Iterator<Item = &Replica> {

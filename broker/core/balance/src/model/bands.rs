@@ -46,6 +46,7 @@ impl Model<'_> {
     }
 
     /// Returns the imbalance of one broker.
+    #[inline]
     pub(crate) fn imbalance_of(&self, node: usize) -> Measure {
         self.nodes[node].outside + self.topic_measure(self.nodes[node].topic_excess)
     }
@@ -56,12 +57,14 @@ impl Model<'_> {
     }
 
     /// Returns by how much a broker's imbalance falls if it loses one load and gains another.
+    #[inline]
     pub(crate) fn gain(&self, node: usize, lost: &Vector, gained: &Vector) -> Measure {
         let node = &self.nodes[node];
         node.outside - self.measure(node, &std::array::from_fn(|index| node.load[index] - lost[index] + gained[index]))
     }
 
     /// Returns the imbalance of this many replicas beyond their topics' limits.
+    #[inline]
     pub(crate) fn topic_measure(&self, replicas: i32) -> Measure {
         let index = Dimension::Replicas as usize;
         Measure { penalty: f64::from(replicas) * WEIGHTS[index] * self.unit[index], violations: replicas }
@@ -90,10 +93,18 @@ impl Model<'_> {
         }
     }
 
+    /// Returns the number of members in each rack.
+    pub(super) fn rack_sizes(&self) -> BTreeMap<usize, usize> {
+        let mut sizes: BTreeMap<usize, usize> = BTreeMap::new();
+        self.nodes.iter().filter(|node| node.is_member).for_each(|node| *sizes.entry(node.rack).or_default() += 1);
+        sizes
+    }
+
     pub(super) fn measure_node(&mut self, node: usize) {
         self.nodes[node].outside = self.measure(&self.nodes[node], &self.nodes[node].load);
     }
 
+    #[inline]
     fn measure(&self, node: &Node<'_>, load: &Vector) -> Measure {
         let mut measure = Measure::default();
         for (index, weight) in WEIGHTS.into_iter().enumerate() {
@@ -109,8 +120,7 @@ impl Model<'_> {
     /// Returns, for each rack, the least and the most load that the rack rule lets it have. With three racks and three
     /// replicas, each rack has a full copy, however many brokers it has.
     fn rack_limits(&self) -> BTreeMap<usize, (Vector, Vector)> {
-        let mut sizes: BTreeMap<usize, usize> = BTreeMap::new();
-        self.nodes.iter().filter(|node| node.is_member).for_each(|node| *sizes.entry(node.rack).or_default() += 1);
+        let sizes = self.rack_sizes();
         // For each replication factor, the load of one follower and of the leader of all such partitions.
         let mut by_factor: BTreeMap<usize, (Vector, Vector)> = BTreeMap::new();
         for part in 0..self.parts.len() {
@@ -122,9 +132,8 @@ impl Model<'_> {
         }
         let mut limits: BTreeMap<usize, (Vector, Vector)> = BTreeMap::new();
         for (factor, (following, leading)) in by_factor.into_iter().filter(|(factor, _)| 0 < *factor) {
-            let room = |level: usize| sizes.values().map(|size| level.min(*size)).sum::<usize>();
-            let level = (1..factor).find(|level| factor <= room(*level)).unwrap_or(factor);
-            let spare = room(level).saturating_sub(factor);
+            let level = self.rack_level(factor);
+            let spare = self.rack_room.get(level).map_or(0, |room| room.saturating_sub(factor));
             for (rack, size) in &sizes {
                 let most = level.min(*size);
                 let least = (level - 1).min(*size).max(most.saturating_sub(spare));
@@ -233,6 +242,7 @@ impl Model<'_> {
 
 impl Node<'_> {
     /// Returns how far a load is above its band, or below it as a negative number.
+    #[inline]
     pub(crate) fn excess(&self, dimension: Dimension) -> f64 {
         let index = dimension as usize;
         (self.load[index] - self.upper[index]).max(0.0) - (self.lower[index] - self.load[index]).max(0.0)
@@ -249,6 +259,7 @@ impl Node<'_> {
 impl Add for Measure {
     type Output = Measure;
 
+    #[inline]
     fn add(self, other: Measure) -> Measure {
         Measure { penalty: self.penalty + other.penalty, violations: self.violations + other.violations }
     }
@@ -257,6 +268,7 @@ impl Add for Measure {
 impl Sub for Measure {
     type Output = Measure;
 
+    #[inline]
     fn sub(self, other: Measure) -> Measure {
         Measure { penalty: self.penalty - other.penalty, violations: self.violations - other.violations }
     }

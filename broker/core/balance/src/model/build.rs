@@ -24,6 +24,7 @@ impl<'a> Model<'a> {
             homes: Vec::new(),
             topic_room: Vec::new(),
             topic_count: 0,
+            rack_room: Vec::new(),
             unit: ZERO,
             price: 0.0,
             reasons: BTreeMap::new(),
@@ -58,6 +59,9 @@ impl<'a> Model<'a> {
         for ((id, source), rack) in brokers.into_iter().zip(racks) {
             self.add_node(id, source, rack, holders.contains(&id));
         }
+        let sizes = self.rack_sizes();
+        let levels = 0..=sizes.values().copied().max().unwrap_or(0);
+        self.rack_room = levels.map(|level| sizes.values().map(|size| level.min(*size)).sum()).collect();
     }
 
     fn add_node(&mut self, id: NodeId, source: Option<&'a Broker>, rack: usize, has_replicas: bool) {

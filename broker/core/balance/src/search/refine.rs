@@ -8,19 +8,26 @@
 use super::{Change, EPSILON, Effect, Search};
 use crate::model::{Dice, Slot};
 
-/// The trials for all attempts together: some tens of milliseconds.
+/// The trials for all attempts together: about a tenth of a second. Trials in large clusters
+/// miss the cache, so those get half.
 const TRIALS: u64 = 1_000_000;
 /// The number of failed attempts in a row, for each replica, after which the plan counts as good.
 const PATIENCE_PER_REPLICA: usize = 30;
+/// From this many replicas on, a descent that reaches the bands is too close to the optimum to be worth improving.
+const FINE_GRAINED_REPLICAS: usize = 5000;
 /// How often an attempt draws a change before it gives up on finding a legal one.
 const DRAWS_MAX: usize = 8;
 
 impl Search<'_, '_> {
     pub(super) fn refine(&mut self) {
-        let patience = PATIENCE_PER_REPLICA * self.model.nodes.iter().map(|node| node.held.len()).sum::<usize>();
+        let replicas: usize = self.model.nodes.iter().map(|node| node.held.len()).sum();
+        if FINE_GRAINED_REPLICAS <= replicas && self.model.imbalance().violations == 0 {
+            return;
+        }
+        let patience = PATIENCE_PER_REPLICA * replicas;
         let mut changed: Vec<usize> = (0..self.model.parts.len()).filter(|part| self.is_changed(*part)).collect();
         let (mut dice, mut failures) = (Dice(0), 0);
-        self.trials_max = self.trials + TRIALS;
+        self.trials_max = self.trials + if replicas < FINE_GRAINED_REPLICAS { TRIALS } else { TRIALS / 2 };
         while self.trials < self.trials_max && failures < patience {
             let (imbalance, price) = (self.model.imbalance(), self.model.price);
             self.trials += self.model.nodes.len() as u64;
@@ -104,6 +111,11 @@ impl Search<'_, '_> {
             let (leader, followers) = self.model.slots(part).split_first()?;
             let to = if leader.node() == node { dice.pick(followers)?.node() } else { node };
             return Some(Change { part, from: leader.node(), to, copies: false });
+        }
+        if 0 < nodes[node].topic_excess
+            && let Some(part) = dice.pick(&self.crowding(node)).filter(|_| dice.roll().is_multiple_of(2))
+        {
+            return Some(Change { part, from: node, to: other, copies: true });
         }
         let (from, to) = if dice.roll().is_multiple_of(2) { (node, other) } else { (other, node) };
         Some(Change { part: dice.pick(&nodes[from].held)? as usize, from, to, copies: true })

@@ -46,7 +46,7 @@ fn every_move_says_why() {
     let request = Request::default();
     assert_eq!(
         lines(&world("1 2", "1=2 1=2"), &request),
-        ["t-0: [1] -> [2], 2.0 GiB, because broker 1 has 200% of its share of disk usage"]
+        ["t-0: [1] -> [2], 2.0 GiB, because broker 2 has 0% of its share of disk usage"]
     );
     assert_eq!(
         lines(&world("1 2", "12 12"), &request),
@@ -80,6 +80,12 @@ fn added_brokers_get_their_share_and_the_others_exchange_nothing() {
     assert!(plan(&before, &request).unwrap().moves.iter().flat_map(|one| one.added()).all(|id| id == NodeId(4)));
     let racks = check("1a 2b 3c 4a", "123 231 312 123", Mode::AddBrokers(ids(&[4])));
     assert_eq!(counts(&racks, "1234"), [2, 4, 4, 2], "each rack keeps a full copy");
+}
+
+#[test]
+fn no_data_is_copied_into_a_rack_that_would_need_repair() {
+    let after = check("1a 2a 3c 4c 5b", &"132 ".repeat(6), Mode::AddBrokers(ids(&[4])));
+    assert!(after.contains('4') && !after.split(' ').any(|ids| ids.contains('3') && ids.contains('4')), "{after}");
 }
 
 #[test]

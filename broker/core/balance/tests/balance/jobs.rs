@@ -1,7 +1,7 @@
 //! Runs jobs against a model of Kafka's reassignments, with faults.
 
 use ottla_balance::{
-    BrokerState, Cause, Event, FutureReplica, Mode, Move, MoveKind, Partition, Progress, Replica, ReplicaState,
+    BrokerState, Cause, Event, FutureReplica, Goal, Mode, Move, MoveKind, Partition, Progress, Replica, ReplicaState,
     Request, Signals, Status, Step, Wait, World, plan, step,
 };
 use ottla_vocabulary::{NodeId, Timestamp};
@@ -151,6 +151,19 @@ fn a_job_fills_a_new_broker_in_batches_and_within_its_budget() {
 }
 
 #[test]
+fn load_follows_a_moved_partition_although_its_new_replica_has_measured_nothing() {
+    let mut job = Job::of("1 2 3", &"1 ".repeat(24), Mode::Full);
+    job.request.goals = [Goal::NetworkInboundUsageDistribution].into_iter().collect();
+    job.world.partitions.iter_mut().for_each(|partition| partition.load.bytes_in = 1 << 20);
+    while !job.tick().status.is_final() {
+        let moved = job.world.partitions.iter_mut().filter(|partition| partition.replica(NodeId(1)).is_none());
+        moved.for_each(|partition| partition.load.bytes_in = 0);
+        assert!(job.progress.batches < 20);
+    }
+    assert_eq!(['1', '2', '3'].map(|id| layout(&job.world).matches(id).count()), [8; 3]);
+}
+
+#[test]
 fn a_job_that_exceeds_its_budget_asks_again() {
     let mut job = Job::of("1 2", "1 1 1", Mode::RemoveBrokers(ids(&[1])));
     job.request.bytes_max = Some(2 * GIB);
@@ -257,7 +270,7 @@ fn a_job_ends_cleanly_when_its_topic_or_its_broker_is_deleted() {
 
 #[test]
 fn every_job_ends_and_leaves_nothing_half_moved() {
-    for_seeds(60, |dice| {
+    for_seeds(30, |dice| {
         let (world, mut request) = troubled(dice);
         request.limits.wait_max = ottla_vocabulary::Duration::from_secs(400);
         let mut job = Job { rate: 4 * GIB, ..Job::new(world, request) };

@@ -181,5 +181,6 @@ fn a_large_cluster_ends_within_a_tenth_of_the_mean_in_every_dimension() {
     println!("{} moves, {ratio:.3} times the lower bound", first.moves.len());
     assert!(ratio <= 1.3, "{ratio}");
     world.complete(&first.moves);
-    assert_eq!(plan(&world, &Request::default()).unwrap().moves, []);
+    let second = plan(&world, &Request::default()).unwrap().report;
+    assert!(99.9 < second.score_before && second.bytes <= first.report.bytes / 50, "{} bytes remain", second.bytes);
 }

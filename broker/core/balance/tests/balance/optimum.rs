@@ -5,6 +5,9 @@ use ottla_vocabulary::NodeId;
 
 use crate::worlds::{Dice, GIB, name};
 
+/// The bytes and the number of replicas of each broker.
+type Totals = [(i64, i64); 5];
+
 /// Finds the fewest bytes that bring all brokers within a tenth of the mean, by branch and bound.
 struct Exact {
     /// The size and the brokers of each partition, the largest first.
@@ -35,38 +38,63 @@ impl Exact {
         Exact { partitions, sets, brokers, bytes: (mean * 0.9, mean * 1.1), counts, best: u64::MAX }
     }
 
-    /// Returns the bytes that must still move, at least, or `None` if the layout is balanced.
-    fn shortfall(&self, layout: &[u32]) -> Option<u64> {
+    /// Returns the bytes and the number of replicas of each broker.
+    fn totals(&self) -> Totals {
+        let mut totals = Totals::default();
+        self.partitions.iter().for_each(|(bytes, set)| add(&mut totals, *set, *bytes, 1));
+        totals
+    }
+
+    /// Returns the bytes that must still move, at least, or `None` if the brokers are balanced.
+    fn shortfall(&self, totals: &Totals) -> Option<u64> {
         let (mut above, mut below, mut is_balanced) = (0.0, 0.0, true);
-        for broker in 0..self.brokers {
-            let held = || layout.iter().zip(&self.partitions).filter(|(set, _)| *set & (1 << broker) != 0);
-            let bytes = held().map(|(_, (bytes, _))| bytes).sum::<u64>() as f64;
-            above += (bytes - self.bytes.1).max(0.0);
-            below += (self.bytes.0 - bytes).max(0.0);
-            is_balanced &= (self.counts.0..=self.counts.1).contains(&held().count());
+        for &(bytes, count) in &totals[..self.brokers] {
+            above += (bytes as f64 - self.bytes.1).max(0.0);
+            below += (self.bytes.0 - bytes as f64).max(0.0);
+            is_balanced &= self.counts.0 <= count as usize && count as usize <= self.counts.1;
         }
         (!is_balanced || 0.0 < above + below).then_some(f64::max(above, below) as u64)
     }
 
-    fn search(&mut self, layout: &mut [u32], next: usize, spent: u64) {
-        let Some(shortfall) = self.shortfall(layout) else {
+    /// Tries all changes of the partitions from `next` on. `settled` has the totals of those before.
+    fn search(&mut self, totals: &Totals, mut settled: Totals, next: usize, spent: u64) {
+        let Some(shortfall) = self.shortfall(totals) else {
             self.best = self.best.min(spent);
             return;
         };
-        if self.best <= spent + shortfall {
-            return;
-        }
-        for index in next..layout.len() {
+        let mut open: i64 = self.partitions[next..].iter().map(|(bytes, _)| *bytes as i64).sum();
+        for index in next..self.partitions.len() {
+            let is_hopeless = |(bytes, count): &(i64, i64)| {
+                self.bytes.1 < *bytes as f64
+                    || ((bytes + open) as f64) < self.bytes.0
+                    || self.counts.1 < *count as usize
+            };
+            if self.best <= spent + shortfall || settled[..self.brokers].iter().any(is_hopeless) {
+                return;
+            }
             let (bytes, home) = self.partitions[index];
             for choice in 0..self.sets.len() {
-                let cost = bytes * u64::from((self.sets[choice] & !home).count_ones());
+                let set = self.sets[choice];
+                let cost = bytes * u64::from((set & !home).count_ones());
                 if 0 < cost && spent + cost < self.best {
-                    layout[index] = self.sets[choice];
-                    self.search(layout, index + 1, spent + cost);
+                    let (mut totals, mut settled) = (*totals, settled);
+                    add(&mut totals, home, bytes, -1);
+                    add(&mut totals, set, bytes, 1);
+                    add(&mut settled, set, bytes, 1);
+                    self.search(&totals, settled, index + 1, spent + cost);
                 }
             }
-            layout[index] = home;
+            add(&mut settled, home, bytes, 1);
+            open -= bytes as i64;
         }
+    }
+}
+
+fn add(totals: &mut Totals, mut set: u32, bytes: u64, sign: i64) {
+    while set != 0 {
+        let total = &mut totals[set.trailing_zeros() as usize];
+        *total = (total.0 + sign * bytes as i64, total.1 + sign);
+        set &= set - 1;
     }
 }
 
@@ -102,10 +130,9 @@ fn a_plan_copies_at_most_three_tenths_more_than_the_optimum() {
         let mut exact = Exact::new(&world, racks, limits_counts);
         world.complete(&plan.moves);
         let after = Exact::new(&world, racks, limits_counts);
-        let layout = |exact: &Exact| exact.partitions.iter().map(|(_, set)| *set).collect::<Vec<_>>();
-        let is_balanced = after.shortfall(&layout(&after)).is_none();
+        let is_balanced = after.shortfall(&after.totals()).is_none();
         exact.best = if is_balanced { plan.report.bytes } else { u64::MAX };
-        exact.search(&mut layout(&exact), 0, 0);
+        exact.search(&exact.totals(), Totals::default(), 0, 0);
         match exact.best {
             u64::MAX => impossible += 1,
             _ if !is_balanced => missed.push(seed),
