@@ -114,6 +114,8 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         // Faults may have blocked the job, or left it nothing to work with. On a healthy cluster it must succeed.
         run.complete(&request)?;
     }
+    // A partition whose move failed would still be resting, and keep its crowded rack.
+    run.progress = Progress::default();
     run.complete(&jobs::request(Mode::Full))?;
     run.check_racks()?;
     let asked = run.any_broker();

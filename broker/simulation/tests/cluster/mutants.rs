@@ -20,7 +20,8 @@ const FOUND_WITHIN: u64 = 50;
 fn seed(mutant: Mutant) -> Option<u64> {
     match mutant {
         Mutant::VotesUnsynced | Mutant::BrokerEpochsIgnored | Mutant::StaleEndsTold => None,
-        Mutant::UncleanStopsForgiven | Mutant::MetadataUnsynced => Some(9),
+        Mutant::UncleanStopsForgiven => Some(1),
+        Mutant::MetadataUnsynced => Some(21),
         Mutant::CutToHighWatermark | Mutant::InSyncMinIgnored => Some(2),
         Mutant::FollowersNotAwaited | Mutant::LogsNotCompared => Some(0),
         Mutant::LastEpochsIgnored => Some(4),

@@ -120,6 +120,7 @@ pub(super) fn moves(law: &mut Law) {
                 partitions: vec![partition.clone(), partition.clone()].into(),
             };
             AlterPartitionReassignmentsRequest {
+                move_rate_max: 0,
                 timeout_ms: 100,
                 allow_replication_factor_change: allows || version < 1,
                 topics: NAMES.map(topic).to_vec().into(),
