@@ -198,7 +198,7 @@ fn our_own_keys_are_accepted_at_run_time_only_if_they_take_effect() {
     let is_accepted =
         |key: &&str| validate_dynamic_configs(&[(*key, "1")].into_iter().collect(), Scope::Broker).is_ok();
     let accepted: Vec<&str> = ottla_config::ottla::KEYS.iter().map(|(key, ..)| *key).filter(is_accepted).collect();
-    assert_eq!(accepted, ["ottla.max.connection.creation.rate.per.ip"]);
+    assert_eq!(accepted, ["ottla.max.connection.creation.rate.per.ip", "ottla.move.rate.min"]);
 }
 
 #[test]
