@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use ottla_administration::balancing::{apply, observe};
 use ottla_balance::{Mode, Progress, Request, Signals, Status, step};
 use ottla_client::{Admin, Settings};
-use ottla_test_cluster::{Cluster, Shape};
+use ottla_test_cluster::{Cluster, Shape, until};
 use ottla_vocabulary::TopicName;
 
 use crate::connection::Connection;
@@ -49,9 +49,13 @@ pub fn measure(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> 
     for (number, partition) in (0..).zip(cluster.partitions(BULK)?) {
         let (frame, count) =
             (load::produce(BULK, number, -1, &batch)?, extent.produced_bytes / PARTITIONS / batch.len());
-        load::pipeline(&mut Connection::open(&brokers[&partition.leader])?, &frame, count)?;
+        let mut connection = Connection::open(&brokers[&partition.leader])?;
+        // Metadata names a leader before its log exists.
+        until("the leader serves", || load::end_offset(&mut connection, BULK, number).map(Some))?;
+        load::pipeline(&mut connection, &frame, count)?;
     }
     let leader = leader_address(&mut cluster, "tail")?;
+    until("the leader serves", || load::end_offset(&mut Connection::open(&leader)?, "tail", 0).map(Some))?;
     let measure_tail = || tail(&leader, "tail", 0, extent.seconds);
     // A warm-up, so that the JVM compiles its hot paths.
     measure_tail()?;
