@@ -7,6 +7,7 @@
 mod edges;
 pub mod lengths;
 pub mod links;
+mod log_fields;
 mod sources;
 mod unused;
 
@@ -35,12 +36,13 @@ pub fn texts(pattern: &[&str]) -> Result<Vec<(String, String)>> {
 
 type Rule = fn() -> Result<Vec<String>>;
 
-const RULES: [(&str, Rule); 5] = [
+const RULES: [(&str, Rule); 6] = [
     ("each crate uses only the layers above it", edges::findings),
     ("sources say what they are", sources::findings),
     ("files and functions are short", lengths::findings),
     ("every dependency is used", unused::findings),
     ("pages point at what is there", links::findings),
+    ("log fields are the documented ones", log_fields::findings),
 ];
 
 /// Runs every rule and shows what each found.

@@ -159,28 +159,40 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     beside.spawn(announce_configs(Arc::clone(&shell.node), configs));
     beside.spawn(kerberos.keep_refreshing(in_force));
     beside.spawn(keep_validators(Arc::clone(&shell)));
-    beside.spawn(keep_tracing(Arc::clone(&shell), live.clone()));
-    // 6. Accept other controllers first, because the quorum may need them to elect a leader. Accept clients once the
-    //    broker is in service.
+    beside.spawn(keep_tracing(Arc::clone(&shell), live));
+    // 6. Accept connections.
+    let accepting = serve_listeners(&shell, &config, (sockets, shown), stores, descriptors, &mut beside).await?;
+    steps.done("entered service");
+    let (identity, millis) = (shell.node.identity(), steps.start.elapsed().as_millis() as u64);
+    tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id.0, millis, "serving");
+    Ok(Running { shell, accepting, beside, health })
+}
+
+/// Accepts other controllers first, because the quorum may need them to elect a leader. Accepts clients once the broker
+/// is in service, and returns the tasks that do so.
+async fn serve_listeners(
+    shell: &Arc<Shell>,
+    config: &BrokerConfig,
+    (sockets, shown): (Sockets, watch::Sender<Vec<Arc<Served>>>),
+    stores: Stores,
+    descriptors: Descriptors,
+    beside: &mut JoinSet<()>,
+) -> Result<JoinSet<()>> {
     let mut accepting = JoinSet::new();
     let (for_clients, for_nodes): (Vec<_>, Vec<_>) =
         sockets.into_iter().partition(|(served, _)| served.listener.role == ListenerRole::Broker);
-    accept_all(&shell, for_nodes, &Arc::new(ConnectionSet::new(descriptors.controllers)), &mut beside)?;
+    accept_all(shell, for_nodes, &Arc::new(ConnectionSet::new(descriptors.controllers)), beside)?;
     tokio::select! {
         entered = shell.node.enter_service() => entered?,
         never = reject_during_slow_start(&for_clients) => match never {},
     }
-    steps.done("entered service");
     let connection_set = Arc::new(ConnectionSet::new(descriptors.clients));
     let (fixed, others): (Vec<_>, Vec<_>) =
         for_clients.into_iter().partition(|(served, _)| config.listeners.is_fixed(&served.listener.name));
-    accept_all(&shell, fixed, &connection_set, &mut accepting)?;
-    let dynamic = DynamicListeners::new(Arc::clone(&shell), stores, connection_set, shown);
-    accepting.spawn(dynamic.take_over(&config, others).follow());
-    steps.done("accept connections");
-    let (identity, millis) = (shell.node.identity(), steps.start.elapsed().as_millis() as u64);
-    tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id.0, millis, "serving");
-    Ok(Running { shell, accepting, beside, health })
+    accept_all(shell, fixed, &connection_set, &mut accepting)?;
+    let dynamic = DynamicListeners::new(Arc::clone(shell), stores, connection_set, shown);
+    accepting.spawn(dynamic.take_over(config, others).follow());
+    Ok(accepting)
 }
 
 /// Forwards each configuration change to the parts of the shell that are created before the node.

@@ -121,11 +121,7 @@ async fn requests(
         };
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
         let started = Started::now(frames.bytes(&frame));
-        let traced = shell.tracer.begin(peer, frames.bytes(&frame));
-        let Handled { mut answer, may_overlap } = guarded(shell, peer, frames.bytes(&frame))?;
-        if let Some(traced) = traced {
-            answer = traced.until(answer);
-        }
+        let Handled { answer, may_overlap } = traced(shell, peer, frames.bytes(&frame))?;
         let outlives_peer =
             !may_overlap && matches!(answer, MaybeReady::Later(_)) && expects_no_response(frames.bytes(&frame));
         frames.done(frame);
@@ -196,6 +192,12 @@ fn hold_back(mute_ms: u32, idle_max: Duration) -> impl Future<Output = Option<()
         }
         (mute <= idle_max).then_some(())
     }
+}
+
+/// Handles a request, and reports it if the request log or tracing asks for it.
+fn traced(shell: &Shell, peer: &Peer, frame: &[u8]) -> Result<Handled<OpenFile>, String> {
+    let Some(traced) = shell.tracer.begin(peer, frame) else { return guarded(shell, peer, frame) };
+    guarded(shell, peer, frame).map(|handled| Handled { answer: traced.until(handled.answer), ..handled })
 }
 
 /// Handles a request. A panic closes this connection instead of ending the process, except in builds that abort on

@@ -16,6 +16,7 @@
 
 mod audit;
 pub mod boot;
+mod config_file;
 mod connection;
 mod connection_rate;
 mod connection_set;
@@ -38,6 +39,7 @@ pub mod program;
 mod providers;
 mod rack;
 mod random;
+mod request_trace;
 mod reserve;
 mod responses;
 mod security;

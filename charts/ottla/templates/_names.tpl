@@ -53,6 +53,11 @@ chart may name Strimzi's images: its repository stands for ours, with a tag and 
 {{- regexReplaceAll "^\\$\\{.*:-([A-Za-z]+)\\}$" .Values.logLevel "${1}" | lower }}
 {{- end }}
 
+{{/* The name of the ConfigMap with the operator's logging configuration. */}}
+{{- define "ottla.logConfigMap" -}}
+{{- .Values.logConfigMap | default (printf "%s-logging" (include "ottla.name" .)) }}
+{{- end }}
+
 {{/* The watched namespaces, as passed to the operator. Unused with watchAnyNamespace. */}}
 {{- define "ottla.namespaces" -}}
 {{- append .Values.watchNamespaces .Release.Namespace | uniq | join "," }}

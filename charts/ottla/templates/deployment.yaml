@@ -65,6 +65,11 @@ spec:
       topologySpreadConstraints:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+      volumes:
+        - name: logging
+          configMap:
+            name: {{ include "ottla.logConfigMap" . }}
+            optional: true
       containers:
         - name: operator
           image: {{ include "ottla.image" (list . .Values.image "operator") }}
@@ -107,6 +112,8 @@ spec:
             {{- end }}
             - name: STRIMZI_LOG_LEVEL
               value: {{ include "ottla.logLevel" . | quote }}
+            - name: OTTLA_LOG_CONFIGURATION
+              value: /etc/ottla/log4j2.properties
             - name: STRIMZI_FULL_RECONCILIATION_INTERVAL_MS
               value: {{ int64 .Values.fullReconciliationIntervalMs | quote }}
             - name: STRIMZI_OPERATION_TIMEOUT_MS
@@ -138,6 +145,10 @@ spec:
             {{- with .Values.extraEnvs }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+          volumeMounts:
+            - name: logging
+              mountPath: /etc/ottla
+              readOnly: true
           livenessProbe:
             httpGet:
               path: /healthy

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ottla_plan::Access;
+use ottla_plan::logging::OperatorLevels;
 use ottla_plan::model::{TopicController, UserController};
 use tokio::sync::watch;
 
@@ -21,6 +22,8 @@ pub(crate) struct Link {
     pub(crate) topics: Option<TopicController>,
     /// The settings of its user controller, if enabled.
     pub(crate) users: Option<UserController>,
+    /// The levels at which the work for this cluster is logged.
+    pub(crate) log_levels: OperatorLevels,
     /// Whether the cluster has settled.
     pub(crate) is_ready: AtomicBool,
     /// The namespace of the Kafka resource.
@@ -30,12 +33,17 @@ pub(crate) struct Link {
 impl Link {
     /// Creates the link of a cluster that manages no users.
     pub(crate) fn new(access: Access, topics: Option<TopicController>, is_ready: bool) -> Link {
-        Link { access, topics, users: None, is_ready: is_ready.into(), home: String::new() }
+        Link { access, topics, users: None, log_levels: OperatorLevels::default(), is_ready: is_ready.into(), home: String::new() }
     }
 
     /// Sets the user controller.
     pub(crate) fn with_users(self, users: Option<UserController>) -> Link {
         Link { users, ..self }
+    }
+
+    /// Sets the log levels.
+    pub(crate) fn with_log_levels(self, log_levels: OperatorLevels) -> Link {
+        Link { log_levels, ..self }
     }
 
     /// Returns the namespace of the Kafka resource.
@@ -52,6 +60,7 @@ impl Link {
         self.access == later.access
             && self.topics == later.topics
             && self.users == later.users
+            && self.log_levels == later.log_levels
             && (was_ready || !is_ready)
     }
 }

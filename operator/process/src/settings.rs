@@ -8,7 +8,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
+use ottla_config::ottla::LogFormat;
 use ottla_plan::settings::{IGNORED_USERS, KeyPattern, WATCHED_NAMESPACES};
+
+use crate::logging::LogSettings;
 
 /// All settings of the process.
 #[derive(Clone, Debug)]
@@ -29,8 +32,8 @@ pub(crate) struct Settings {
     pub(crate) instance: String,
     /// The settings that plans depend on.
     pub(crate) plan: ottla_plan::Settings,
-    log_filter: String,
-    log_json: bool,
+    /// The settings of the log.
+    pub(crate) log: LogSettings,
 }
 
 /// Which namespaces are served.
@@ -71,11 +74,6 @@ impl Settings {
             .or_else(|| variables.text("HOSTNAME"))
             .unwrap_or("ottla-operator".into());
         let http_address = variables.text("OTTLA_HTTP_ADDRESS").unwrap_or_else(|| "[::]:8080".to_owned());
-        let log_json = match variables.text("OTTLA_LOG_FORMAT").as_deref() {
-            None | Some("text") => false,
-            Some("json") => true,
-            Some(other) => bail!("OTTLA_LOG_FORMAT is {other:?} and must be text or json"),
-        };
         Ok(Settings {
             scope: scope(variables.text("STRIMZI_NAMESPACE").as_deref())?,
             selector: variables.text("STRIMZI_CUSTOM_RESOURCE_SELECTOR"),
@@ -87,25 +85,8 @@ impl Settings {
                 .with_context(|| format!("OTTLA_HTTP_ADDRESS is {http_address:?} and must be address:port"))?,
             instance,
             plan: variables.plan()?,
-            log_filter: variables.text("STRIMZI_LOG_LEVEL").unwrap_or_else(|| "info".to_owned()).to_lowercase(),
-            log_json,
+            log: variables.log()?,
         })
-    }
-
-    /// Starts logging to standard output.
-    ///
-    /// # Errors
-    /// When the log filter is invalid.
-    pub(crate) fn log(&self) -> Result<()> {
-        let filter = tracing_subscriber::EnvFilter::try_new(&self.log_filter).with_context(|| {
-            format!("STRIMZI_LOG_LEVEL is {:?} and must be a level or a filter of tracing", self.log_filter)
-        })?;
-        let log = tracing_subscriber::fmt().with_env_filter(filter);
-        match self.log_json {
-            true => log.json().init(),
-            false => log.with_ansi(false).init(),
-        }
-        Ok(())
     }
 }
 
@@ -113,6 +94,17 @@ impl Settings {
 struct Variables<'a>(&'a dyn Fn(&str) -> Option<String>);
 
 impl Variables<'_> {
+    fn log(&self) -> Result<LogSettings> {
+        let format = match self.text("OTTLA_LOG_FORMAT").as_deref() {
+            None | Some("text") => LogFormat::Text,
+            Some("json") => LogFormat::Json,
+            Some(other) => bail!("OTTLA_LOG_FORMAT is {other:?} and must be text or json"),
+        };
+        let levels = self.text("STRIMZI_LOG_LEVEL").unwrap_or_else(|| "info".to_owned());
+        let levels = levels.parse().with_context(|| format!("STRIMZI_LOG_LEVEL is {levels:?}"))?;
+        Ok(LogSettings { levels, format, file: self.text("OTTLA_LOG_CONFIGURATION").map(Into::into) })
+    }
+
     fn plan(&self) -> Result<ottla_plan::Settings> {
         let defaults = ottla_plan::Settings::default();
         Ok(ottla_plan::Settings {
@@ -260,6 +252,7 @@ mod tests {
             (IGNORED_USERS, "team-(", "a regular expression"),
             ("STRIMZI_NAMESPACE", "a,*", "* alone"),
             ("OTTLA_LOG_FORMAT", "xml", "text or json"),
+            ("STRIMZI_LOG_LEVEL", "loud", "must be a level"),
             ("OTTLA_HTTP_ADDRESS", "8080", "address:port"),
         ] {
             let error = settings(&[(name, value)]).expect_err(name).to_string();

@@ -228,7 +228,7 @@ impl Users {
                 };
                 let outcomes = tasks.iter().zip(plans).map(outcome).collect();
                 for (name, error) in refused {
-                    tracing::warn!(namespace = key.0, cluster = key.1, %name, %error, "failed to delete a user without a KafkaUser");
+                    tracing::warn!(namespace = key.0, cluster = key.1, user = name, %error, "failed to delete a user without a KafkaUser");
                 }
                 Ok(outcomes)
             }

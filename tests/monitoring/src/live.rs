@@ -28,11 +28,12 @@ const WARNING_LABELS: [&str; 2] = ["warnings", "deprecated"];
 #[test]
 fn panels_have_data_and_alerts_fire() {
     let mut testbed = Testbed::start("monitoring");
-    check_queries(&mut testbed, "exporter");
-    testbed.await_quiet(&chart::alert_names());
+    // These fill the time until the balancer first observes the cluster.
     problems::disk_fills(&mut testbed);
     problems::group_lags(&mut testbed);
     problems::reconciliation_fails(&mut testbed);
+    check_queries(&mut testbed, "exporter");
+    testbed.await_quiet(&chart::alert_names());
     problems::brokers_fail(&mut testbed);
 }
 
@@ -53,18 +54,18 @@ fn every_alert_fires_and_ends_and_panels_have_data_in_both_spellings() {
     });
     check_queries(&mut testbed, "reporter");
     for problem in [
+        problems::topic_is_refused,
+        problems::certificate_expires,
+        problems::operator_stops,
+        problems::compaction_fails,
+        problems::transaction_hangs,
+        problems::mirror_fails,
+        problems::skew,
         problems::disk_fills,
         problems::group_lags,
         problems::reconciliation_fails,
         problems::brokers_fail,
         problems::unclean_election,
-        problems::skew,
-        problems::compaction_fails,
-        problems::transaction_hangs,
-        problems::topic_is_refused,
-        problems::certificate_expires,
-        problems::operator_stops,
-        problems::mirror_fails,
     ] {
         testbed.await_quiet(&chart::alert_names());
         problem(&mut testbed);

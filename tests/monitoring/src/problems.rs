@@ -110,31 +110,36 @@ pub(crate) fn group_lags(testbed: &mut Testbed) {
     testbed.run("ottla groups reset-offsets sleepy --topic mail --to-latest --execute");
 }
 
-/// Puts all of a topic on one broker, and follows the runbook while another broker is down.
+/// Puts all of a topic on one broker, and follows the runbook while a partition is under min ISR.
 pub(crate) fn skew(testbed: &mut Testbed) {
     testbed.await_quiet(&["OttlaClusterSkewed", "OttlaProposalWaiting", "OttlaRebalanceBlocked"]);
-    testbed.run("ottla topics create hot --partitions 24 --replication-factor 1");
-    assign(testbed, "hot", 24, &[0]);
+    testbed.run(
+        "ottla topics create hot --partitions 24 --replication-factor 1
+         ottla topics create strict --partitions 3 --config min.insync.replicas=3",
+    );
+    assign(testbed, "hot", 24, &[1]);
     testbed.run("seq --format %09999g 8000 | sed 's/^0*\\(.*\\)/\\1:&/' | ottla produce hot -K :");
+    assign(testbed, "hot", 24, &[0]);
     let labels = testbed.await_alert("OttlaClusterSkewed");
     testbed.await_alert("OttlaProposalWaiting");
     testbed.pods.stop(BROKERS[2]);
-    testbed.await_alert("OttlaPartitionsUnderReplicated");
+    testbed.await_alert("OttlaPartitionsUnderMinIsr");
     testbed.run_runbook("OttlaClusterSkewed", 1, &labels);
     testbed.await_alert("OttlaRebalanceBlocked");
     await_panels(testbed, |place| place.contains("Why a rebalance waits"));
     testbed.pods.start(BROKERS[2]);
     testbed.await_success("kubectl wait -n $NAMESPACE --for condition=Ready --timeout 0 kafkarebalance/shop-even");
     testbed.await_quiet(&["OttlaClusterSkewed"]);
-    testbed.run("ottla topics delete hot");
+    testbed.run("ottla topics delete hot; ottla topics delete strict");
 }
 
-/// Deletes a Service that a quota keeps the operator from creating again.
+/// Deletes a Service that a quota keeps the operator from creating again. No controller runs to fill in the quota's status.
 pub(crate) fn reconciliation_fails(testbed: &mut Testbed) {
     testbed.await_quiet(&["OttlaReconciliationsFailing"]);
     testbed.run(
-        "kubectl create quota none -n $NAMESPACE --hard services=0
-         kubectl delete service shop-kafka-bootstrap -n $NAMESPACE",
+        r#"kubectl create quota none -n $NAMESPACE --hard services=0
+           kubectl patch quota none -n $NAMESPACE --subresource status --type merge --patch '{"status": {"hard": {"services": 0}, "used": {"services": 0}}}'
+           kubectl delete service shop-kafka-bootstrap -n $NAMESPACE"#,
     );
     assert_eq!(testbed.await_alert("OttlaReconciliationsFailing")["kind"], "Kafka");
     testbed.run("kubectl delete quota none -n $NAMESPACE");

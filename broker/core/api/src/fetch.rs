@@ -72,12 +72,7 @@ pub(crate) fn handle<F: Files>(
     let fields = SessionFields { id: request.session_id, epoch: request.session_epoch };
     let is_follower = fields.is_initial() && fetch.is_follower() && context.allows_as_node(fetch.replica());
     let kind = SessionKind { by_id: BY_ID <= context.version(), is_follower };
-    let owner = Owner {
-        principal: context.peer.principal.clone(),
-        host: context.peer.address.ip(),
-        is_between_nodes: context.is_between_nodes(),
-        node_ids: Arc::clone(&context.peer.node_ids),
-    };
+    let owner = owner(context);
     if context.inquiry.is_some() {
         let kept = apis.node.fetch_sessions.forget_rights(&owner, fields.id);
         asked
@@ -133,6 +128,16 @@ pub(crate) fn handle<F: Files>(
             }
         }
     })))
+}
+
+/// Returns the sender of a fetch as the owner of a session.
+fn owner(context: &Context<'_>) -> Owner {
+    Owner {
+        principal: context.peer.principal.clone(),
+        host: context.peer.address.ip(),
+        is_between_nodes: context.is_between_nodes(),
+        node_ids: Arc::clone(&context.peer.node_ids),
+    }
 }
 
 /// Returns the id of the fetching node; negative for a consumer.

@@ -167,7 +167,7 @@ impl Recoverer {
                     tracing::warn!(
                         topic,
                         partition,
-                        cause,
+                        error = cause,
                         "cannot read the target's last records, which may be repeated"
                     );
                     abandon_tail(cursor, target_end, facts.producer)

@@ -46,7 +46,8 @@ fn all_messages(plan: &Plan) -> Vec<String> {
 fn effective(plan: &Plan) -> Vec<Object> {
     let is_honoured = |key: &str| {
         let base = ottla_config::layers::listener_key(key).map_or(key, |(_, base)| base);
-        catalogue::broker_key(base).is_some_and(|row| matches!(row.support, Support::By(_)))
+        ottla_config::ottla::is_known(key)
+            || catalogue::broker_key(base).is_some_and(|row| matches!(row.support, Support::By(_)))
     };
     let mut objects = plan.objects.clone();
     for object in &mut objects {

@@ -61,7 +61,7 @@ fn in_turn(values: &[Value], place: usize, step: usize) -> impl Iterator<Item = 
 /// Runs a check with odd values at every path of a kind, on all cores. Templates and unsupported sections have many
 /// fields that the plan hardly reads, so each of those gets one value.
 fn everywhere(kind: Kind, check: impl Fn(&Path, Value) + Sync) {
-    const UNBUILT: [&str; 4] = ["spec.zookeeper", "spec.cruiseControl", "spec.kafkaExporter", "spec.jmxTrans"];
+    const UNBUILT: [&str; 4] = ["spec.zookeeper", "spec.cruiseControl", "spec.kafkaExporter.template", "spec.jmxTrans"];
     let is_unbuilt = |text: &str| UNBUILT.iter().any(|section| text.starts_with(section));
     let values = odd_values();
     let cases: Vec<(Path, Value)> = places(kind)

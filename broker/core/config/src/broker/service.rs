@@ -69,7 +69,7 @@ pub(super) struct Options {
 
 impl ServiceUrl {
     /// Checks a URL. The error continues a sentence that begins with the setting's name.
-    pub(super) fn parse(setting: &str, url: &str) -> Result<ServiceUrl, String> {
+    pub(crate) fn parse(setting: &str, url: &str) -> Result<ServiceUrl, String> {
         let rest = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://"));
         let host = url.split("//").nth(1).unwrap_or(url).split(['/', '?']).next().unwrap_or_default();
         if host.contains('@') {

@@ -90,7 +90,7 @@ impl<To> Group<To> {
         }
         if let Err(bytes) = self.check_memory_for(&join, out.settings.record_bytes_max) {
             tracing::warn!(
-                group = %self.id, client = join.client_id, host = join.client_host,
+                group = %self.id, client_id = join.client_id, host = join.client_host,
                 "refused a member: with it the members of the group would send {bytes} bytes of metadata, more than \
                  {PROTOCOLS_OFFERED} times the {} bytes that max.message.bytes of __consumer_offsets allows for a generation; \
                  subscribe to fewer topics, split the group, or raise the setting",

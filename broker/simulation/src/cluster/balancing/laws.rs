@@ -87,11 +87,7 @@ impl Run {
             broker.state == BrokerState::Active && !broker.is_fenced && has_room
         };
         let others: Vec<NodeId> = world.brokers.iter().filter(can_take).map(|broker| broker.id).collect();
-        let crowd_before = started.from.iter().map(|id| self.count_in_rack(&started.from, *id)).max().unwrap_or(0);
-        let is_growing = started.from.len() < started.to.len();
-        let mut crowding =
-            started.added().filter(|id| is_growing || crowd_before < self.count_in_rack(&started.to, *id));
-        match crowding.find_map(|added| self.better_rack(&started.to, added, &others)) {
+        match started.added().find_map(|added| self.better_rack(&started.to, added, &others)) {
             Some(better) => broken!("{started:?} crowds a rack, although broker {better} could take the replica"),
             None => Ok(()),
         }
