@@ -71,7 +71,7 @@ fn every_alert_fires_and_ends_and_panels_have_data_in_both_spellings() {
         problem(&mut testbed);
     }
     testbed.await_quiet(&chart::alert_names());
-    // Last, because the empty brokers that it adds leave the cluster skewed.
+    // Last, because the brokers that it adds leave the cluster skewed.
     problems::outage(&mut testbed);
     assert_eq!(Vec::from_iter(testbed.fired.clone()), chart::alert_names());
     println!("{} of {} alerts fired and ended", testbed.fired.len(), chart::alerts().len());

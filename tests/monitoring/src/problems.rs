@@ -197,6 +197,8 @@ pub(crate) fn outage(testbed: &mut Testbed) {
     testbed.await_success(
         "kubectl wait -n $NAMESPACE --for condition=Ready --timeout 0 pod/shop-green-3 pod/shop-green-4",
     );
+    // Healing ignores brokers without replicas.
+    testbed.await_success("ottla topics create everywhere --replication-factor 5");
     let added = ["shop-green-3", "shop-green-4"];
     added.into_iter().for_each(|broker| testbed.pods.stop(broker));
     assert_eq!(testbed.await_alert("OttlaHealingSuspended")["reason"], "outage");
