@@ -101,7 +101,7 @@ impl Variables<'_> {
             Some(other) => bail!("OTTLA_LOG_FORMAT is {other:?} and must be text or json"),
         };
         let levels = self.text("STRIMZI_LOG_LEVEL").unwrap_or_else(|| "info".to_owned());
-        let levels = levels.parse().with_context(|| format!("STRIMZI_LOG_LEVEL is {levels:?}"))?;
+        let levels = levels.parse().map_err(|error| anyhow!("STRIMZI_LOG_LEVEL is {levels:?}: {error}"))?;
         Ok(LogSettings { levels, format, file: self.text("OTTLA_LOG_CONFIGURATION").map(Into::into) })
     }
 
