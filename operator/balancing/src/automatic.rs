@@ -112,7 +112,8 @@ pub fn mark(upkeep: &Upkeep, rebalances: &[KafkaRebalance], world: &mut World) {
     for broker in world.brokers.iter_mut().filter(|broker| upkeep.draining.contains(&broker.id)) {
         broker.state = BrokerState::Leaving;
     }
-    for resource in rebalances.iter().filter(|resource| resource.metadata.deletion_timestamp.is_none()) {
+    // Other rebalances empty whatever is marked, so a resource that is stopped or not yet approved marks nothing.
+    for resource in rebalances.iter().filter(|one| one.metadata.deletion_timestamp.is_none() && crate::is_active(one)) {
         if let Some(purpose) = purpose(resource) {
             mark_lost(purpose, &Order::of(resource), world);
         }

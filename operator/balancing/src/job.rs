@@ -1,8 +1,9 @@
 //! Runs one approved rebalance at a time: chooses it, stops the one that is no longer wanted, and advances it with the
 //! planner's executor.
 
-use ottla_balance::{Mode, Progress, Request, Signals, Status, Step, step};
-use ottla_vocabulary::Duration;
+use ottla_balance::{Mode, Progress, ReplicaState, Request, Signals, Step, World, step};
+use ottla_plan::upkeep::Upkeep;
+use ottla_vocabulary::{Duration, TopicPartition};
 use serde::{Deserialize, Serialize};
 
 use crate::memory::Jobs;
@@ -24,6 +25,8 @@ pub(crate) struct Job {
     pub(crate) finish_percent: u32,
     pub(crate) moves_per_broker: usize,
     pub(crate) started_ms: i64,
+    /// When a roll or a suspension of the cluster last held it up.
+    held_ms: Option<i64>,
     /// The bytes that earlier jobs of the same session had copied.
     pub(crate) inherited_bytes: u64,
     pub(crate) progress: Progress,
@@ -63,7 +66,9 @@ pub(crate) fn advance(
     };
     let own = chosen.filter(|chosen| chosen.session() == job.session);
     job.is_stopping |= own.is_none();
-    let is_rolling = inputs.cluster.upkeep.as_ref().is_none_or(|upkeep| upkeep.is_rolling);
+    let upkeep = inputs.cluster.upkeep.as_ref();
+    let is_rolling = upkeep.is_none_or(|upkeep| upkeep.is_rolling || delays_restart(&job, upkeep, observed.world));
+    job.held_ms = if is_rolling { Some(inputs.now.0) } else { job.held_ms };
     let signals = Signals { stop: job.is_stopping, is_rolling, ..observed.signals.clone() };
     let request = match own.and_then(|own| Some((own, own.spec()?))) {
         Some((own, spec)) => {
@@ -71,6 +76,11 @@ pub(crate) fn advance(
             request.bytes_max = request.bytes_max.into_iter().chain(budget(own)).min();
             (job.throttle, job.finish_percent) = (spec.throttle, request.limits.finish_percent);
             job.moves_per_broker = request.limits.moves_per_broker;
+            // A roll or a pause may take any time, so the limit for waiting counts from its end.
+            let since_held = job.held_ms.map(|held_ms| Duration::from_millis(inputs.now.0.abs_diff(held_ms)));
+            if since_held.is_some_and(|time| time < request.limits.wait_max) {
+                request.limits.wait_max = Duration::MAX;
+            }
             request
         }
         // The job is stopping, or its cluster is suspended. Either way it only watches its moves.
@@ -84,15 +94,24 @@ pub(crate) fn advance(
     job.progress = step.progress.clone();
     if step.status.is_final() {
         jobs.rests = job.progress.next_job();
-        if step.status == Status::Stopped {
-            let Progress { finished_moves: moves, finished_bytes: bytes, wasted_bytes, .. } = job.progress;
-            jobs.yielded.insert(job.session.clone(), Totals { moves, bytes, wasted_bytes });
-        }
+        // The same approval runs again if the job has yielded, or if its final status is never written.
+        let Progress { finished_moves: moves, finished_bytes: bytes, wasted_bytes, .. } = job.progress;
+        jobs.yielded.insert(job.session.clone(), Totals { moves, bytes, wasted_bytes });
     } else {
         jobs.running = Some(job.clone());
     }
     let is_turning_point = before != Some(job.is_stopping) || step.status.is_final();
     Some(Advance { job, step, is_turning_point })
+}
+
+/// Returns whether a restart waits only for one of the job's moves, or has not yet seen its end. Each new batch would delay
+/// the restart again. A restart that waits for anything else holds no job, because it may need that job's repair.
+fn delays_restart(job: &Job, upkeep: &Upkeep, world: &World) -> bool {
+    let Some(name) = upkeep.awaited_partition.as_deref().and_then(TopicPartition::from_folder) else { return false };
+    world.partitions.iter().find(|partition| partition.name == name).is_some_and(|partition| {
+        partition.replicas.iter().all(|replica| replica.is_in_sync || replica.state == ReplicaState::Adding)
+            && (!partition.is_reassigning() || job.progress.moving().any(|ours| ours == name))
+    })
 }
 
 /// Returns the rebalance that should run: the most urgent one. Among equals, the running one stays, and then the

@@ -36,7 +36,7 @@ pub struct Memory {
 pub(crate) struct Jobs {
     /// The job whose moves may be in flight.
     pub(crate) running: Option<Job>,
-    /// What the jobs that have yielded to a more urgent one had done, by session.
+    /// What the ended jobs had done, by session, until their resources no longer ask to run.
     pub(crate) yielded: BTreeMap<String, Totals>,
     /// The partitions that rest after the last job.
     pub(crate) rests: Progress,

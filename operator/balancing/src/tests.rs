@@ -246,3 +246,50 @@ fn a_skew_that_no_move_can_improve_is_not_reported() {
     rig.wait_minutes(61);
     assert_eq!(rig.stored, Value::Null);
 }
+
+#[test]
+fn a_status_that_cannot_be_written_does_not_renew_the_approved_budget() {
+    let mut rig = Rig::skewed();
+    rig.create("r", json!({"mode": "remove-brokers", "brokers": [0]}));
+    rig.settle("r");
+    rig.world.partitions.iter_mut().for_each(|partition| partition.replicas[0].bytes *= 2);
+    rig.annotate("r", ANNOTATION, "approve");
+    rig.pass();
+    let approved = rig.status("r");
+    rig.restarts_after_each_pass = true;
+    for _ in 0..40 {
+        rig.pass();
+        rig.finish_moves();
+        rig.resource("r").status = approved.clone();
+    }
+    assert_eq!(rig.replicas()[0], 6);
+}
+
+#[test]
+fn a_long_roll_or_pause_does_not_use_up_the_time_for_waiting() {
+    let mut rig = Rig::moving_replicas();
+    let mut upkeep = rig.cluster.upkeep.take().unwrap();
+    rig.finish_moves();
+    rig.wait_minutes(130);
+    upkeep.is_rolling = true;
+    rig.cluster.upkeep = Some(upkeep);
+    rig.wait_minutes(130);
+    assert_eq!(rig.state("r"), "Rebalancing Roll");
+    rig.cluster.upkeep.as_mut().unwrap().is_rolling = false;
+    assert_eq!(rig.run("r"), "Ready");
+}
+
+#[test]
+fn no_batch_starts_while_a_restart_waits_for_one_of_its_moves() {
+    let mut rig = Rig::moving_replicas();
+    let place = rig.world.partitions.iter().position(|partition| partition.is_moving()).unwrap();
+    rig.cluster.upkeep.as_mut().unwrap().awaited_partition = Some(rig.world.partitions[place].name.to_string());
+    assert_eq!(rig.settle("r"), "Rebalancing Roll");
+    assert_eq!((rig.run("r").as_str(), rig.started), ("Rebalancing Roll", 5));
+
+    // A restart that waits for a repair holds nothing up.
+    let lagging = ottla_balance::Replica { is_in_sync: false, ..ottla_balance::Replica::new(NodeId(0), 0) };
+    rig.world.partitions[place].replicas.push(lagging);
+    rig.pass();
+    assert!(5 < rig.started, "{}", rig.message("r"));
+}

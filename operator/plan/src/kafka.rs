@@ -115,7 +115,7 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
         }
         return plan;
     };
-    let upkeep = Some(upkeep::conclude(cluster.upkeep.clone(), &mut status, inquiry.world, now));
+    let upkeep = Some(upkeep::conclude(cluster.upkeep.clone(), &mut status, &decided.waits, inquiry.world, now));
     Plan {
         // After its deadline, a restart counts as an outage.
         again_at: decided.again_at.into_iter().chain(status::restart_deadline(&status)).min(),

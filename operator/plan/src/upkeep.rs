@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::Cluster;
 use crate::object::ObjectKind;
+use crate::plan::Wait;
 use crate::roll::RestartReason;
 use crate::status;
 use crate::window::{self, Window};
@@ -50,6 +51,8 @@ pub struct Upkeep {
     pub is_rolling: bool,
     /// The broker that the operator is restarting.
     pub restarting: Option<NodeId>,
+    /// The partition that the next restart waits for, because it has no replica to spare.
+    pub awaited_partition: Option<String>,
     /// Whether the cluster has been ready at least once.
     pub has_been_ready: bool,
     /// The modes of `spec.cruiseControl.autoRebalance`, each with the name of its template.
@@ -203,8 +206,17 @@ pub(crate) fn observe(cluster: &mut Cluster, world: &World, findings: &mut Findi
     }
 }
 
-/// Adds `autoRebalance` to a cluster's new status, and the restart that this status announces to `upkeep`.
-pub(crate) fn conclude(mut upkeep: Upkeep, status: &mut Value, world: &World, now: Timestamp) -> Upkeep {
+/// Adds `autoRebalance` to a cluster's new status, and the restart that is running or waiting to `upkeep`.
+pub(crate) fn conclude(
+    mut upkeep: Upkeep,
+    status: &mut Value,
+    waits: &[Wait],
+    world: &World,
+    now: Timestamp,
+) -> Upkeep {
+    upkeep.awaited_partition = waits
+        .iter()
+        .find_map(|wait| if let Wait::InSync(_, partition) = wait { Some(partition.clone()) } else { None });
     let restart = status::condition(status, status::RESTARTING);
     let restart = restart.filter(|condition| condition["reason"] != RestartReason::VolumeLost.name());
     let pod = restart.and_then(status::restarted_pod);

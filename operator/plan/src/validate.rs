@@ -169,7 +169,7 @@ fn read(
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let mut config = config::read(&part.field("config"), broker_count, &listeners, findings);
     config::move_to_listeners(&part.field("config"), &mut config, &mut listeners, findings);
-    exporter::read(&spec.field("kafkaExporter"), &mut config, findings);
+    exporter::read(&spec.field("kafkaExporter"), kafka.name(), world, &mut config, findings);
     check_versions(&part, findings);
     Some(Cluster {
         namespace: kafka.namespace().to_owned(),

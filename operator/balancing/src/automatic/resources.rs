@@ -1,7 +1,8 @@
 //! Creates and deletes the generated KafkaRebalance of one purpose.
 //!
 //! A rebalance that has gained something is deleted when it ends, and another follows if the problem remains. One that has gained
-//! nothing stays for a while, so that users can read why. One that a user has stopped stays for as long as its problem does.
+//! nothing stays for a while, so that users can read why. One that a user has stopped stays until the user deletes
+//! it, or until the brokers or directories that it names no longer need it.
 
 use ottla_balance::{Obstacle, Request};
 use ottla_crds::KafkaRebalance;
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::memory::Round;
 use super::purpose::{self, FINALIZER, ORDER, Order, PURPOSE};
-use super::{Demand, Inputs, Memory, Need, Outcome, Purpose, mark_lost};
+use super::{Demand, Inputs, Memory, Need, Outcome, Purpose, mark_lost, scaling};
 use crate::{AUTO_APPROVAL, Event, State};
 
 /// The annotation that tells users why a resource exists.
@@ -72,12 +73,21 @@ pub(super) fn reconcile(
         }
         return;
     };
-    let state = State::of(resource);
+    let (state, order) = (State::of(resource), Order::of(resource));
+    // These demands lapse when a window closes or a broker is down, although their problem remains.
+    let may_persist = match purpose {
+        Purpose::LostBrokers => outcome.is_outage,
+        _ => order.brokers.is_empty() && order.directories.is_empty(),
+    };
     let end = match (demand, &need) {
         _ if resource.metadata.deletion_timestamp.is_some() => Some("it was deleted"),
-        (_, Some(need)) if !Order::of(resource).is_same_work(&need.order) => Some("its task has changed"),
+        (_, Some(need)) if !order.is_same_work(&need.order) => Some("its task has changed"),
+        _ if order.factors.values().any(|factor| *factor != scaling::internal_factor_max(inputs.upkeep)) => {
+            Some("the number of remaining brokers has changed")
+        }
         (_, Some(need)) => review(purpose, need, resource, inputs, memory, outcome),
         _ if state == Some(State::Ready) => Some("it has finished"),
+        _ if state == Some(State::Stopped) && may_persist => None,
         (Demand::Void(why), _) => Some(*why),
         _ if state == Some(State::Rebalancing) => None,
         _ => Some("it is not needed now"),

@@ -50,8 +50,10 @@ pub(super) fn report(inputs: &Inputs<'_>, memory: &mut Memory) {
         return;
     }
     let purposes = [Purpose::RemoveBrokers, Purpose::AddBrokers, Purpose::Imbalance];
-    let is_running =
-        |purpose: Purpose| memory.rounds.get(purpose.name()).is_some_and(|round| round.failed_ms.is_none());
+    let is_running = |purpose: Purpose| {
+        memory.rounds.get(purpose.name()).is_some_and(|round| round.failed_ms.is_none())
+            && resources::find(purpose, inputs).and_then(State::of) != Some(State::Stopped)
+    };
     let state = purposes.into_iter().find(|purpose| is_running(*purpose)).map_or("Idle", Purpose::reason);
     let mut modes = Vec::new();
     if memory.rounds.contains_key(Purpose::RemoveBrokers.name()) {
@@ -88,10 +90,15 @@ fn leaving(upkeep: &Upkeep, world: &World) -> Demand {
 
 /// Returns the new replication factors of the internal topics that have more replicas than brokers will remain.
 fn internal_factors(upkeep: &Upkeep, world: &World) -> BTreeMap<String, usize> {
-    let staying = upkeep.brokers.values().filter(|broker| !broker.is_leaving).count();
-    let wide = world.partitions.iter().filter(|partition| staying < partition.target().count());
+    let factor = internal_factor_max(upkeep);
+    let wide = world.partitions.iter().filter(|partition| factor < partition.target().count());
     let topics = wide.map(|partition| partition.name.topic.as_str()).filter(|topic| INTERNAL_TOPICS.contains(topic));
-    topics.map(|topic| (topic.to_owned(), staying.max(1))).collect()
+    topics.map(|topic| (topic.to_owned(), factor)).collect()
+}
+
+/// Returns the most replicas that fit on the brokers that remain.
+pub(super) fn internal_factor_max(upkeep: &Upkeep) -> usize {
+    upkeep.brokers.values().filter(|broker| !broker.is_leaving).count().max(1)
 }
 
 /// Updates the brokers that need no filling.

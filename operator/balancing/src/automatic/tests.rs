@@ -391,3 +391,50 @@ fn uneven_load_needs_the_mode_and_a_window_and_has_a_daily_limit() {
     assert_eq!(cluster.wait(7), [IMBALANCE]);
     assert_eq!(cluster.run(IMBALANCE), GIB);
 }
+
+#[test]
+fn a_broker_is_not_given_up_while_its_rebalance_is_unapproved_or_stopped() {
+    let mut cluster = Cluster::new(4);
+    cluster.set_up(1, false);
+    cluster.upkeep.healing = Healing::Propose;
+    cluster.wait(61);
+    for (state, is_lost) in [("ProposalReady", false), ("Rebalancing", true), ("Stopped", false)] {
+        cluster.set_state(LOST, state);
+        assert_eq!(cluster.marked().brokers[1].state == BrokerState::Lost, is_lost, "{state}");
+    }
+}
+
+#[test]
+fn a_stop_outlasts_a_closed_window_and_a_broker_that_is_down() {
+    let mut cluster = Cluster::new(3);
+    cluster.add_broker(3);
+    cluster.upkeep.modes = [(Mode::Imbalance, None)].into();
+    assert_eq!(cluster.wait(31), [IMBALANCE]);
+    cluster.set_state(IMBALANCE, "Stopped");
+    cluster.upkeep.maintenance = vec![Window::never()];
+    assert_eq!(cluster.wait(1), [IMBALANCE]);
+    cluster.set_up(0, false);
+    assert_eq!((cluster.wait(1), cluster.status()), (vec![IMBALANCE.to_owned()], json!(["Idle", null])));
+
+    let mut cluster = Cluster::new(6);
+    cluster.set_up(1, false);
+    cluster.wait(61);
+    cluster.set_state(LOST, "Stopped");
+    cluster.set_up(4, false);
+    assert_eq!(cluster.wait(10), [LOST]);
+    [1, 4].into_iter().for_each(|id| cluster.set_up(id, true));
+    assert_eq!(cluster.wait(1), NONE, "its broker is back");
+}
+
+#[test]
+fn internal_topics_keep_their_replicas_if_new_brokers_arrive_during_a_scale_down() {
+    let mut cluster = Cluster::new(3);
+    cluster.add("__consumer_offsets-0", &[2, 1, 0]);
+    cluster.drain(2);
+    assert_eq!(cluster.wait(1), [REMOVE]);
+    cluster.set_state(REMOVE, "Rebalancing");
+    cluster.add_broker(3);
+    assert_eq!(cluster.wait(2), [REMOVE]);
+    cluster.run(REMOVE);
+    assert_eq!((cluster.world.partitions.last().unwrap().replicas.len(), cluster.held(2)), (3, 0));
+}

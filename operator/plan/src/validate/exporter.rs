@@ -1,12 +1,16 @@
 //! Reads `spec.kafkaExporter` into the brokers' keys `ottla.lag.*`. The brokers serve the exporter's metrics themselves,
 //! so the fields about its pod are not needed.
+//!
+//! An invalid expression gets a warning, and the earlier settings stay. A rejected cluster would be neither restarted nor healed.
 
 use std::collections::BTreeMap;
 
-use ottla_config::lag;
+use ottla_config::{Properties, lag};
 
 use crate::document::Place;
 use crate::finding::{Findings, Reason, Subject};
+use crate::object::ObjectKind;
+use crate::world::{self, World};
 
 /// The fields that select names, each with its key.
 const REGEXES: [(&str, &str); 4] = [
@@ -17,27 +21,41 @@ const REGEXES: [(&str, &str); 4] = [
 ];
 
 /// Adds the keys for a `kafkaExporter` section to the configuration that all nodes share.
-pub(super) fn read(section: &Place<'_>, config: &mut BTreeMap<String, String>, findings: &mut Findings) {
+pub(super) fn read(
+    section: &Place<'_>,
+    cluster: &str,
+    world: &World,
+    config: &mut BTreeMap<String, String>,
+    findings: &mut Findings,
+) {
     if !section.is_present() {
         return;
     }
     let mut settings = vec![(section.enter(), lag::ENABLE, "true".to_owned())];
+    let mut is_valid = true;
     for (field, key) in REGEXES {
         let place = section.field(field);
         let Some(text) = place.text() else { continue };
         match lag::compile(text) {
             Ok(_) => settings.push((place, key, text.to_owned())),
             Err(error) => {
-                let why = format!(
-                    "must be a regular expression, and is {text:?} ({error}): correct it, for example to \".*\" for all \
-                     names or \"^orders-\" for a prefix"
+                let message = format!(
+                    "{} must be a regular expression, and is {text:?} ({error}): correct it, for example to \".*\" for all \
+                     names or \"^orders-\" for a prefix. The lag metrics stay as they were until then",
+                    place.path()
                 );
-                findings.refuse(&Subject::Kafka, place.path(), why);
+                findings.warn(&Subject::Kafka, Reason::Configuration, message);
+                is_valid = false;
             }
         }
     }
     let place = section.field("showAllOffsets");
     settings.extend(place.flag().map(|flag| (place.clone(), lag::SHOW_ALL_OFFSETS, flag.to_string())));
+    if !is_valid {
+        let Some(mut file) = file_in_force(cluster, world) else { return };
+        let keys = REGEXES.map(|(_, key)| key).into_iter().chain([lag::ENABLE, lag::SHOW_ALL_OFFSETS]);
+        return config.extend(keys.filter_map(|key| Some((key.to_owned(), file.remove(key)?))));
+    }
     for (place, key, value) in settings {
         if config.insert(key.to_owned(), value.clone()).is_some_and(|given| given != value) {
             let given = super::field(&["spec", "kafka", "config", key]);
@@ -45,4 +63,15 @@ pub(super) fn read(section: &Place<'_>, config: &mut BTreeMap<String, String>, f
             findings.warn(&Subject::Kafka, Reason::ForbiddenConfiguration, message);
         }
     }
+}
+
+/// Returns the present configuration of one of a cluster's nodes, if it has settings for the lag metrics.
+fn file_in_force(cluster: &str, world: &World) -> Option<Properties> {
+    let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
+    let ours = configs.filter(|config| world::has_our_labels(config, cluster));
+    let files = ours.filter_map(|config| config["data"].as_object()).flat_map(|data| data.values());
+    files
+        .filter_map(|text| text.as_str())
+        .filter(|text| text.contains(lag::ENABLE))
+        .find_map(|text| Properties::parse(text).ok())
 }

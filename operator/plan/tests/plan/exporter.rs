@@ -35,11 +35,17 @@ fn the_section_reaches_the_configuration_without_a_restart_or_a_warning() {
 }
 
 #[test]
-fn an_invalid_expression_is_refused_and_changes_nothing() {
+fn an_invalid_expression_gets_a_warning_and_changes_nothing() {
     let (mut namespace, mut kafka) = built(&smallest());
-    kafka.spec["kafkaExporter"] = json!({"groupRegex": "*"});
-    let plan = namespace.reconcile(&mut kafka, &mut []);
-    assert!(plan.actions.is_empty() && state(&kafka.status) != "Ready", "{plan}");
+    for (regex, is_on) in [("*", false), ("^a", true), ("*", true)] {
+        kafka.spec["kafkaExporter"] = json!({"groupRegex": regex});
+        namespace.converge(&mut kafka, &mut []);
+        let maps = namespace.world.of_kind(ottla_plan::ObjectKind::ConfigMap);
+        let configuration: String = maps.map(|(_, map)| map["data"].to_string()).collect();
+        let has = ["enable=true", "group.regex=^a"].map(|line| configuration.contains(&format!("ottla.lag.{line}")));
+        assert_eq!(has, [is_on; 2], "{regex}");
+        assert_eq!(state(&kafka.status), "Ready");
+    }
     let said = messages(&kafka.status).join("\n");
     assert!(said.contains("spec.kafkaExporter.groupRegex must be a regular expression, and is \"*\" ("), "{said}");
 }

@@ -145,3 +145,15 @@ fn the_status_repeats_what_the_balancer_has_stored() {
     namespace.converge(&mut kafka, &mut pools);
     assert!(kafka.status.get("autoRebalance").is_none());
 }
+
+#[test]
+fn the_balancer_learns_which_partition_a_restart_waits_for() {
+    let Cluster { mut namespace, kafka, pools } = Cluster::new(&[0]);
+    assert_eq!(namespace.plan(&kafka, &pools).upkeep.unwrap().awaited_partition, None);
+    let key = ObjectKind::Pod.named("my-cluster-a-0");
+    let mut body = namespace.world.remove(&key).unwrap();
+    body["metadata"]["annotations"][ottla_plan::names::MANUAL_ROLLING_UPDATE] = json!("true");
+    namespace.world.insert(Object { key, body });
+    let upkeep = namespace.plan(&kafka, &pools).upkeep.unwrap();
+    assert_eq!((upkeep.awaited_partition.as_deref(), upkeep.is_rolling), (Some("orders-0"), false));
+}
