@@ -87,9 +87,10 @@ fn is_batch_due(progress: &Progress, now_ms: i64) -> bool {
 
 /// Plans, starts the next batch, and returns the status.
 fn advance(world: &World, request: &Request, now_ms: i64, step: &mut Step) -> Status {
-    let world: &World = &step.progress.restore_loads(world);
+    let world: &World = &step.progress.restore_loads(world, now_ms);
     let progress = &mut step.progress;
-    let Plan { mut moves, mut obstacles, report } = plan_with(world, request, None, &pauses(progress, now_ms));
+    let (pauses, fixed_leaders) = (pauses(progress, now_ms), progress.fixed_leaders(now_ms));
+    let Plan { mut moves, mut obstacles, report } = plan_with(world, request, None, &pauses, &fixed_leaders);
     obstacles.retain(|obstacle| match obstacle {
         Obstacle::Partition { partition, .. } => !progress.flights.contains_key(&partition.to_string()),
         _ => true,

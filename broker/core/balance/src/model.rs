@@ -108,6 +108,8 @@ pub(crate) struct Part<'a> {
     pub(crate) is_free: bool,
     /// Whether its leader may change. Resting does not prevent that.
     pub(crate) may_lead: bool,
+    /// Whether its leader has just changed, so that no follower may become its preferred leader.
+    pub(crate) has_fixed_leader: bool,
     /// When it first changed, counted from 1.
     pub(crate) sequence: u32,
     /// The load of a new replica that leads.

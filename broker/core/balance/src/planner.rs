@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use ottla_vocabulary::TopicPartition;
+
 use crate::model::{Model, Slot, Vector, WEIGHTS};
 use crate::repair::{self, Pauses};
 use crate::{
@@ -38,16 +40,23 @@ struct Findings {
 /// If the request is not valid for this cluster. Whatever else cannot be done is an obstacle in the plan.
 pub fn plan(world: &World, request: &Request) -> Result<Plan, RequestError> {
     request.validate(world)?;
-    Ok(plan_with(world, request, request.bytes_max, &Pauses::new()))
+    Ok(plan_with(world, request, request.bytes_max, &Pauses::new(), &BTreeSet::new()))
 }
 
-/// Plans a valid request, with a budget and paused partitions.
-pub(crate) fn plan_with(world: &World, request: &Request, bytes_max: Option<u64>, pauses: &Pauses) -> Plan {
+/// Plans a valid request, with a budget, paused partitions, and partitions that keep their preferred leader.
+pub(crate) fn plan_with(
+    world: &World,
+    request: &Request,
+    bytes_max: Option<u64>,
+    pauses: &Pauses,
+    fixed_leaders: &BTreeSet<TopicPartition>,
+) -> Plan {
     let mut model = Model::new(world, request);
     for part in &mut model.parts {
         let pause = pauses.get(&part.source.name);
         part.is_free &= pause.is_none();
         part.may_lead &= pause.is_none_or(|pause| *pause == Pause::Optional);
+        part.has_fixed_leader = fixed_leaders.contains(&part.source.name);
     }
     let (score_before, before) = (model.score(), report::loads(&model));
     let mut obstacles = Vec::new();

@@ -324,7 +324,8 @@ impl Search<'_, '_> {
         let model = &*self.model;
         let is_involved = || model.slots(part).iter().any(|slot| model.nodes[slot.node()].takes);
         let is_original = || model.leader_price(part, node) == 0.0;
-        model.parts[part].may_lead && model.nodes[node].is_member && (is_involved() || is_original())
+        let may_change = || !model.parts[part].has_fixed_leader && is_involved();
+        model.parts[part].may_lead && model.nodes[node].is_member && (may_change() || is_original())
     }
 
     /// Makes a legal change.

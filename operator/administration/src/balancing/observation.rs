@@ -46,7 +46,8 @@ pub async fn observe(admin: &mut Admin) -> Result<Observation, ClientError> {
             Err(error) => drop(silent.insert(id, error.to_string())),
         }
     }
-    let responses = Responses { brokers, topics, moves, settings, directories };
+    let omits_fenced = !admin.is_at_least_kafka_4().await?;
+    let responses = Responses { brokers, omits_fenced, topics, moves, settings, directories };
     let (world, has_apache_brokers) = (responses.world(), responses.has_apache_brokers());
     Ok(Observation { world, silent, has_apache_brokers, throttles: Present { lists: responses.settings, rates } })
 }

@@ -99,13 +99,16 @@ fn add_destinations(all: &mut Destinations, partition: &TopicPartition, destinat
     }
 }
 
-/// Returns the throttle for the job's moves that are in flight or about to start.
+/// Returns the throttle for the job's moves that are in flight or about to start, and for those of an interrupted job.
 fn wanted_throttle(observation: &Observation, step: &Step, rate: Option<u64>) -> Throttle {
     if rate.is_none() || step.status.is_final() {
         return Throttle::default();
     }
     let ours: BTreeSet<TopicPartition> = step.progress.moving().collect();
-    let in_flight = || observation.world.partitions.iter().filter(|partition| ours.contains(&partition.name));
+    let is_inherited = |partition: &Partition| {
+        partition.is_reassigning() && observation.throttles.covers(Owner::Balancer, &name(&partition.name))
+    };
+    let in_flight = || observation.world.partitions.iter().filter(|one| ours.contains(&one.name) || is_inherited(one));
     let is_relocating = in_flight().flat_map(|partition| &partition.replicas).any(|replica| replica.future.is_some())
         || step.start.iter().any(|one| one.relocated().next().is_some());
     let starting = step.start.iter().map(|one| (name(&one.partition), throttle::reassignment(&one.from, &one.to)));
@@ -137,4 +140,34 @@ fn warning(attempt: &str, refused: BTreeMap<PartitionName, ClientError>, harmles
 
 fn name(partition: &TopicPartition) -> PartitionName {
     (partition.topic.to_string(), partition.partition.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_balance::{Broker, Mode, Progress, Request, Signals, World, step};
+    use ottla_vocabulary::Timestamp;
+
+    use super::throttle::{LISTS, Present};
+    use super::*;
+
+    #[test]
+    fn the_moves_of_an_interrupted_job_stay_throttled() {
+        let moving = |text| {
+            let mut partition = Partition::new(TopicPartition::from_folder(text).unwrap(), &[NodeId(2), NodeId(1)], 9);
+            (partition.replicas[0].state, partition.replicas[1].state) = (ReplicaState::Adding, ReplicaState::Removing);
+            partition
+        };
+        let world = World {
+            brokers: [1, 2].map(|id| Broker::new(NodeId(id))).into(),
+            partitions: ["a-0", "a-1"].map(moving).into(),
+        };
+        let list = "1:2,2147483646:1,0:2,2147483647:1".to_owned();
+        let lists = [("a".to_owned(), [(LISTS[1].to_owned(), list)].into())].into();
+        let throttles = Present { lists, ..Present::default() };
+        let observation = Observation { world, has_apache_brokers: true, throttles, ..Observation::default() };
+        let request = Request::new(Mode::RemoveBrokers([NodeId(1)].into()));
+        let step = step(&observation.world, &request, &Signals::default(), &Progress::default(), Timestamp(0));
+        let throttled: Vec<_> = wanted_throttle(&observation, &step, Some(1000)).moves.into_keys().collect();
+        assert_eq!(throttled, [("a".to_owned(), 0)]);
+    }
 }

@@ -167,9 +167,13 @@ fn decide_lists(present: &Settings, owner: Owner, wanted: &Throttle) -> Changes 
     changes
 }
 
+fn markers(owner: Owner) -> [String; 2] {
+    MARKERS.map(|partition| format!("{partition}:{}", owner as u8))
+}
+
 /// Returns a list in which the owner's entries are replaced, or `None` if it needs no change.
 fn with_entries(list: &str, owner: Owner, mut wanted: BTreeSet<String>) -> Option<String> {
-    let [start, end] = MARKERS.map(|partition| format!("{partition}:{}", owner as u8));
+    let [start, end] = markers(owner);
     let (mut kept, mut own, mut is_inside) = (Vec::new(), None::<BTreeSet<String>>, false);
     for entry in list.split(',').map(str::trim).filter(|entry| !entry.is_empty()) {
         match is_inside {
@@ -209,6 +213,15 @@ impl Present {
     /// Returns whether the owner's throttle is the wanted one.
     pub(super) fn matches(&self, owner: Owner, wanted: &Throttle) -> bool {
         decide_lists(&self.lists, owner, wanted).is_empty() && decide_rates(&self.rates, wanted).is_empty()
+    }
+
+    /// Returns whether the owner throttles the copying of a partition.
+    pub(super) fn covers(&self, owner: Owner, (topic, number): &PartitionName) -> bool {
+        let [start, end] = markers(owner);
+        let list = self.lists.get(topic).and_then(|lists| lists.get(LISTS[1])).map_or("", String::as_str);
+        let mut own =
+            list.split(',').map(str::trim).skip_while(|entry| *entry != start).take_while(|entry| *entry != end);
+        own.any(|entry| entry.split_once(':').is_some_and(|(partition, _)| partition.parse() == Ok(*number)))
     }
 
     /// Returns a sentence for each rate of someone else's that applies in place of a wanted one.

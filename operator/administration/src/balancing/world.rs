@@ -1,6 +1,6 @@
 //! Turns the brokers' responses into the planner's facts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_balance::{
     Broker, BrokerState, Directory, DirectoryState, FutureReplica, Load, Partition, Replica, ReplicaState, Space, World,
@@ -19,6 +19,8 @@ pub(super) const IN_SYNC_MIN: &str = "min.insync.replicas";
 #[derive(Debug, Default)]
 pub(super) struct Responses {
     pub(super) brokers: Vec<members::Broker>,
+    /// Whether `brokers` has only the running ones, as before Kafka 4.0.
+    pub(super) omits_fenced: bool,
     pub(super) topics: Vec<Topic>,
     pub(super) moves: BTreeMap<PartitionName, Reassignment>,
     pub(super) settings: Settings,
@@ -48,7 +50,15 @@ impl Responses {
                 });
             }
         }
-        World { brokers: self.brokers.iter().map(|broker| self.broker(broker)).collect(), partitions }
+        let mut brokers: Vec<Broker> = self.brokers.iter().map(|broker| self.broker(broker)).collect();
+        if self.omits_fenced {
+            // The planner empties a broker that is not listed, but such a broker may only be restarting.
+            let mut missing: BTreeSet<NodeId> =
+                partitions.iter().flat_map(|one| &one.replicas).map(|one| one.broker).collect();
+            missing.retain(|id| brokers.iter().all(|broker| broker.id != *id));
+            brokers.extend(missing.into_iter().map(|id| Broker { is_fenced: true, ..Broker::new(id) }));
+        }
+        World { brokers, partitions }
     }
 
     pub(super) fn has_apache_brokers(&self) -> bool {
@@ -96,14 +106,13 @@ impl Responses {
     /// Returns a partition's load. It is the mean of the short and the long average, so that a plan follows a lasting
     /// change within minutes and does not chase a burst.
     fn load(&self, key: &PartitionName, found: &ottla_client::Partition) -> Load {
-        let mut load = Load::default();
+        let (mut load, mut inbound) = (Load::default(), Vec::new());
         for broker in &found.replicas {
             let Some(averages) = self.directories_of(*broker).iter().find_map(|one| one.loads.get(key)) else {
                 continue;
             };
             let mean = |of: fn(&directories::Load) -> f64| ((of(&averages.recent) + of(&averages.hourly)) / 2.0) as u64;
-            // A replica that has just joined knows less of the past than the others.
-            load.bytes_in = load.bytes_in.max(mean(|one| one.bytes_in));
+            inbound.push(mean(|one| one.bytes_in));
             // Consumers may also read from followers.
             load.bytes_out = load.bytes_out.saturating_add(mean(|one| one.bytes_out));
             let cpu_micros = mean(|one| one.cpu_cores() * 1e6);
@@ -113,6 +122,9 @@ impl Responses {
                 load.follower_cpu_micros = load.follower_cpu_micros.max(cpu_micros);
             }
         }
+        // A replica that has just started knows only a pause or a burst, and one that is out of sync only the past.
+        inbound.sort_unstable();
+        load.bytes_in = inbound.get(inbound.len() / 2).copied().unwrap_or(0);
         // A new leader has not measured its requests yet.
         load.leader_cpu_micros = load.leader_cpu_micros.max(load.follower_cpu_micros);
         load
@@ -201,6 +213,22 @@ mod tests {
         assert_eq!((load.bytes_in, load.bytes_out), (100, 310));
         responses.directories.insert(NodeId(3), vec![LogDirectory::default()]);
         assert_eq!(responses.world().partitions[0].load, Load::default());
+    }
+
+    #[test]
+    fn one_replica_that_has_seen_only_a_burst_does_not_set_the_load() {
+        let mut responses = responses([200.0, 9000.0, 200.0].map(|rate| vec![holding(1, rate, 0.0)]).into());
+        responses.topics[0].partitions[0].replicas = nodes(&[1, 2, 3]);
+        assert_eq!(responses.world().partitions[0].load.bytes_in, 100);
+    }
+
+    #[test]
+    fn a_broker_that_an_old_cluster_does_not_list_is_down_rather_than_lost() {
+        let mut responses = responses(vec![vec![holding(1, 0.0, 0.0)]]);
+        responses.brokers.remove(1);
+        assert_eq!(responses.world().broker(NodeId(2)), None);
+        responses.omits_fenced = true;
+        assert_eq!(responses.world().broker(NodeId(2)), Some(&Broker { is_fenced: true, ..Broker::new(NodeId(2)) }));
     }
 
     #[test]

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::{NodeId, TopicName, TopicPartition};
 
-use super::progress::{Flight, pack};
+use super::progress::{FLIGHT_BYTES, Flight, STORED_BYTES_MAX, pack};
 use super::{Step, Wait};
-use crate::{Limits, Move, MoveKind, Partition, Reason, ReplicaState, World};
+use crate::{BrokerState, Limits, Move, MoveKind, Partition, Reason, ReplicaState, World};
 
 /// The moves in flight, whoever started them.
 #[derive(Default)]
@@ -36,15 +36,24 @@ pub(super) fn start(
     // A partition without a leader cannot get any worse, and may never get better.
     let endangered = partitions.values().find(|p| p.leader.is_some() && p.is_under_min_in_sync());
     let (mut wait, electing) = (None, step.progress.moving().collect::<BTreeSet<_>>());
+    let down = absent_member(world);
+    let mut stored_bytes: usize = step.progress.flights.keys().map(|name| name.len() + FLIGHT_BYTES).sum();
     for one in moves {
+        if STORED_BYTES_MAX <= stored_bytes {
+            break;
+        }
         let partition = partitions[&one.partition];
+        let is_for_shares = matches!(one.reason, Reason::Uneven(_) | Reason::TopicCrowded(_) | Reason::Exchange);
         // A move that only awaits its election no longer shows in the world.
         if budget < one.total_bytes() || electing.contains(&one.partition) {
             continue;
         }
         if let Some(endangered) = endangered.filter(|_| !one.reason.is_required()) {
             wait = Some(Wait::UnderMinInSync(endangered.name.clone()));
+        } else if let Some(id) = down.filter(|_| is_for_shares) {
+            wait = wait.or(Some(Wait::BrokerDown(id)));
         } else if traffic.admit(partition, &one, limits) {
+            stored_bytes += one.partition.to_string().len() + FLIGHT_BYTES;
             budget -= one.total_bytes();
             launch(partition, one, now_ms, step);
         } else {
@@ -54,6 +63,14 @@ pub(super) fn start(
     }
     step.progress.batches += u64::from(step.progress.flights.values().any(|flight| flight.unseen_ms == Some(now_ms)));
     wait
+}
+
+/// Returns a broker that is down, has replicas, and is expected back. Balancing without it would pile its share onto the
+/// others, where the moved partitions would then rest.
+fn absent_member(world: &World) -> Option<NodeId> {
+    let down = world.brokers.iter().filter(|broker| broker.is_fenced && broker.state == BrokerState::Active);
+    let has_replicas = |id: &NodeId| world.partitions.iter().any(|partition| partition.replica(*id).is_some());
+    down.map(|broker| broker.id).filter(has_replicas).min()
 }
 
 fn launch(partition: &Partition, one: Move, now_ms: i64, step: &mut Step) {

@@ -1,15 +1,23 @@
 //! The state that a job keeps between steps. It is small enough for a ConfigMap, whatever the size of the cluster.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::TopicPartition;
 use serde::{Deserialize, Serialize};
 
 use crate::{Load, World};
 
-/// The most rests that are remembered: up to 350 KiB with typical names. Those that end first are dropped.
-const RESTS_MAX: usize = 2000;
+/// The most bytes that the stored moves in flight may take, and likewise the rests. A ConfigMap holds 1 MiB.
+pub(super) const STORED_BYTES_MAX: usize = 450 << 10;
+/// The stored size of a move in flight, without its partition's name.
+pub(super) const FLIGHT_BYTES: usize = 350;
+/// The stored size of a rest, without its partition's name.
+const REST_BYTES: usize = 200;
+/// The time constants of the two averages whose mean is a partition's load.
+const LOAD_WINDOWS_MS: [f64; 2] = [300_000.0, 3_600_000.0];
+/// How long the former load of a moved partition counts: twice the longer window.
+const SETTLING_MS: i64 = 2 * 3_600_000;
 
 /// The state of a job. A new job starts with the default, or with [`Progress::next_job`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,9 +92,11 @@ pub(super) struct Rest {
     pub(super) until_ms: i64,
     /// The end of the pause for all moves.
     pub(super) retry_ms: i64,
+    /// The end of the pause for changes of the preferred leader.
+    pub(super) leader_ms: i64,
     /// The number of moves that failed in this job.
     pub(super) failures: u32,
-    /// The partition's load before its last move, and until when that counts.
+    /// The partition's load before its last move, and when that move ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) load: Option<([u64; 4], i64)>,
 }
@@ -124,38 +134,51 @@ impl Progress {
         self.finished_bytes + self.wasted_bytes + self.flights.values().map(|flight| flight.bytes).sum::<u64>()
     }
 
-    /// Returns the world with the load that moved partitions had before. A new replica or leader starts measuring at
-    /// zero, so without this, load would seem to vanish with each move, and its source would seem as busy as ever.
-    pub(super) fn restore_loads<'a>(&self, world: &'a World) -> Cow<'a, World> {
-        let resting = self.rests.iter().filter_map(|(name, rest)| Some((name, rest.load?.0)));
-        let all = resting.chain(self.flights.iter().map(|(name, flight)| (name, flight.load)));
+    /// Returns the world with the load that moved partitions would show if their history had moved with them.
+    ///
+    /// A new replica or leader has no history: it reports nothing at first, and then whatever its first seconds held.
+    /// Load would seem to vanish or to multiply with each move, and the job would chase it. So the former load stands
+    /// in for the time before the move, and fades as that time does from the brokers' averages.
+    pub(super) fn restore_loads<'a>(&self, world: &'a World, now_ms: i64) -> Cow<'a, World> {
+        let resting = self.rests.iter().filter_map(|(name, rest)| Some((name, rest.load?)));
+        let all = resting.chain(self.flights.iter().map(|(name, flight)| (name, (flight.load, now_ms))));
         let named = all.filter_map(|(name, load)| Some((TopicPartition::from_folder(name)?, load)));
-        let loads: BTreeMap<_, _> = named.filter(|(_, load)| *load != [0; 4]).collect();
+        let loads: BTreeMap<_, _> = named.filter(|(_, (load, _))| *load != [0; 4]).collect();
         if loads.is_empty() {
             return Cow::Borrowed(world);
         }
         let mut world = world.clone();
         for partition in &mut world.partitions {
-            let Some(before) = loads.get(&partition.name) else { continue };
-            let now = pack(partition.load);
+            let Some((before, moved_ms)) = loads.get(&partition.name) else { continue };
+            let [short, long] = LOAD_WINDOWS_MS.map(|window| (-((now_ms - moved_ms).max(0) as f64) / window).exp());
+            let (kept, now) = (f64::midpoint(short, long), pack(partition.load));
             let [bytes_in, bytes_out, leader_cpu_micros, follower_cpu_micros] =
-                std::array::from_fn(|index| now[index].max(before[index]));
+                std::array::from_fn(|index| (kept * before[index] as f64 + (1.0 - kept) * now[index] as f64) as u64);
             partition.load = Load { bytes_in, bytes_out, leader_cpu_micros, follower_cpu_micros };
         }
         Cow::Owned(world)
     }
 
+    /// Returns the partitions whose preferred leader may not change now.
+    pub(super) fn fixed_leaders(&self, now_ms: i64) -> BTreeSet<TopicPartition> {
+        let fixed = self.rests.iter().filter(|(_, rest)| now_ms < rest.leader_ms);
+        fixed.filter_map(|(name, _)| TopicPartition::from_folder(name)).collect()
+    }
+
     /// Drops the rests that have ended, and the oldest ones beyond the bound. Failures are kept longest.
     pub(super) fn trim_rests(&mut self, now_ms: i64) {
         self.rests.retain(|_, rest| {
-            rest.load = rest.load.filter(|(_, until_ms)| now_ms < *until_ms);
-            now_ms < rest.until_ms || 0 < rest.failures || rest.load.is_some()
+            rest.load = rest.load.filter(|(_, moved_ms)| now_ms - moved_ms < SETTLING_MS);
+            now_ms < rest.until_ms.max(rest.leader_ms) || 0 < rest.failures || rest.load.is_some()
         });
-        if let Some(surplus) = self.rests.len().checked_sub(RESTS_MAX).filter(|surplus| 0 < *surplus) {
-            let mut order: Vec<_> = self.rests.iter().map(|(name, r)| (r.failures, r.until_ms, name.clone())).collect();
-            order.sort_unstable();
-            for (_, _, name) in &order[..surplus] {
-                self.rests.remove(name);
+        let mut bytes: usize = self.rests.keys().map(|name| name.len() + REST_BYTES).sum();
+        if STORED_BYTES_MAX < bytes {
+            // A rest begins with the end of a move, which is also when `retry_ms` ends, unless the move failed.
+            let mut order: Vec<_> = self.rests.iter().map(|(name, r)| (r.failures, r.retry_ms, name.clone())).collect();
+            order.sort_unstable_by(|a, b| b.cmp(a));
+            while let Some((_, _, name)) = order.pop().filter(|_| STORED_BYTES_MAX < bytes) {
+                bytes -= name.len() + REST_BYTES;
+                self.rests.remove(&name);
             }
         }
     }

@@ -11,8 +11,8 @@ use crate::{BrokerState, Destination, DirectoryState, Limits, Partition, Replica
 /// How long the cluster may fail to show a move, an election or a cancellation before it counts as rejected. Brokers
 /// learn of changes within milliseconds, but the shell may have crashed between storing and applying.
 const GRACE_MS: i64 = 15_000;
-/// How long a moved partition counts with its former load: twice the period over which brokers average it.
-const SETTLING_MS: i64 = 10 * 60_000;
+/// How long a new leader stays, unless `rest` is shorter. Without it, noisy loads could pass leadership back and forth.
+const LEADER_REST_MS: i64 = 10 * 60_000;
 /// A move that copies, but gets no closer to its leader for this many `stuck_after`, is stuck too.
 const CHASE_FACTOR: i64 = 12;
 
@@ -140,17 +140,26 @@ impl Watched<'_> {
             (copied.saturating_add(bytes), backlog.saturating_add(size.saturating_sub(bytes)))
         });
         // A restart of a broker interrupts its copies, which then go on by themselves.
-        if copied != flight.copied || self.signals.is_rolling {
+        if self.signals.is_rolling {
+            (flight.copied_ms, flight.backlog_ms) = (self.now_ms, self.now_ms);
+        }
+        if self.has_silent_target() {
+            return;
+        }
+        if copied != flight.copied {
             (flight.copied, flight.copied_ms) = (copied, self.now_ms);
         }
-        if backlog < flight.backlog {
+        // Without the leader's size, the copy itself may be the largest replica, and would seem to have no backlog.
+        let leader = self.partition.leader.and_then(|id| self.partition.replica(id));
+        if backlog < flight.backlog && leader.is_some_and(|leader| 0 < leader.bytes) {
             (flight.backlog, flight.backlog_ms) = (backlog, self.now_ms);
         }
     }
 
     /// Returns why a running move should be cancelled, if it should.
     fn cause(&self, flight: &Flight) -> Option<Cause> {
-        let patience_ms = millis(self.limits.stuck_after);
+        // A copy that cannot be measured is most likely still running.
+        let patience_ms = millis(if self.has_silent_target() { self.limits.wait_max } else { self.limits.stuck_after });
         let is_stuck = patience_ms <= self.now_ms - flight.copied_ms
             || patience_ms.saturating_mul(CHASE_FACTOR) <= self.now_ms - flight.backlog_ms;
         let is_gone = |replica: &&Replica| {
@@ -198,9 +207,16 @@ impl Watched<'_> {
         rest.until_ms = rest.until_ms.max(self.now_ms + optional_ms);
         rest.retry_ms = self.now_ms + all_ms;
         rest.failures += u32::from(has_failed);
-        if matches!(end, End::Finished) && flight.load != [0; 4] {
-            rest.load = Some((flight.load, self.now_ms + SETTLING_MS));
+        if matches!(end, End::Finished) {
+            rest.load = (flight.load != [0; 4]).then_some((flight.load, self.now_ms));
+            if flight.is_leader_only {
+                rest.leader_ms = self.now_ms + rest_ms.min(LEADER_REST_MS);
+            }
         }
+    }
+
+    fn has_silent_target(&self) -> bool {
+        self.adding().any(|replica| self.signals.silent.contains(&replica.broker))
     }
 
     fn adding(&self) -> impl Iterator<Item = &Replica> {

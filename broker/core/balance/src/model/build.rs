@@ -175,6 +175,7 @@ impl<'a> Model<'a> {
             home_count: count as u16,
             is_free: is_healthy && !is_excluded,
             may_lead: is_healthy && !is_excluded,
+            has_fixed_leader: false,
             sequence: 0,
             leading,
             follower_cpu: bounded(source.load.follower_cpu_micros) as f64,

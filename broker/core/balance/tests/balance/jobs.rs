@@ -154,13 +154,87 @@ fn a_job_fills_a_new_broker_in_batches_and_within_its_budget() {
 fn load_follows_a_moved_partition_although_its_new_replica_has_measured_nothing() {
     let mut job = Job::of("1 2 3", &"1 ".repeat(24), Mode::Full);
     job.request.goals = [Goal::NetworkInboundUsageDistribution].into_iter().collect();
-    job.world.partitions.iter_mut().for_each(|partition| partition.load.bytes_in = 1 << 20);
-    while !job.tick().status.is_final() {
-        let moved = job.world.partitions.iter_mut().filter(|partition| partition.replica(NodeId(1)).is_none());
-        moved.for_each(|partition| partition.load.bytes_in = 0);
-        assert!(job.progress.batches < 20);
+    // The traffic has just ended. It fades from the averages of broker 1, and the other brokers never see it.
+    let began_ms = job.now_ms;
+    for _ in 0..2 {
+        loop {
+            let seconds = (job.now_ms - began_ms) as f64 / 1000.0;
+            let fading = (5e5 * ((-seconds / 300.0).exp() + (-seconds / 3600.0).exp())) as u64;
+            for partition in &mut job.world.partitions {
+                partition.load.bytes_in = if partition.replica(NodeId(1)).is_some() { fading } else { 0 };
+            }
+            if job.tick().status.is_final() {
+                break;
+            }
+            assert!(job.progress.batches < 20);
+        }
+        let counts = ['1', '2', '3'].map(|id| layout(&job.world).matches(id).count());
+        assert!(counts.iter().all(|count| (7..=9).contains(count)), "{counts:?}");
+        (job.progress, job.now_ms) = (job.progress.next_job(), job.now_ms + 20 * 60_000);
     }
-    assert_eq!(['1', '2', '3'].map(|id| layout(&job.world).matches(id).count()), [8; 3]);
+}
+
+#[test]
+fn the_first_seconds_of_a_new_leader_are_not_taken_for_its_load() {
+    let mut job = Job::of("1 2", "12 12 12 12 21 21", Mode::Leaders);
+    job.request.goals = [Goal::NetworkOutboundUsageDistribution].into_iter().collect();
+    job.world.partitions.iter_mut().for_each(|partition| partition.load.bytes_out = 1 << 20);
+    while !job.tick().status.is_final() {
+        let changed = job.world.partitions[..4].iter_mut().filter(|partition| partition.leader == Some(NodeId(2)));
+        changed.for_each(|partition| partition.load.bytes_out = 20 << 20);
+    }
+    assert_eq!(job.progress.finished_moves, 1);
+}
+
+#[test]
+fn a_new_leader_stays_for_ten_minutes() {
+    let mut job = Job::of("1 2", "12 12", Mode::Leaders);
+    assert_eq!((job.finish(), job.progress.finished_moves), (Status::Done, 1));
+    job.world.partitions.extend(["u-0", "u-1"].map(|text| Partition::new(name(text), &[NodeId(2)], GIB)));
+    job.progress = job.progress.next_job();
+    assert_eq!((job.finish(), job.progress.finished_moves), (Status::Done, 0));
+    job.now_ms += 600_000;
+    assert_eq!((job.finish(), layout(&job.world)), (Status::Done, "12 12 2 2".to_owned()));
+}
+
+#[test]
+fn nothing_is_balanced_while_a_broker_with_replicas_is_down() {
+    let mut job = Job::of("1 2:down 3", "12 1 1 1 1 1 1 1", Mode::Full);
+    assert_eq!((job.tick().status, job.progress.batches), (Status::Waiting(Wait::BrokerDown(NodeId(2))), 0));
+    job.world.brokers[1].is_fenced = false;
+    assert_eq!(job.finish(), Status::Done);
+    assert_eq!(['1', '2', '3'].map(|id| layout(&job.world).matches(id).count()), [3; 3]);
+}
+
+#[test]
+fn a_long_move_goes_on_although_its_source_or_its_target_did_not_report_for_a_while() {
+    for silent in [NodeId(1), NodeId(2)] {
+        let mut job = Job::of("1 2", "1=200", Mode::RemoveBrokers(ids(&[1])));
+        (0..3).for_each(|_| drop(job.tick()));
+        for _ in 0..20 {
+            let (mut seen, signals) = (job.world.clone(), Signals { silent: vec![silent], ..Signals::default() });
+            seen.partitions[0].replicas.iter_mut().filter(|one| one.broker == silent).for_each(|one| one.bytes = 0);
+            let step = step(&seen, &job.request, &signals, &job.progress, Timestamp(job.now_ms));
+            assert_eq!(step.cancel, []);
+            (job.progress, job.now_ms) = (step.progress, job.now_ms + TICK_MS);
+            job.copy();
+        }
+        assert_eq!((job.finish(), job.events), (Status::Done, vec![Event::Finished(name("t-0"))]));
+    }
+}
+
+#[test]
+fn the_state_of_a_job_fits_into_a_config_map() {
+    let mut job = Job::of("1 2", &"12 21 ".repeat(1200), Mode::Leaders);
+    job.request.limits.leader_moves = 10_000;
+    for (index, partition) in job.world.partitions.iter_mut().enumerate() {
+        partition.name = name(&format!("{}-{index}", "t".repeat(240)));
+        (partition.leader, partition.load.bytes_out) = (Some(partition.replicas[1].broker), 1 << 20);
+    }
+    while !job.tick().status.is_final() {
+        assert!(serde_json::to_string(&job.progress).unwrap().len() < 950 << 10);
+    }
+    assert_eq!(job.progress.finished_moves, 2400);
 }
 
 #[test]
