@@ -180,7 +180,7 @@ async fn no_marked_secret_shows_anywhere() {
     let mut shown = log_in(&mut marks, &provider, &addresses).await + &administer(&mut marks, &addresses[..1]).await;
     shown += &format!("{}{}{:?}", local.log_of_up(), local.said(&["status"]).unwrap(), local.processes().unwrap());
     for (node, (_, health)) in local.nodes().unwrap() {
-        shown += &local.said(&["logs", &node]).unwrap();
+        shown += &local.said(&["logs", &node, "-n", "1000000"]).unwrap();
         shown += &ottla_harness::http::get(&health, "/metrics").unwrap();
     }
     let mut dump = String::new();
