@@ -437,8 +437,12 @@ impl<F: Files> Position<F> {
     ) -> Option<Fetched<F>> {
         if let Some(reading) = &self.reading {
             let fetched = reading.take()?;
+            // The limit that it was queued with has ended. Nothing else would make the fetch read again.
+            let is_outdated = at_least_one && reading.may_fall_short() && fetched.span.is_none();
             self.reading = None;
-            return Some(fetched);
+            if !is_outdated {
+                return Some(fetched);
+            }
         }
         let asked = &self.asked;
         let idle = partition.idle(asked, scope);

@@ -58,8 +58,8 @@ pub(crate) struct Census {
     pub(crate) incoming: usize,
     /// The replicas that are being copied from here.
     pub(crate) outgoing: usize,
-    /// The replicas outside the ISR that no reassignment is adding.
-    pub(crate) lagging: usize,
+    /// How often an ISR has shrunk since the local replica was created.
+    pub(crate) shrinks: usize,
     /// The lowest bound of the reassignments that this broker copies for.
     pub(crate) rate_max: Option<NonZeroU64>,
 }
@@ -138,7 +138,7 @@ impl<F: Files> Replicas<F> {
             moves.state.with(|state| {
                 let observation = Observation {
                     is_moving: 0 < census.incoming + census.outgoing,
-                    has_isr_shrunk: state.census.lagging < census.lagging,
+                    has_isr_shrunk: state.census.shrinks < census.shrinks,
                     latencies: moves.latencies.take(),
                     charged: [moves.sending.throttle.bytes(), moves.receiving.throttle.bytes()],
                     rate_min,
@@ -159,7 +159,7 @@ impl<F: Files> Replicas<F> {
             let one = partition.census();
             all.incoming += one.incoming;
             all.outgoing += one.outgoing;
-            all.lagging += one.lagging;
+            all.shrinks += one.shrinks;
             all.rate_max = lowest(all.rate_max, one.rate_max);
             if let Some(now) = sample_at {
                 partition.sample_load(now);

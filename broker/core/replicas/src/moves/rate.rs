@@ -97,7 +97,9 @@ impl AdaptiveRate {
         let rate = self.rate.min(seen.rate_max);
         // Latency that stays high at the lowest rate has another cause, and becomes the new calm value.
         let is_calm = !window.has_moves || self.calm.is_none() || rate <= seen.rate_min;
-        if let Some(p99) = p99.filter(|_| is_calm) {
+        // Moves do not lower latency, so a calm value far above it comes from an earlier stall.
+        let is_outdated = p99.zip(self.calm).is_some_and(|(p99, calm)| 2 * p99 < calm);
+        if let Some(p99) = p99.filter(|_| is_calm || is_outdated) {
             self.calm = Some(self.calm.map_or(p99, |calm| (7 * calm + p99) / 8));
         }
         if !window.has_moves {
@@ -189,6 +191,15 @@ mod tests {
     fn latency_with_another_cause_does_not_keep_the_rate_low() {
         let copied = Broker::calm().run(60, 100, |_| 20);
         assert_eq!((&copied[..5], copied[59]), (&[50, 25, 12, 6, 5][..], 100));
+    }
+
+    #[test]
+    fn a_stall_before_the_move_does_not_hide_its_harm() {
+        let mut broker = Broker::calm();
+        broker.run(1, 0, |_| 9000);
+        broker.run(60, 10, |_| 2);
+        broker.run(1, 10, |_| 20);
+        assert_eq!(broker.rate.latency_backoffs, 1);
     }
 
     #[test]

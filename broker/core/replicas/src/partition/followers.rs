@@ -44,6 +44,9 @@ pub(crate) struct Followers {
     led_since: LeaderEpoch,
     progress: BTreeMap<NodeId, Progress>,
     accounts: BTreeMap<NodeId, Account>,
+    /// The number of lagging replicas in the last partition record, and how often it has risen.
+    lagging: usize,
+    shrinks: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -65,6 +68,8 @@ impl Followers {
         Followers {
             own,
             led_since: described.leader_epoch,
+            lagging: added::count_lagging(&described),
+            shrinks: 0,
             described,
             since: now,
             asked: None,
@@ -97,6 +102,8 @@ impl Followers {
         if described.partition_epoch != self.described.partition_epoch {
             (self.asked, self.is_waiting) = (None, false);
         }
+        let lagging = added::count_lagging(described);
+        self.shrinks += usize::from(std::mem::replace(&mut self.lagging, lagging) < lagging);
         self.described = described.clone();
         // A replica that was reassigned no longer fetches, and must not hold back the high watermark until it counts as
         // lagging.
@@ -342,6 +349,17 @@ mod tests {
         fetch(&mut followers, node(2, 1), 30, 30, 5);
         assert_eq!(followers.committed(Offset(30), 2), Some(Offset(20)), "nothing more without it");
         assert_eq!(proposed(&mut followers, 30, 6, [1, 1, 1]), Some(vec![1, 2, 3]));
+    }
+
+    #[test]
+    fn a_replica_that_lagged_from_the_start_is_no_shrink_of_the_isr() {
+        let mut followers = leading();
+        let mut described = followers.described.clone();
+        followers.describe(&described, at(1));
+        assert_eq!(followers.census().shrinks, 0);
+        described.isr.pop();
+        followers.describe(&described, at(2));
+        assert_eq!(followers.census().shrinks, 1);
     }
 
     #[test]

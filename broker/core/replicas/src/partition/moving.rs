@@ -46,7 +46,7 @@ impl Moving {
 }
 
 impl<F: Files> Partition<F> {
-    /// Counts the moves and the lagging replicas of the partition.
+    /// Counts the moves and the shrinks of the ISR of the partition.
     pub(crate) fn census(&self) -> Census {
         self.followers.with(|followers| followers.census())
     }

@@ -29,6 +29,11 @@ pub(crate) struct QueuedRead<F: Files> {
 }
 
 impl<F: Files> QueuedRead<F> {
+    /// Returns whether the read may find nothing although there are records, because of its byte limit.
+    pub(crate) fn may_fall_short(&self) -> bool {
+        !self.at_least_one
+    }
+
     /// Takes the result, if the read has finished.
     pub(crate) fn take(&self) -> Option<Fetched<F>> {
         self.result.lock().take()

@@ -2,7 +2,7 @@
 
 use ottla_vocabulary::{Instant, NodeId};
 
-use super::Followers;
+use super::{Described, Followers};
 use crate::load::Duty;
 use crate::moves::Census;
 use crate::moves::credit::Credit;
@@ -13,6 +13,11 @@ pub(crate) struct Account {
     pub(crate) credit: Credit,
     /// On a follower: its last fetch cost nothing, so the next one need not wait.
     pub(crate) is_exempt: bool,
+}
+
+/// Counts the replicas outside the ISR that no reassignment is adding.
+pub(super) fn count_lagging(described: &Described) -> usize {
+    described.replicas.iter().filter(|node| !described.isr.contains(node) && !described.adding.contains(node)).count()
 }
 
 impl Followers {
@@ -32,15 +37,14 @@ impl Followers {
         self.is_copying(node).then(|| self.accounts.entry(node).or_default())
     }
 
-    /// Counts the moves and the lagging replicas of the partition.
+    /// Counts the moves and the shrinks of the ISR of the partition.
     pub(crate) fn census(&self) -> Census {
         let described = &self.described;
         let (is_leader, is_copying) = (self.duty() == Duty::Leader, self.is_copying(self.own));
-        let is_lagging = |node: &&NodeId| !described.isr.contains(node) && !described.adding.contains(node);
         Census {
             incoming: usize::from(is_copying),
             outgoing: described.adding.iter().filter(|node| is_leader && !described.isr.contains(node)).count(),
-            lagging: described.replicas.iter().filter(is_lagging).count(),
+            shrinks: self.shrinks,
             rate_max: described.move_rate_max.filter(|_| is_leader || is_copying),
         }
     }
