@@ -5,8 +5,7 @@ use ottla_test_cluster::{Cluster, Shape};
 use crate::shell::Shell;
 
 /// Ordered so that each command finds what the earlier ones created.
-const COMMANDS: &str =
-    "topics produce consume status why groups configs quotas transactions reassign balance log-dirs quorum features perf completion";
+const COMMANDS: &str = "topics produce consume status why groups configs quotas transactions reassign balance log-dirs quorum features perf completion";
 /// These are tested in `tests/local` and in the server's tests.
 const OF_LOCAL_CLUSTERS: &str = "up logs get down broker help";
 

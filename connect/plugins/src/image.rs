@@ -14,12 +14,12 @@ use serde_json::{Value, json};
 
 use self::layer::Layer;
 pub use self::reference::Reference;
-pub(crate) use reference::registry_name;
 use self::registry::Repository;
 use crate::artifact::Plugin;
 use crate::digest::sha256;
 use crate::fetch::{FetchOptions, Scratch, fetch};
 use crate::http::{Http, Payload};
+pub(crate) use reference::registry_name;
 
 const OCI_INDEX: &str = "application/vnd.oci.image.index.v1+json";
 const OCI_MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";

@@ -134,7 +134,10 @@ async fn execute_on_brokers(context: &Context, owner: Owner<'_>, action: &Action
         Action::CreateTopic { name, .. } => return done.attempt(|| format!("create the topic {name}")),
         Action::Replicate { partitions, .. } => {
             done.attempt(|| "change the replicas of an internal topic".to_owned())?;
-            let note = format!("{} partitions of internal topics get replicas for the new number of brokers", partitions.len());
+            let note = format!(
+                "{} partitions of internal topics get replicas for the new number of brokers",
+                partitions.len()
+            );
             ("OffsetsReplicated", "ScaleUp", note)
         }
         Action::Relocate { pod, .. } => {

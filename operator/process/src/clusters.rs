@@ -33,7 +33,14 @@ pub(crate) struct Link {
 impl Link {
     /// Creates the link of a cluster that manages no users.
     pub(crate) fn new(access: Access, topics: Option<TopicController>, is_ready: bool) -> Link {
-        Link { access, topics, users: None, log_levels: OperatorLevels::default(), is_ready: is_ready.into(), home: String::new() }
+        Link {
+            access,
+            topics,
+            users: None,
+            log_levels: OperatorLevels::default(),
+            is_ready: is_ready.into(),
+            home: String::new(),
+        }
     }
 
     /// Sets the user controller.

@@ -39,8 +39,8 @@ use self::resources::{Change, Resources, Source};
 use crate::compact::CompactAny;
 use crate::context::Context;
 use crate::error::Error;
-use crate::observe;
 use crate::metrics::Present;
+use crate::observe;
 use crate::owner::{Reference, reference};
 use crate::watched::Watched;
 
