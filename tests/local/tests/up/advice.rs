@@ -14,21 +14,18 @@ fn the_exporter_is_turned_on_without_a_restart_and_the_advice_knows_the_operator
     local.said(&["groups", "reset-offsets", "billing", "--topic", "my-topic", "--to-earliest", "--execute"]).unwrap();
     assert!(local.said(&["why", "billing", "--watch", "0s"]).unwrap().contains("10 records"));
     let before = Local::nodes(&local).unwrap();
-    let with_exporter = |section: &str| {
-        let section = format!("  kafkaExporter: {section}\n  entityOperator:");
-        local.write("kafka.yaml", &manifest("kafka.yaml").replace("  entityOperator:", &section)).unwrap();
-    };
 
-    with_exporter("{groupRegex: '('}");
+    local.write("kafka.yaml", &manifest("kafka.yaml").replace("port: 9092", "port: 80")).unwrap();
     let refusal = || {
         let reports: Value = serde_json::from_str(&local.said(&["status", "--output", "json"])?)?;
         let findings = reports[0]["findings"].as_array().unwrap();
         Ok(findings.iter().find(|one| one["kind"] == "operator-waits").map(Value::to_string))
     };
     let refusal = wait("the advice has the refusal", refusal).unwrap();
-    assert!(refusal.contains("is blocked") && refusal.contains("groupRegex must be a regular expression"), "{refusal}");
+    assert!(refusal.contains("is blocked") && refusal.contains("spec.kafka.listeners[0].port"), "{refusal}");
 
-    with_exporter("{groupRegex: '^bill\\w+$'}");
+    let section = "  kafkaExporter: {groupRegex: '^bill\\w+$'}\n  entityOperator:";
+    local.write("kafka.yaml", &manifest("kafka.yaml").replace("  entityOperator:", section)).unwrap();
     let lag = "kafka_consumergroup_lag_sum{consumergroup=\"billing\",topic=\"my-topic\"} 10";
     let address =
         ottla_local::folder::view::<ottla_local::View>(&local.state()).unwrap().unwrap().nodes.remove(0).health;
