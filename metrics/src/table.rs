@@ -41,7 +41,7 @@ pub struct Metric {
     pub kind: Kind,
     /// The labels, in the order in which [`crate::Page::add`] takes their values.
     pub labels: Vec<&'static str>,
-    /// What it measures.
+    /// The help text.
     pub help: &'static str,
     /// The heading that it is listed under.
     pub heading: &'static str,

@@ -137,7 +137,7 @@ pub struct Condition {
     pub reason: String,
     /// Its explanation.
     pub message: String,
-    /// What it means for the operator's work.
+    /// Its effect on the operator's progress.
     pub progress: Progress,
     /// When it last changed.
     pub since: Option<Timestamp>,

@@ -65,7 +65,7 @@ pub struct Upkeep {
     pub maintenance: Vec<Window>,
     /// Whether leaders are evened out. `auto.leader.rebalance.enable: false` means that the user chooses them.
     pub evens_leaders: bool,
-    /// Whether all brokers run on one machine, where no move frees any space.
+    /// Whether all brokers run on one machine, so that moving replicas frees no disk space.
     pub shares_disk: bool,
     /// The interval at which the cluster is observed while nothing moves.
     pub interval_ms: i64,

@@ -25,7 +25,7 @@ pub(crate) enum Pause {
     Failing,
 }
 
-/// What was wrong before the balancing phase, which is what its moves are explained by.
+/// The imbalances at the start of the balancing phase. They are the reasons for its moves.
 #[derive(Default)]
 struct Findings {
     /// For each broker, its excess and its skew in each dimension.

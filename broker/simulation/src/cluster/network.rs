@@ -55,7 +55,7 @@ pub struct Faults {
     pub held: u64,
     /// A request is delivered a second time, up to a minute later.
     pub repeated: u64,
-    /// Whether latency has none of its usual outliers, for tests that measure it.
+    /// Whether latency spikes are switched off, for tests that measure latency.
     pub is_steady: bool,
 }
 

@@ -8,7 +8,6 @@
 //! - A batch keeps its first and last offset. An empty batch is dropped, with two exceptions: the last batch of a live
 //!   producer holds that producer's sequence and epoch, and the last batch before the uncompacted part lets readers and
 //!   followers reach the log end.
-//!   producer's sequence and epoch, or the last before the uncompacted part, by which readers and followers get to the log's end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

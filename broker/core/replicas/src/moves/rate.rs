@@ -23,7 +23,7 @@ const SAMPLES_MIN: u64 = 20;
 /// A smaller rise in latency is noise, even if it doubles the calm value.
 const RISE_MIN: Duration = Duration::from_micros(500);
 
-/// What the broker saw in one interval.
+/// The broker's measurements for one interval.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Observation {
     /// Whether a replica is being copied to or from this broker.
