@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::notation;
 use crate::schema::Schema;
 
-/// The group of all kinds but KafkaAccess.
+/// The group of Strimzi's kinds, except KafkaAccess.
 pub const GROUP: &str = "kafka.strimzi.io";
 
 /// The version of [`GROUP`] that is stored, and that the operator reads and writes, for all kinds that have it.
@@ -49,11 +49,17 @@ pub enum Kind {
     KafkaConnectS2I,
     /// A request to move replicas and leaders.
     KafkaRebalance,
+    /// Servers that produce and consume over HTTP.
+    KafkaBridge,
+    /// Servers that store schemas.
+    SchemaRegistry,
+    /// A schema in such a registry.
+    Schema,
 }
 
 impl Kind {
     /// All kinds, in the order of their files.
-    pub const ALL: [Kind; 11] = [
+    pub const ALL: [Kind; 14] = [
         Kind::Kafka,
         Kind::KafkaNodePool,
         Kind::KafkaTopic,
@@ -65,11 +71,17 @@ impl Kind {
         Kind::KafkaMirrorMaker,
         Kind::KafkaConnectS2I,
         Kind::KafkaRebalance,
+        Kind::KafkaBridge,
+        Kind::SchemaRegistry,
+        Kind::Schema,
     ];
 
     /// The kinds that run a cluster of Connect workers.
     pub const WORKERS: [Kind; 4] =
         [Kind::KafkaConnect, Kind::KafkaMirrorMaker2, Kind::KafkaMirrorMaker, Kind::KafkaConnectS2I];
+
+    /// The kinds that run HTTP servers.
+    pub const SERVERS: [Kind; 2] = [Kind::KafkaBridge, Kind::SchemaRegistry];
 
     /// The kinds whose definitions the operator requires.
     pub const REQUIRED: [Kind; 4] = [Kind::Kafka, Kind::KafkaNodePool, Kind::KafkaTopic, Kind::KafkaUser];
@@ -88,6 +100,9 @@ impl Kind {
             Kind::KafkaMirrorMaker => "KafkaMirrorMaker",
             Kind::KafkaConnectS2I => "KafkaConnectS2I",
             Kind::KafkaRebalance => "KafkaRebalance",
+            Kind::KafkaBridge => "KafkaBridge",
+            Kind::SchemaRegistry => "SchemaRegistry",
+            Kind::Schema => "Schema",
         }
     }
 
@@ -105,6 +120,9 @@ impl Kind {
             Kind::KafkaMirrorMaker => "kafkamirrormakers",
             Kind::KafkaConnectS2I => "kafkaconnects2is",
             Kind::KafkaRebalance => "kafkarebalances",
+            Kind::KafkaBridge => "kafkabridges",
+            Kind::SchemaRegistry => "schemaregistries",
+            Kind::Schema => "schemas",
         }
     }
 
@@ -112,6 +130,7 @@ impl Kind {
     pub const fn group(self) -> &'static str {
         match self {
             Kind::KafkaAccess => "access.strimzi.io",
+            Kind::SchemaRegistry | Kind::Schema => "ottla.io",
             _ => GROUP,
         }
     }
@@ -125,6 +144,7 @@ impl Kind {
     pub const fn api_version(self) -> &'static str {
         match self {
             Kind::KafkaAccess => "access.strimzi.io/v1alpha1",
+            Kind::SchemaRegistry | Kind::Schema => "ottla.io/v1alpha1",
             Kind::KafkaMirrorMaker | Kind::KafkaConnectS2I => "kafka.strimzi.io/v1beta2",
             _ => "kafka.strimzi.io/v1",
         }
@@ -134,8 +154,10 @@ impl Kind {
     pub const fn versions(self) -> &'static [&'static str] {
         match self {
             Kind::KafkaNodePool => &["v1", "v1beta2"],
-            Kind::KafkaAccess => &["v1alpha1"],
-            Kind::KafkaConnector | Kind::KafkaMirrorMaker2 | Kind::KafkaRebalance => &["v1", "v1beta2", "v1alpha1"],
+            Kind::KafkaAccess | Kind::SchemaRegistry | Kind::Schema => &["v1alpha1"],
+            Kind::KafkaConnector | Kind::KafkaMirrorMaker2 | Kind::KafkaRebalance | Kind::KafkaBridge => {
+                &["v1", "v1beta2", "v1alpha1"]
+            }
             Kind::KafkaMirrorMaker | Kind::KafkaConnectS2I => &["v1beta2", "v1beta1", "v1alpha1"],
             Kind::Kafka | Kind::KafkaTopic | Kind::KafkaUser | Kind::KafkaConnect => {
                 &["v1", "v1beta2", "v1beta1", "v1alpha1"]
@@ -146,6 +168,11 @@ impl Kind {
     /// Returns whether the kind's workers run MirrorMaker's connectors, which the resource itself describes.
     pub const fn is_mirror(self) -> bool {
         matches!(self, Kind::KafkaMirrorMaker2 | Kind::KafkaMirrorMaker)
+    }
+
+    /// Returns whether the kind runs pods that are clients of a Kafka cluster: workers or HTTP servers.
+    pub fn runs_clients(self) -> bool {
+        Kind::WORKERS.contains(&self) || Kind::SERVERS.contains(&self)
     }
 
     /// Parses the name of a kind.
@@ -217,7 +244,7 @@ impl Kind {
     fn scaled_field(self) -> Option<&'static str> {
         match self {
             Kind::KafkaConnector => Some("tasksMax"),
-            kind => (kind == Kind::KafkaNodePool || Kind::WORKERS.contains(&kind)).then_some("replicas"),
+            kind => (kind == Kind::KafkaNodePool || kind.runs_clients()).then_some("replicas"),
         }
     }
 
@@ -242,6 +269,9 @@ impl Kind {
             Kind::KafkaMirrorMaker => "kmm",
             Kind::KafkaConnectS2I => "kcs2i",
             Kind::KafkaRebalance => "kr",
+            Kind::KafkaBridge => "kb",
+            Kind::SchemaRegistry => "ksr",
+            Kind::Schema => "ksc",
         }
     }
 
@@ -251,6 +281,7 @@ impl Kind {
             || column("Cluster", "string", ".metadata.labels.strimzi\\.io/cluster", "The cluster that this belongs to");
         let ready = || column("Ready", "string", &condition("Ready"), "Whether the resource is ready");
         let workers = || column("Desired replicas", "integer", ".spec.replicas", "Desired number of workers");
+        let servers = || column("Desired replicas", "integer", ".spec.replicas", "Desired number of servers");
         let runtime = || column("Runtime", "string", ".status.runtime", "Whether the native or the Java worker runs");
         let state = || column("Status", "string", ".status.conditions[*].type", "The state of the rebalance");
         let wide = |mut column: Value| {
@@ -309,6 +340,23 @@ impl Kind {
             Kind::KafkaRebalance => {
                 vec![cluster(), column("Template", "string", TEMPLATE_PATH, "Whether it is a template"), state()]
             }
+            Kind::KafkaBridge => {
+                vec![
+                    servers(),
+                    wide(column("Bootstrap Servers", "string", ".spec.bootstrapServers", "The brokers")),
+                    ready(),
+                ]
+            }
+            Kind::SchemaRegistry => {
+                vec![cluster(), servers(), ready(), column("URL", "string", ".status.url", "Address of the API")]
+            }
+            Kind::Schema => vec![
+                column("Registry", "string", ".spec.registry", "The registry that stores the schema"),
+                column("Subject", "string", ".status.subject", "The subject of the schema"),
+                column("Version", "integer", ".status.version", "Its version in the subject"),
+                column("Id", "integer", ".status.id", "Its id"),
+                ready(),
+            ],
         };
         columns.push(age);
         columns
@@ -332,6 +380,7 @@ static SCHEMAS: LazyLock<[Schema; Kind::ALL.len()]> = LazyLock::new(|| {
         include_str!("../schema/connect.schema"),
         include_str!("../schema/mirror.schema"),
         include_str!("../schema/rebalance.schema"),
+        include_str!("../schema/http.schema"),
     ])
     .expect("the schema files are part of the program, and every test reads them");
     Kind::ALL.map(|kind| kinds.remove(kind.name()).expect("each kind has a schema file"))

@@ -24,7 +24,7 @@ mod workers;
 pub use kind::{GROUP, Kind, RELEASE, STORED_VERSION};
 pub use resource::{
     CustomResource, Kafka, KafkaAccess, KafkaConnect, KafkaConnectS2I, KafkaConnector, KafkaMirrorMaker,
-    KafkaMirrorMaker2, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser,
+    KafkaMirrorMaker2, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, SchemaResource,
 };
 pub use schema::{Fault, Leaf, Path, Problem, Schema, Step};
-pub use workers::WorkerResource;
+pub use workers::{ServerResource, WorkerResource};

@@ -35,6 +35,8 @@ pub type KafkaMirrorMaker = CustomResource<OfKafkaMirrorMaker>;
 pub type KafkaConnectS2I = CustomResource<OfKafkaConnectS2I>;
 /// A request to move replicas and leaders.
 pub type KafkaRebalance = CustomResource<OfKafkaRebalance>;
+/// A schema in a SchemaRegistry. [`crate::Schema`] is the schema of a kind.
+pub type SchemaResource = CustomResource<OfSchema>;
 
 /// A resource of one kind, in whatever version it was read.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -98,6 +100,7 @@ marker!(OfKafkaMirrorMaker2, Kind::KafkaMirrorMaker2, "Marks [`KafkaMirrorMaker2
 marker!(OfKafkaMirrorMaker, Kind::KafkaMirrorMaker, "Marks [`KafkaMirrorMaker`].");
 marker!(OfKafkaConnectS2I, Kind::KafkaConnectS2I, "Marks [`KafkaConnectS2I`].");
 marker!(OfKafkaRebalance, Kind::KafkaRebalance, "Marks [`KafkaRebalance`].");
+marker!(OfSchema, Kind::Schema, "Marks [`SchemaResource`].");
 
 impl<K: Marker> CustomResource<K> {
     /// Creates a resource with this name and spec, for tests and command-line tools.

@@ -1,4 +1,5 @@
-//! One type for the resources of all [`Kind::WORKERS`], so that the code that plans and runs workers is not generic.
+//! One type for the resources of all kinds that [run clients](Kind::runs_clients), so that the code that plans and runs
+//! their pods is not generic.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::de::Error as _;
@@ -8,6 +9,9 @@ use serde_json::Value;
 use crate::kind::Kind;
 use crate::resource::{CustomResource, Marker};
 
+/// A KafkaBridge or a SchemaRegistry.
+pub type ServerResource = WorkerResource;
+
 /// A KafkaConnect, KafkaMirrorMaker2, KafkaMirrorMaker or KafkaConnectS2I, in whatever version it was read.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -15,7 +19,7 @@ pub struct WorkerResource {
     /// Group and version.
     #[serde(default)]
     pub api_version: String,
-    /// One of [`Kind::WORKERS`].
+    /// One of [`Kind::WORKERS`], or of [`Kind::SERVERS`] in a [`ServerResource`].
     #[serde(serialize_with = "write_kind", deserialize_with = "read_kind")]
     pub kind: Kind,
     /// The standard Kubernetes metadata.
@@ -72,6 +76,6 @@ fn write_kind<S: Serializer>(kind: &Kind, serializer: S) -> Result<S::Ok, S::Err
 
 fn read_kind<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Kind, D::Error> {
     let name = String::deserialize(deserializer)?;
-    let kind = Kind::from_name(&name).filter(|kind| Kind::WORKERS.contains(kind));
-    kind.ok_or_else(|| D::Error::custom(format!("the kind {name} runs no workers")))
+    let kind = Kind::from_name(&name).filter(|kind| kind.runs_clients());
+    kind.ok_or_else(|| D::Error::custom(format!("the kind {name} runs no workers or servers")))
 }

@@ -32,7 +32,7 @@ fn every_version_has_the_same_schema_and_one_is_stored() {
         assert!(versions.iter().all(|version| version["schema"] == versions[0]["schema"]), "{}", kind.name());
         let stored: Vec<_> = versions.iter().filter(|version| version["storage"] == true).collect();
         let expected = match kind {
-            Kind::KafkaAccess => "v1alpha1",
+            Kind::KafkaAccess | Kind::SchemaRegistry | Kind::Schema => "v1alpha1",
             Kind::KafkaMirrorMaker | Kind::KafkaConnectS2I => "v1beta2",
             _ => "v1",
         };
