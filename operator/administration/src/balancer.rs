@@ -3,7 +3,7 @@
 //! The operator and `ottla up` differ only in their [`Store`]. The state of a job is stored before the brokers are asked
 //! for anything, so a pass may be interrupted at any point.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use ottla_balance::{Request, Step};
@@ -93,6 +93,8 @@ struct Memories {
     healing: automatic::Memory,
     /// The entries of the ConfigMap of healing, as last read or written.
     stored_healing: Entries,
+    /// The ConfigMaps that have been reported as someone else's.
+    foreign: BTreeSet<String>,
 }
 
 /// The decisions of a pass, with the facts that they were made from.
@@ -108,6 +110,11 @@ impl Balancer {
     /// Returns the values of its metrics.
     pub fn figures(&self) -> &Figures {
         &self.figures
+    }
+
+    /// Returns whether the brokers failed to respond when they were last asked.
+    pub fn is_unanswered(&self) -> bool {
+        self.outage.is_some()
     }
 
     /// Runs one pass, and returns the longest delay until the next. Brokers that fail are not an error: the statuses
@@ -228,7 +235,12 @@ async fn read_memories<S: Store>(cluster: &Cluster, store: &mut S) -> Result<Mem
     // An earlier cluster of the same name may have left them.
     let [jobs, healing] = [jobs, healing].map(|map| map.filter(|map| world::is_owned_by(map, &cluster.owner.uid)));
     let healing = automatic::Memory::read(healing.as_ref());
-    Ok(Memories { jobs: Memory::read(jobs.as_ref()), stored_healing: healing.data(), healing })
+    Ok(Memories {
+        jobs: Memory::read(jobs.as_ref()),
+        stored_healing: healing.data(),
+        healing,
+        foreign: BTreeSet::new(),
+    })
 }
 
 fn decide(
@@ -266,14 +278,38 @@ async fn store_memories<S: Store>(
 ) -> Result<(), S::Error> {
     let healing = memories.healing.data();
     if healing != memories.stored_healing {
-        store.write(Write::ConfigMap(&cluster.render_config_map(&upkeep::config_map(&cluster.name), &healing))).await?;
+        store_memory(cluster, store, upkeep::config_map(&cluster.name), &healing, &mut memories.foreign).await?;
         memories.stored_healing = healing;
     }
     if pass.stores_memory {
         let name = cruise_control::config_map(&cluster.name);
-        store.write(Write::ConfigMap(&cluster.render_config_map(&name, &memories.jobs.data()))).await?;
+        store_memory(cluster, store, name, &memories.jobs.data(), &mut memories.foreign).await?;
     }
     Ok(())
+}
+
+/// Writes one of the balancer's ConfigMaps, unless its name is taken. Scale-downs and healing must go on then, so the
+/// memory lasts only as long as the process.
+async fn store_memory<S: Store>(
+    cluster: &Cluster,
+    store: &mut S,
+    name: String,
+    data: &Entries,
+    foreign: &mut BTreeSet<String>,
+) -> Result<(), S::Error> {
+    let is_ours =
+        |map: Value| world::is_owned_by(&map, &cluster.owner.uid) || world::has_our_labels(&map, &cluster.name);
+    if store.config_map(&name).await?.is_none_or(is_ours) {
+        return store.write(Write::ConfigMap(&cluster.render_config_map(&name, data))).await;
+    }
+    let note = format!(
+        "ConfigMap {name} belongs to something else, so the status lacks the warnings about balance and healing, and a \
+         restart of the operator loses track of moves and grace periods. Give that ConfigMap another name"
+    );
+    match foreign.insert(name) {
+        true => store.write(Write::Event(None, &Event { is_warning: true, reason: "ForeignObject", note })).await,
+        false => Ok(()),
+    }
 }
 
 /// Writes everything except the memories. A resource whose write fails does not hold up the others.
@@ -344,4 +380,53 @@ fn is_same(wanted: &Value, present: &Value) -> bool {
 
 fn millis(count: i64) -> Duration {
     Duration::from_millis(u64::try_from(count).unwrap_or(0))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+
+    use ottla_crds::Kafka;
+    use serde_json::json;
+
+    use super::*;
+
+    /// A store with at most one ConfigMap, which records what is written.
+    struct Recorder(Option<Value>, Vec<&'static str>);
+
+    impl Store for Recorder {
+        type Error = Infallible;
+
+        async fn rebalances(&mut self) -> Result<Vec<KafkaRebalance>, Infallible> {
+            Ok(Vec::new())
+        }
+
+        async fn config_map(&mut self, _: &str) -> Result<Option<Value>, Infallible> {
+            Ok(self.0.clone())
+        }
+
+        async fn write(&mut self, write: Write<'_>) -> Result<(), Infallible> {
+            self.1.push(if let Write::Event(_, event) = write { event.reason } else { "written" });
+            Ok(())
+        }
+    }
+
+    #[tokio::test]
+    async fn a_config_map_of_someone_else_is_reported_once_and_never_written() {
+        let cluster = Cluster::of(&Kafka::new("n", "c", json!({})), &Default::default(), &Default::default());
+        let own = cluster.render_config_map("c-balancer", &Entries::new()).body;
+        for (present, expected) in [
+            (None, &["written", "written"][..]),
+            (Some(own), &["written", "written"][..]),
+            (Some(json!({"data": {"haproxy.cfg": ""}})), &["ForeignObject"][..]),
+        ] {
+            let (mut store, mut memories) = (Recorder(present, Vec::new()), Memories::default());
+            memories.stored_healing = memories.healing.data();
+            for _ in 0..2 {
+                let pass = Pass { stores_memory: true, ..Pass::default() };
+                let Ok(()) = store_memories(&cluster, &mut store, &mut memories, &pass).await;
+            }
+            assert_eq!(store.1, expected);
+        }
+    }
 }

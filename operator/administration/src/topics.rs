@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ottla_balancing::Cluster;
 use ottla_client::{Admin, ClientError};
 use ottla_crds::KafkaTopic;
 use ottla_plan::topics::{Control, ObservedTopic, TopicCommand, TopicPlan, plan_topic, topic_failed, topic_name};
@@ -105,12 +106,14 @@ impl<R: TopicResource> Task<R> {
 }
 
 /// Reconciles the tasks in `open`, and moves each to `settled` when it is done. `open` must not contain tasks that have
-/// a [early verdict](Task::early_verdict): their topic names may be invalid.
+/// a [early verdict](Task::early_verdict): their topic names may be invalid. Changes of the replication factor follow the
+/// restarts, the scale-downs and the default throttle of `cluster`.
 ///
 /// # Errors
 /// When the brokers do not respond. `open` then holds the unsettled tasks.
 pub async fn reconcile<R: TopicResource>(
     admin: &mut Admin,
+    cluster: Option<&Cluster>,
     open: &mut Vec<Task<R>>,
     settled: &mut Vec<Verdict<R>>,
     now: impl Fn() -> Timestamp,
@@ -161,7 +164,7 @@ pub async fn reconcile<R: TopicResource>(
         settled.push(task.unfinished(last.map_or(&[], Vec::as_slice), before == last, now()));
     }
     if !resized.is_empty() {
-        replicas::advance(admin, &resized, settled, now()).await;
+        replicas::advance(admin, cluster, &resized, settled, now()).await;
     }
     Ok(())
 }

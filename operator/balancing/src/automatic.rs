@@ -113,7 +113,7 @@ pub fn mark(upkeep: &Upkeep, rebalances: &[KafkaRebalance], world: &mut World) {
         broker.state = BrokerState::Leaving;
     }
     // Other rebalances empty whatever is marked, so a resource that is stopped or not yet approved marks nothing.
-    for resource in rebalances.iter().filter(|one| one.metadata.deletion_timestamp.is_none() && crate::is_active(one)) {
+    for resource in rebalances.iter().filter(|one| crate::is_active(one)) {
         if let Some(purpose) = purpose(resource) {
             mark_lost(purpose, &Order::of(resource), world);
         }

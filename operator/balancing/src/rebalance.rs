@@ -67,7 +67,11 @@ impl<'a> Rebalance<'a> {
             Some(_) => Some(Spec::read(resource, cluster)).unzip(),
             None => (None, None),
         };
-        if matches!(intent, Intent::Approve | Intent::Run) && matches!(spec, Some(Err(_))) {
+        // The label may have changed, the cluster may have been created anew, or the proposal may be Cruise Control's.
+        let is_foreign = !resource.status["sessionId"].as_str().is_some_and(|id| id.starts_with(&stamp(cluster)));
+        let is_approved = matches!(intent, Intent::Approve | Intent::Run);
+        let has_proposal = is_approved || intent == Intent::Keep(State::ProposalReady);
+        if (has_proposal && is_foreign) || (is_approved && matches!(spec, Some(Err(_)))) {
             intent = Intent::Propose;
         }
         Rebalance { resource, intent, reply, spec, warnings: warnings.unwrap_or_default() }
@@ -154,8 +158,9 @@ impl<'a> Rebalance<'a> {
             message = format!("{message}; the annotation {ANNOTATION}=approve starts it");
         }
         let name = self.resource.name();
+        let unique = fingerprint::of_text(&format!("{} {}", self.session(), inputs.now.0));
         let proposal = json!({
-            "sessionId": fingerprint::of_text(&format!("{} {}", self.session(), inputs.now.0)),
+            "sessionId": stamp(inputs.cluster) + &unique[8..],
             "optimizationResult": figures::optimization_result(name, &planned.report, &request, observed.world),
             "progress": {"rebalanceProgressConfigMap": name},
         });
@@ -282,6 +287,11 @@ pub fn unserved(resource: &KafkaRebalance, now: Timestamp) -> Option<Value> {
     };
     let rebalance = Rebalance { resource, intent, reply: Reply::None, spec: None, warnings: Vec::new() };
     Some(rebalance.render(&next, now)).filter(|status| *status != resource.status)
+}
+
+/// Returns the first eight digits of the `sessionId` of every proposal for a cluster.
+fn stamp(cluster: &Cluster) -> String {
+    fingerprint::of_text(&format!("{} {}", cluster.name, cluster.owner.uid)).split_off(24)
 }
 
 /// Rejects a plan that would leave replicas on the brokers or volumes that a user wants to be empty.

@@ -119,6 +119,7 @@ pub fn is_auto_approved(resource: &KafkaRebalance) -> bool {
 pub fn is_active(resource: &KafkaRebalance) -> bool {
     let is_retried = State::of(resource) == Some(State::NotReady) && resource.annotation(ANNOTATION).is_none();
     match decide_intent(resource).0 {
+        _ if resource.metadata.deletion_timestamp.is_some() => false,
         Intent::Template | Intent::Pause | Intent::Keep(_) => false,
         Intent::Propose if is_retried => resource.status["observedGeneration"].as_i64() != resource.metadata.generation,
         Intent::Propose | Intent::Approve | Intent::Run | Intent::Stop => true,

@@ -91,6 +91,22 @@ fn a_changed_spec_withdraws_an_approval() {
 }
 
 #[test]
+fn an_approval_does_not_hold_for_another_cluster() {
+    for is_running in [false, true] {
+        let mut rig = Rig::skewed();
+        rig.create("r", json!({}));
+        rig.settle("r");
+        rig.annotate("r", ANNOTATION, "approve");
+        if is_running {
+            rig.pass();
+        }
+        rig.cluster.owner.uid = "another".to_owned();
+        assert_eq!(rig.settle("r"), "ProposalReady");
+        assert_eq!((rig.annotation("r"), rig.started), (None, 0));
+    }
+}
+
+#[test]
 fn moves_end_before_a_rebalance_is_stopped_changed_paused_or_forgotten() {
     type Interruption = fn(&mut Rig);
     let cases: [(Interruption, &str); 6] = [

@@ -1,12 +1,14 @@
 //! Runs the balancer of each cluster, with the state folder as its store. The balancer is the operator's.
 //!
-//! The KafkaRebalances that it generates are kept in the state, and listed together with those of the manifests.
+//! The KafkaRebalances that it generates are kept in the state, and listed together with those of the manifests. A
+//! manifest with the name of a generated one only carries a request for it, such as an approval.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ottla_administration::balancer::{Balancer, Store, Write};
-use ottla_balancing::Cluster;
+use ottla_balancing::automatic::Purpose;
+use ottla_balancing::{ANNOTATION, Cluster};
 use ottla_crds::{KafkaRebalance, Kind};
 use ottla_plan::{Action, ObjectKind, names, world};
 use serde_json::Value;
@@ -49,7 +51,12 @@ impl Balancers {
             let cluster = resource.label(names::CLUSTER);
             kafkas.iter().any(|kafka| kafka.namespace() == resource.namespace() && Some(kafka.name()) == cluster)
         };
-        state.rebalances.retain(|own| has_cluster(own) && !rebalances.iter().any(|other| is_same(own, other)));
+        let names_generated = |resource: &mut KafkaRebalance| {
+            let mut near = kafkas.iter().filter(|kafka| kafka.namespace() == resource.namespace());
+            near.any(|kafka| Purpose::ALL.iter().any(|purpose| purpose.resource_name(kafka.name()) == resource.name()))
+        };
+        state.rebalances.retain(has_cluster);
+        pass_on_requests(&rebalances.extract_if(.., names_generated).collect::<Vec<_>>(), state);
         rebalances.extend(state.rebalances.iter().cloned());
         for (namespace, name) in state.known(KIND) {
             if !rebalances.iter().any(|resource| resource.namespace() == namespace && resource.name() == name) {
@@ -132,6 +139,22 @@ impl Store for FolderStore<'_> {
     }
 }
 
+/// Copies the requests that have changed in the manifests to the generated resources. One that stays in its file is not
+/// for a later resource of the same name, whose proposal the user has not seen.
+fn pass_on_requests(manifests: &[KafkaRebalance], state: &mut State) {
+    let key = |resource: &KafkaRebalance| format!("{}/{}", resource.namespace(), resource.name());
+    let requests = manifests.iter().filter_map(|one| Some((key(one), one.annotation(ANNOTATION)?.to_owned())));
+    let earlier = std::mem::replace(&mut state.requests, requests.collect());
+    for generated in &mut state.rebalances {
+        let request = state.requests.get(&key(generated));
+        if request != earlier.get(&key(generated)) {
+            let annotations = generated.metadata.annotations.get_or_insert_default();
+            annotations.remove(ANNOTATION);
+            annotations.extend(request.map(|value| (ANNOTATION.to_owned(), value.clone())));
+        }
+    }
+}
+
 /// Forgets a resource and deletes its ConfigMap, as the garbage collector of Kubernetes would.
 fn forget(state: &mut State, namespace: &str, name: &str) {
     state.forget(KIND, namespace, name);
@@ -142,4 +165,27 @@ fn forget(state: &mut State, namespace: &str, name: &str) {
 
 fn is_same(one: &KafkaRebalance, other: &KafkaRebalance) -> bool {
     (one.namespace(), one.name()) == (other.namespace(), other.name())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_approval_that_stays_in_its_file_is_not_for_the_next_proposal() {
+        let generated = KafkaRebalance::new("n", "c-healing-racks", json!({}));
+        let mut approval = generated.clone();
+        approval.metadata.annotations = Some(names::keys([(ANNOTATION, "approve")]));
+        let (approvals, mut state) = ([approval], State::default());
+        for expected in [Some("approve"), None] {
+            state.rebalances = vec![generated.clone()];
+            pass_on_requests(&approvals, &mut state);
+            assert_eq!(state.rebalances[0].annotation(ANNOTATION), expected);
+        }
+        pass_on_requests(&[], &mut state);
+        pass_on_requests(&approvals, &mut state);
+        assert_eq!(state.rebalances[0].annotation(ANNOTATION), Some("approve"));
+    }
 }

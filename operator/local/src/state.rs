@@ -25,6 +25,9 @@ pub(crate) struct State {
     /// The KafkaRebalances that balancers have generated. No manifest has them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) rebalances: Vec<KafkaRebalance>,
+    /// The requests for them that the manifests had when they were last read, by namespace and name.
+    #[serde(default, skip_serializing_if = "Keys::is_empty")]
+    pub(crate) requests: Keys,
 }
 
 /// The state of one namespace.
@@ -34,7 +37,7 @@ pub(crate) struct Namespace {
     /// The nodes that should run. Missing ones are recreated until a plan removes them, even while their Kafka resource
     /// is paused or invalid, and across restarts of this program.
     pub(crate) nodes: BTreeMap<String, WantedNode>,
-    /// The Connect workers that should run, under the same rules.
+    /// The Connect workers and HTTP servers that should run, under the same rules.
     #[serde(default)]
     pub(crate) workers: BTreeMap<String, WantedWorker>,
     ports: Vec<(String, u16, u16)>,

@@ -305,11 +305,12 @@ impl Supervisor {
             }
         }
         self.settle_nodes(&kafka, &plan)?;
+        let cluster = Cluster::of(&kafka, &plan, &self.world(&home));
         let of_topics = match (&plan.access, &plan.topics) {
             // A new cluster may not have enough brokers yet for a topic's replicas.
             (Some(access), Some(controller)) if has_been_ready(&plan) => {
                 let topics = &mut self.manifests.topics;
-                self.topics.pass(&kafka, access, controller, topics, &mut self.state).await
+                self.topics.pass(&cluster, access, controller, topics, &mut self.state).await
             }
             _ => IDLE,
         };
@@ -323,7 +324,6 @@ impl Supervisor {
             }
             _ => IDLE,
         };
-        let cluster = Cluster::of(&kafka, &plan, &self.world(&home));
         let (rebalances, state, folder) = (&mut self.manifests.rebalances, &mut self.state, &self.folder);
         let store = FolderStore { namespace: &home, rebalances, state, folder, has_written: false };
         let of_balancer = self.balancers.pass(cluster, store).await?;

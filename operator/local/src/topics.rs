@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_administration::topics::{Task, Verdict, reconcile};
+use ottla_balancing::Cluster;
 use ottla_client::ClientError;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka, KafkaTopic};
@@ -32,24 +33,24 @@ impl Topics {
     /// Reconciles the topics of a cluster if they are due. Returns the time until they are due again.
     pub(crate) async fn pass(
         &mut self,
-        kafka: &Kafka,
+        cluster: &Cluster,
         access: &Access,
         controller: &TopicController,
         topics: &mut [KafkaTopic],
         state: &mut State,
     ) -> Duration {
-        let key = (kafka.namespace().to_owned(), kafka.name().to_owned());
+        let key = (cluster.namespace.clone(), cluster.name.clone());
         if let Some(rest) = self.0.get(&key).and_then(|due| due.checked_duration_since(Instant::now())) {
             return rest;
         }
         let is_of = |topic: &&KafkaTopic| {
-            topic.namespace() == controller.namespace && topic.label(names::CLUSTER) == Some(kafka.name())
+            topic.namespace() == controller.namespace && topic.label(names::CLUSTER) == Some(&cluster.name)
         };
         let own: Vec<Arc<KafkaTopic>> = topics.iter().filter(is_of).cloned().map(Arc::new).collect();
         let interval = Duration::from_millis(u64::try_from(controller.interval_ms).unwrap_or(u64::MAX));
         let (mut next, mut verdicts) = (interval, Vec::new());
-        if let Err(error) = work(access, &own, &mut verdicts).await {
-            tracing::debug!("topics of {} have to wait: {error}", kafka.name());
+        if let Err(error) = work(access, cluster, &own, &mut verdicts).await {
+            tracing::debug!("topics of {} have to wait: {error}", cluster.name);
             next = RETRY;
         }
         for Verdict { resource, status, next: again, .. } in verdicts {
@@ -70,6 +71,7 @@ impl Topics {
 
 async fn work(
     access: &Access,
+    cluster: &Cluster,
     topics: &[Arc<KafkaTopic>],
     verdicts: &mut Vec<Verdict<KafkaTopic>>,
 ) -> Result<(), ClientError> {
@@ -86,7 +88,7 @@ async fn work(
         return Ok(());
     }
     let mut admin = ottla_administration::connect(access).await?;
-    reconcile(&mut admin, &mut open, verdicts, now).await
+    reconcile(&mut admin, Some(cluster), &mut open, verdicts, now).await
 }
 
 /// Writes the reason into the status of each KafkaTopic that no cluster serves.

@@ -154,13 +154,19 @@ fn check(cluster: &Cluster, loss: &Loss<'_>, inquiry: &Inquiry<'_>, now: Timesta
     if now < due {
         return wait(format!("its grace period ends at {}", crate::status::text_of(due)));
     }
-    let members = match inquiry.members(access::to_cluster(&cluster.name, &cluster.namespace, inquiry)) {
-        None => return Err(None),
-        Some(Err(why)) => return wait(format!("the brokers say which of them are up: {why}")),
-        Some(Ok(members)) => members,
+    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
+    let (members, partitions) = match (inquiry.members(access.clone()), inquiry.partitions(access)) {
+        (Some(Ok(members)), Some(Ok(partitions))) => (members, partitions),
+        (Some(Err(why)), _) | (_, Some(Err(why))) => {
+            return wait(format!("the brokers say which of them are up: {why}"));
+        }
+        _ => return Err(None),
     };
+    // A broker that healing has emptied may stay down for good.
+    let is_missed = |id| partitions.iter().any(|partition| partition.replicas.contains(&id));
     let brokers = members.brokers.iter().filter(|broker| cluster.upkeep.brokers.contains_key(&broker.id));
-    if let Some(why) = upkeep::outage(brokers.map(|broker| (broker.rack.as_deref(), broker.is_fenced))) {
+    let brokers = brokers.map(|broker| (broker.rack.as_deref(), broker.is_fenced && is_missed(broker.id)));
+    if let Some(why) = upkeep::outage(brokers) {
         return wait(format!("the outage is over: {why}"));
     }
     new_disks::check_dispensable(cluster, loss.pool, loss.node, inquiry)

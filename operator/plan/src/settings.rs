@@ -57,6 +57,8 @@ pub struct Settings {
     pub connect_image: String,
     /// The image of the native mirror.
     pub mirror_image: String,
+    /// The default image of bridges and registries.
+    pub http_image: String,
     /// The image pull policy, or `None` for the Kubernetes default.
     pub image_pull_policy: Option<String>,
     /// The default image pull Secrets.
@@ -78,10 +80,19 @@ pub struct Settings {
     /// Whether `watchedNamespace` may name another namespace than the cluster's own. Without this switch, anyone who
     /// can create a cluster could take over the topics of every namespace that the operator watches.
     pub watched_namespaces: bool,
+    /// The namespaces that the operator watches, or `None` for all. That of a Kafka resource need not be listed.
+    pub namespaces: Option<Vec<String>>,
     /// The labels that objects do not inherit from their resource.
     pub labels_exclusion: Option<KeyPattern>,
     /// The users that are left alone on the brokers although they have no KafkaUser.
     pub ignored_users: Option<KeyPattern>,
+}
+
+impl Settings {
+    /// Returns whether the operator watches a namespace.
+    pub(crate) fn serves(&self, namespace: &str) -> bool {
+        self.namespaces.as_ref().is_none_or(|all| all.iter().any(|one| one == namespace))
+    }
 }
 
 impl Default for Settings {
@@ -91,6 +102,7 @@ impl Default for Settings {
             image: concat!("localhost/ottla/broker:", env!("CARGO_PKG_VERSION")).to_owned(),
             connect_image: concat!("localhost/ottla/connect:", env!("CARGO_PKG_VERSION")).to_owned(),
             mirror_image: concat!("localhost/ottla/mirror:", env!("CARGO_PKG_VERSION")).to_owned(),
+            http_image: concat!("localhost/ottla/http:", env!("CARGO_PKG_VERSION")).to_owned(),
             image_pull_policy: None,
             image_pull_secrets: Vec::new(),
             operator_namespace: "ottla".to_owned(),
@@ -101,6 +113,7 @@ impl Default for Settings {
             network_policies: true,
             disruption_budgets: true,
             watched_namespaces: false,
+            namespaces: None,
             labels_exclusion: None,
             ignored_users: None,
         }

@@ -362,6 +362,15 @@ fn watched_namespace(
             findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
             kafka.namespace()
         }
+        Some(other) if other != kafka.namespace() && !settings.serves(other) => {
+            let message = format!(
+                "{} must be a namespace that the operator watches (got {other}); no {served} are served until you add \
+                 it to the chart's watchNamespaces",
+                watched.path()
+            );
+            findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
+            other
+        }
         watched => watched.unwrap_or(kafka.namespace()),
     };
     namespace.to_owned()

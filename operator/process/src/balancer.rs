@@ -8,7 +8,7 @@ mod metrics;
 mod resources;
 mod store;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -39,6 +39,8 @@ pub(crate) struct Balancers {
     /// Signals that a cluster has come or gone.
     changes: watch::Sender<()>,
     passes: Semaphore,
+    /// The permits for clusters whose brokers did not respond, so that their timeouts delay only each other.
+    retries: Semaphore,
 }
 
 /// What a cluster's balancer shares with the rest of the process.
@@ -50,12 +52,15 @@ struct Slot {
     is_started: AtomicBool,
     /// Whether its KafkaRebalances may have changed since they were listed.
     is_stale: AtomicBool,
+    /// The names of those that were listed.
+    used: Mutex<BTreeSet<String>>,
     figures: Mutex<Figures>,
 }
 
 impl Default for Balancers {
     fn default() -> Balancers {
-        Balancers { slots: Mutex::default(), changes: watch::channel(()).0, passes: Semaphore::new(PASSES_MAX) }
+        let (passes, retries) = (Semaphore::new(PASSES_MAX), Semaphore::new(PASSES_MAX));
+        Balancers { slots: Mutex::default(), changes: watch::channel(()).0, passes, retries }
     }
 }
 
@@ -79,6 +84,7 @@ impl Balancers {
             wake: Notify::new(),
             is_started: false.into(),
             is_stale: false.into(),
+            used: Mutex::default(),
             figures: Mutex::default(),
         };
         lock(&self.slots).insert(key, Arc::new(slot));
@@ -91,6 +97,11 @@ impl Balancers {
         *lock(&slot.facts) = None;
         slot.wake.notify_one();
         self.changes.send_replace(());
+    }
+
+    /// Returns the latest facts about a cluster.
+    pub(crate) fn cluster(&self, namespace: &str, name: &str) -> Option<Arc<Cluster>> {
+        lock(&self.slots).get(&(namespace.to_owned(), name.to_owned()))?.cluster()
     }
 
     /// Returns the slots whose namespace and cluster are accepted by `is_meant`.
@@ -132,7 +143,8 @@ async fn balance(context: &Context, resources: &Resources, slot: Arc<Slot>) {
     // Before that, a job would take its resource for deleted.
     resources.wait_until_known().await;
     loop {
-        let permit = context.balancers.passes.acquire().await;
+        let Balancers { passes, retries, .. } = &context.balancers;
+        let permit = if balancer.is_unanswered() { retries } else { passes }.acquire().await;
         let Some((cluster, levels)) = lock(&slot.facts).clone() else { return };
         let mut store = ApiStore { context, cluster: &cluster, resources, slot: &slot, listed: &mut listed };
         let (began, timeout) = (Instant::now(), context.settings.operation_timeout);

@@ -111,6 +111,7 @@ impl Variables<'_> {
             image: self.text("OTTLA_BROKER_IMAGE").unwrap_or(defaults.image),
             connect_image: self.text("OTTLA_CONNECT_IMAGE").unwrap_or(defaults.connect_image),
             mirror_image: self.text("OTTLA_MIRROR_IMAGE").unwrap_or(defaults.mirror_image),
+            http_image: self.text("OTTLA_HTTP_IMAGE").unwrap_or(defaults.http_image),
             image_pull_policy: self.text("STRIMZI_IMAGE_PULL_POLICY"),
             image_pull_secrets: self.text("STRIMZI_IMAGE_PULL_SECRETS").map(|list| words(&list)).unwrap_or_default(),
             operator_namespace: self.text("STRIMZI_OPERATOR_NAMESPACE").unwrap_or(defaults.operator_namespace),
@@ -120,6 +121,10 @@ impl Variables<'_> {
             network_policies: self.flag("STRIMZI_NETWORK_POLICY_GENERATION", true)?,
             disruption_budgets: self.flag("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", true)?,
             watched_namespaces: self.flag(WATCHED_NAMESPACES, false)?,
+            namespaces: match scope(self.text("STRIMZI_NAMESPACE").as_deref())? {
+                Scope::All => None,
+                Scope::Some(namespaces) => Some(namespaces),
+            },
             labels_exclusion: self.pattern("STRIMZI_LABELS_EXCLUSION_PATTERN")?,
             ignored_users: self.pattern(IGNORED_USERS)?,
             operator_labels: defaults.operator_labels,

@@ -20,7 +20,6 @@ use ottla_administration::topics::{self, TopicResource};
 use ottla_client::{Admin, ClientError};
 use ottla_crds::resource::OfKafkaTopic;
 use ottla_crds::{KafkaTopic, Kind};
-use ottla_plan::Access;
 use ottla_plan::topics::{Control, topic_failed, topic_unserved};
 use ottla_vocabulary::TopicId;
 use serde_json::Value;
@@ -132,7 +131,7 @@ impl Topics {
         let (left, again) = if open.is_empty() && gone.is_empty() {
             Gone::default()
         } else {
-            match self.ask(key, memory, &link.access, &mut open, verdicts, &gone).await {
+            match self.ask(key, memory, link, &mut open, verdicts, &gone).await {
                 Ok(left) => left,
                 Err(Unreachable { wait, why, is_lasting }) => {
                     let why = Some(why.as_str()).filter(|_| is_lasting);
@@ -204,15 +203,16 @@ impl Topics {
         &self,
         key: &Key,
         memory: &mut Memory,
-        access: &Access,
+        link: &Link,
         open: &mut Vec<Task>,
         verdicts: &mut Vec<Verdict>,
         gone: &[Arc<CompactTopic>],
     ) -> Result<Gone, Unreachable> {
         let Memory { connection, record, .. } = memory;
-        let admin = connection.open(access).await?;
+        let admin = connection.open(&link.access).await?;
+        let cluster = self.context.balancers.cluster(link.home(), &key.1);
         let asked = async {
-            topics::reconcile(admin, open, verdicts, now).await?;
+            topics::reconcile(admin, cluster.as_deref(), open, verdicts, now).await?;
             match record {
                 _ if gone.is_empty() => Ok(Gone::default()),
                 Some(record) => self.delete(key, record, admin, gone).await,

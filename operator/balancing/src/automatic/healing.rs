@@ -50,7 +50,9 @@ pub(super) fn demands(
     };
     // Balance means little while replicas are missing or are about to move anyway.
     let is_degraded = world.brokers.iter().any(|broker| broker.is_fenced && held.contains_key(&broker.id));
-    let is_moving = inputs.rebalances.iter().any(|resource| State::of(resource) == Some(State::Rebalancing));
+    // The status of a deleted resource is no longer updated.
+    let mut active = inputs.rebalances.iter().filter(|resource| crate::is_active(resource));
+    let is_moving = active.any(|resource| State::of(resource) == Some(State::Rebalancing));
     let is_settled = !is_scaling && !is_degraded && upkeep.has_been_ready;
     let optional = [Purpose::Racks, Purpose::Leaders].into_iter().filter(|_| is_healing);
     for purpose in optional.chain([Purpose::Imbalance]) {

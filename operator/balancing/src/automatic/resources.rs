@@ -93,12 +93,22 @@ pub(super) fn reconcile(
         _ => Some("it is not needed now"),
     };
     if let Some(why) = end {
-        outcome.delete.push(resource.name().to_owned());
+        match resource.metadata.deletion_timestamp {
+            None => outcome.delete.push(resource.name().to_owned()),
+            Some(_) => memory.warnings.extend(need.and_then(|need| why_held(resource, &need))),
+        }
         if memory.rounds.remove(key).is_some() {
             let note = format!("KafkaRebalance {} ends: {why}", resource.name());
             outcome.events.push(Event { is_warning: false, reason: "AutoRebalanceEnded", note });
         }
     }
+}
+
+/// Returns a warning if someone else's finalizer keeps a deleted resource, and so the name of its successor.
+fn why_held(resource: &KafkaRebalance, need: &Need) -> Option<String> {
+    let finalizer = resource.metadata.finalizers.iter().flatten().find(|one| *one != FINALIZER)?;
+    let (why, name) = (&need.why, resource.name());
+    Some(format!("{why}, but the finalizer {finalizer} keeps the deleted KafkaRebalance {name}: remove that finalizer"))
 }
 
 /// Returns why a resource whose problem persists is deleted, if it is.

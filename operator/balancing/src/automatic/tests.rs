@@ -438,3 +438,25 @@ fn internal_topics_keep_their_replicas_if_new_brokers_arrive_during_a_scale_down
     cluster.run(REMOVE);
     assert_eq!((cluster.world.partitions.last().unwrap().replicas.len(), cluster.held(2)), (3, 0));
 }
+
+#[test]
+fn a_deleted_resource_that_a_foreign_finalizer_keeps_is_reported_and_holds_up_nothing_else() {
+    let hold = |resource: &mut KafkaRebalance| {
+        resource.metadata.deletion_timestamp = serde_json::from_value(json!("2027-01-01T00:00:00Z")).unwrap();
+        resource.metadata.finalizers = Some(vec!["example.com/backup".to_owned()]);
+        resource.status = json!({"conditions": [{"type": "Rebalancing"}]});
+    };
+    let mut cluster = Cluster::new(3);
+    cluster.drain(2);
+    cluster.wait(1);
+    hold(cluster.resource(REMOVE));
+    assert_eq!(cluster.wait(1), [REMOVE], "it is not deleted again in every pass");
+    assert!(cluster.warnings().contains("the finalizer example.com/backup keeps"), "{}", cluster.warnings());
+
+    let mut cluster = Cluster::new(3);
+    cluster.add_broker(3);
+    cluster.upkeep.modes = [(Mode::Imbalance, None)].into();
+    cluster.rebalances.push(KafkaRebalance::new("", "mine", json!({})));
+    hold(cluster.resource("mine"));
+    assert_eq!(cluster.wait(31), [IMBALANCE]);
+}

@@ -1,6 +1,7 @@
 //! Reads the sections about a worker's process: its image, JVM, logging, metrics, tracing and external configuration.
 
 use k8s_openapi::api::core::v1 as core;
+use ottla_config::log4j::Log4j;
 use ottla_crds::Kind;
 use ottla_plan::document::Place;
 use ottla_plan::finding::{Findings, Reason};
@@ -139,23 +140,25 @@ pub(super) fn logging(place: &Place<'_>, findings: &mut Findings) -> Logging {
 fn loggers(place: &Place<'_>, findings: &mut Findings) -> Properties {
     let (mut converted, mut current) = (Properties::new(), Properties::new());
     for (key, value) in place.keys() {
-        // In Log4j 1, the level may be followed by appenders.
-        let level = value.split(',').next().unwrap_or_default().trim().to_owned();
-        let is_level = !level.is_empty() && level.chars().all(|letter| letter.is_ascii_alphabetic());
-        let logger = key.strip_prefix("log4j.logger.");
-        if is_level && ROOT_LOGGERS.contains(&key.as_str()) {
-            converted.insert("rootLogger.level".to_owned(), level);
-        } else if let Some(logger) = logger.filter(|_| is_level) {
-            let id = logger.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
-            converted.extend([(format!("logger.{id}.name"), logger.to_owned()), (format!("logger.{id}.level"), level)]);
-        } else if key.starts_with("log4j.") || ROOT_LOGGERS.contains(&key.as_str()) {
-            let message = format!(
-                "{} has no effect: only plain levels are converted from Log4j 1; use the keys of Log4j 2",
-                place.path().field(&key)
-            );
-            findings.warn(WORKERS, Reason::UnsupportedFields, message);
-        } else {
+        let is_root = ROOT_LOGGERS.contains(&key.as_str());
+        if !is_root && !key.starts_with("log4j.") {
             current.insert(key, value);
+            continue;
+        }
+        let setting = (if is_root { "log4j.rootLogger" } else { key.as_str() }, value.as_str());
+        let mut read = Log4j::read(&[setting].into_iter().collect(), &|_| None);
+        match read.levels.0.pop_first().map(|(logger, level)| (logger, level.name().to_owned())) {
+            Some((_, level)) if is_root => drop(converted.insert("rootLogger.level".to_owned(), level)),
+            Some((logger, level)) => {
+                let id = logger.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
+                converted.extend([(format!("logger.{id}.name"), logger), (format!("logger.{id}.level"), level)]);
+            }
+            None => {
+                let other = "only plain levels are converted from Log4j 1; use the keys of Log4j 2";
+                let why = read.invalid.pop().map_or_else(|| other.to_owned(), |(_, why)| format!("it {why}"));
+                let message = format!("{} has no effect: {why}", place.path().field(&key));
+                findings.warn(WORKERS, Reason::UnsupportedFields, message);
+            }
         }
     }
     converted.append(&mut current);

@@ -27,11 +27,18 @@ pub(crate) fn read(
     let reported = &mut Findings::default();
     let clients_ca = authority::read(&spec.field("clientsCa"), reported);
     let authorization = &kafka.spec["kafka"]["authorization"];
+    let namespace = watched_namespace(kafka, &section, "users", settings, findings);
+    let mut ignored = ignored(spec, settings, findings);
+    let watched = section.field("watchedNamespace");
+    if let Some(other) = watched.text().filter(|other| *other != namespace) {
+        // The brokers' users belong to KafkaUsers that the operator does not look at.
+        ignored = spare_all(format!("{} is {other}, whose KafkaUsers are not served", watched.path()), findings);
+    }
     Some(UserController {
-        namespace: watched_namespace(kafka, &section, "users", settings, findings),
+        namespace,
         interval_ms: interval_ms(&section),
         secret_prefix: secret_prefix(&section.field("secretPrefix"), findings),
-        ignored: ignored(spec, settings, findings),
+        ignored,
         super_users: super_users(authorization),
         has_authorization: !authorization.is_null(),
         manages_acls: super::authorization::manages_acls(authorization),
@@ -59,18 +66,24 @@ fn ignored(spec: &Place<'_>, settings: &Settings, findings: &mut Findings) -> Op
     let mut found =
         variables.filter(|variable| variable.peek().is_some_and(|variable| variable["name"] == IGNORED_USERS));
     let Some(variable) = found.next() else { return settings.ignored_users.clone() };
-    let text = variable.take().and_then(|variable| variable["value"].as_str()).unwrap_or_default();
+    let (path, variable) = (variable.path(), variable.take()?);
+    if !variable["valueFrom"].is_null() {
+        return spare_all(format!("{path} must set {IGNORED_USERS} with value (got valueFrom)"), findings);
+    }
+    let text = variable["value"].as_str().unwrap_or_default();
     if text.is_empty() {
         return None;
     }
     KeyPattern::read(text).unwrap_or_else(|error| {
-        let message = format!(
-            "{} sets {IGNORED_USERS} to \"{text}\", which is no regular expression ({error}): no user without a KafkaUser is removed",
-            variable.path()
-        );
-        findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
-        KeyPattern::read(".*").expect("it is a regular expression")
+        let why = format!("{path} sets {IGNORED_USERS} to \"{text}\", which is no regular expression ({error})");
+        spare_all(why, findings)
     })
+}
+
+/// Warns that it is unknown which users may be removed, and returns the pattern that ignores all.
+fn spare_all(why: String, findings: &mut Findings) -> Option<KeyPattern> {
+    findings.warn(&Subject::Kafka, Reason::UnsupportedFields, why + ": no user without a KafkaUser is removed");
+    KeyPattern::read(".*").expect("it is a regular expression")
 }
 
 fn super_users(authorization: &Value) -> BTreeSet<String> {

@@ -325,6 +325,11 @@ fn topics_of_other_namespaces_are_served_only_if_the_operator_allows_it() {
         let plan = namespace.plan(&kafka, &[]);
         assert_eq!(plan.topics.unwrap().namespace, "b");
         assert!(!messages(&plan.status).iter().any(is_said));
+        for (watched, is_missing) in [("b", false), ("c", true)] {
+            namespace.settings.namespaces = Some(vec![watched.to_owned()]);
+            let said = messages(&namespace.plan(&kafka, &[]).status);
+            assert_eq!(said.iter().any(|message| message.contains("the operator watches (got b)")), is_missing);
+        }
     }
 }
 

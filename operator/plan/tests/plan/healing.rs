@@ -22,7 +22,8 @@ impl Cluster {
     fn new(in_sync: &[i32]) -> Cluster {
         let mut pools = vec![pool("a", 5, &json!(["controller", "broker"]))];
         let (mut namespace, kafka) = built_of(&mut pools);
-        let (replicas, in_sync) = (vec![NodeId(0), NodeId(1)], in_sync.iter().copied().map(NodeId).collect());
+        let (replicas, in_sync) =
+            (vec![NodeId(0), NodeId(1), NodeId(3)], in_sync.iter().copied().map(NodeId).collect());
         namespace.partitions.push(ObservedPartition { name: "orders-0".to_owned(), replicas, in_sync, in_sync_min: 1 });
         Cluster { namespace, kafka, pools }
     }
@@ -108,6 +109,15 @@ fn the_only_copy_an_outage_silent_brokers_and_the_annotation_each_keep_a_claim()
         assert!(!cluster.is_replaced_after(100 * GRACE_MS), "{words}");
         cluster.assert_says(words);
     }
+}
+
+#[test]
+fn a_broker_that_is_down_and_has_no_replicas_makes_no_outage() {
+    let mut cluster = Cluster::new(&[1]);
+    cluster.namespace.partitions.retain(|partition| !partition.replicas.contains(&NodeId(4)));
+    cluster.lose_claim(0);
+    cluster.unschedule(4);
+    assert!(cluster.is_replaced_after(GRACE_MS), "{:#}", cluster.kafka.status);
 }
 
 #[test]

@@ -359,6 +359,11 @@ fn brokers_forget_users_without_a_resource_but_for_those_that_are_meant_to_stay(
     assert_eq!(forgotten, [true, false, true, false, false, false]);
     let wrong = json!([{"name": "STRIMZI_IGNORED_USERS_PATTERN", "value": "team-("}]);
     assert!(!Cluster::asking(&[(container, wrong)]).controller.forgets("alice"), "a slip must not delete anybody");
+    let source = json!({"configMapKeyRef": {"name": "users", "key": "ignored"}});
+    let unread = json!([{"name": "STRIMZI_IGNORED_USERS_PATTERN", "valueFrom": source}]);
+    assert!(!Cluster::asking(&[(container, unread)]).controller.forgets("alice"), "the pattern is unknown");
+    let elsewhere = [("entityOperator.userOperator.watchedNamespace", json!("apps"))];
+    assert!(!Cluster::asking(&elsewhere).controller.forgets("alice"), "her KafkaUser is not looked for");
 }
 
 #[test]

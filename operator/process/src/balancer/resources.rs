@@ -12,7 +12,7 @@ use ottla_crds::{KafkaRebalance, Kind};
 use ottla_plan::names;
 use tokio::sync::{Notify, watch};
 
-use super::store;
+use super::{lock, store};
 use crate::compact::CompactAny;
 use crate::context::{Context, now};
 use crate::error::Error;
@@ -76,12 +76,16 @@ pub(super) fn watch<'a>(
     (resources, watching)
 }
 
-/// Wakes the balancer of a resource's cluster. Any cluster of the namespace may use a template.
+/// Wakes the balancer of a resource's cluster, and the one that had it before its label changed. Any cluster of the
+/// namespace may use a template.
 fn wake_balancers(context: &Context, resource: &CompactAny) {
-    let cluster = resource.label(names::CLUSTER).filter(|_| !ottla_balancing::is_template(&resource.rebalance()));
-    let is_meant =
-        |(home, name): &(String, String)| home == resource.0.namespace() && cluster.is_none_or(|one| one == name);
-    for slot in context.balancers.slots(is_meant) {
+    let cluster = resource.label(names::CLUSTER).filter(|_| !ottla_balancing::is_template(&resource.typed()));
+    let mut slots = context.balancers.slots(|(home, _)| home == resource.0.namespace());
+    slots.retain(|slot| {
+        cluster.is_none_or(|name| slot.cluster().is_some_and(|known| known.name == name))
+            || lock(&slot.used).contains(resource.0.name())
+    });
+    for slot in slots {
         slot.is_stale.store(true, Ordering::Relaxed);
         slot.wake.notify_one();
     }
@@ -93,7 +97,7 @@ async fn report_unserved(context: &Context, cache: &Store<CompactAny>, changed: 
     loop {
         let (mut delay, mut existing) = (context.settings.full_interval, BTreeMap::new());
         for resource in cache.state() {
-            let resource = resource.rebalance();
+            let resource: ottla_crds::KafkaRebalance = resource.typed();
             let key = (resource.namespace().to_owned(), resource.label(names::CLUSTER).unwrap_or_default().to_owned());
             let has_work =
                 ottla_balancing::awaits_release(&resource) || ottla_balancing::unserved(&resource, now()).is_some();

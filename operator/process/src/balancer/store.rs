@@ -14,8 +14,8 @@ use ottla_crds::{KafkaRebalance, Kind};
 use ottla_plan::ObjectKind;
 use serde_json::{Value, json};
 
-use super::Slot;
 use super::resources::Resources;
+use super::{Slot, lock};
 use crate::compact::CompactAny;
 use crate::context::Context;
 use crate::error::{Attempt, Error};
@@ -53,8 +53,10 @@ impl Store for ApiStore<'_> {
             };
             self.slot.is_stale.fetch_or(found.is_err(), Ordering::Relaxed);
             let found = found.attempt(|| format!("list the KafkaRebalances in {namespace}"))?;
-            let used = found.iter().map(CompactAny::rebalance).filter(|one| self.cluster.uses(one));
-            *self.listed = Some((Instant::now(), used.collect()));
+            let used = found.iter().map(CompactAny::typed).filter(|one| self.cluster.uses(one));
+            let used: Vec<KafkaRebalance> = used.collect();
+            *lock(&self.slot.used) = used.iter().map(|one| one.name().to_owned()).collect();
+            *self.listed = Some((Instant::now(), used));
         }
         Ok(self.listed.iter().flat_map(|(_, listed)| listed).cloned().collect())
     }

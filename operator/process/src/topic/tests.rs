@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use ottla_plan::model::TopicController;
-use ottla_plan::names;
+use ottla_plan::{Access, names};
 use ottla_wire::ApiKey;
 use serde_json::json;
 

@@ -33,7 +33,7 @@ impl Cluster {
         let volume = |id| json!({"id": id, "type": "persistent-claim", "size": "128Mi"});
         let listener = json!({"name": "plain", "port": 9092, "type": "internal", "tls": false});
         let storage = json!({"type": "jbod", "volumes": [volume(0), volume(1)]});
-        let annotations = json!({"ottla.io/healing": "off", "ottla.io/healing-graces": "imbalance=0s"});
+        let annotations = json!({"ottla.io/healing": "off", "ottla.io/healing-graces": "imbalance=0s, rest=0s"});
         let mut kafka = json!({
             "apiVersion": "kafka.strimzi.io/v1beta2",
             "kind": "Kafka",
@@ -90,16 +90,49 @@ impl Cluster {
         self.ottla("reassign list").contains("flights")
     }
 
-    /// Waits until the brokers have this many replicas, according to their folders.
+    /// Returns the number of replicas on a volume, according to its folders.
+    fn on_volume(&self, broker: usize, volume: usize) -> usize {
+        let pod = &self.pods.all()[&format!("c-kafka-{broker}")];
+        let folders = std::fs::read_dir(pod.path(&format!("/var/lib/kafka/data-{volume}/kafka-log{broker}")));
+        let names = folders.expect("it exists").flatten().map(|one| one.file_name().to_string_lossy().into_owned());
+        names.filter(|name| name.starts_with("flights-") && !name.ends_with("-delete")).count()
+    }
+
     fn await_replicas(&self, expected: [usize; 3]) {
-        let on_volume = |broker: usize, volume: usize| {
-            let pod = &self.pods.all()[&format!("c-kafka-{broker}")];
-            let folders = std::fs::read_dir(pod.path(&format!("/var/lib/kafka/data-{volume}/kafka-log{broker}")));
-            let names = folders.expect("it exists").flatten().map(|one| one.file_name().to_string_lossy().into_owned());
-            names.filter(|name| name.starts_with("flights-") && !name.ends_with("-delete")).count()
-        };
-        let count = |broker| on_volume(broker, 0) + on_volume(broker, 1);
+        let count = |broker| self.on_volume(broker, 0) + self.on_volume(broker, 1);
         eventually(&format!("the brokers have {expected:?} replicas"), || [0, 1, 2].map(count) == expected);
+    }
+
+    /// Moves the six replicas of the first broker to one of its volumes, and then spreads them again.
+    fn rebalance_disks(&self) {
+        // A KafkaRebalance would name the path in a real pod.
+        let path = self.pods.all()["c-kafka-0"].path("/var/lib/kafka/data-1/kafka-log0");
+        self.ottla(&format!("balance remove-disks 0:{} --yes", path.display()));
+        eventually("the volume is empty", || self.on_volume(0, 1) == 0);
+        self.request("disks", true, &json!({"rebalanceDisk": true, "replicationThrottle": 50_000_000}));
+        self.await_state("disks", "Ready");
+        eventually("both volumes are used", || (1..6).contains(&self.on_volume(0, 1)));
+    }
+
+    /// Has the operator generate a rebalance, which is deleted once by the user and once after its end.
+    fn rebalance_automatically(&self) {
+        const NAME: &str = "c-auto-rebalancing-imbalance";
+        self.request("regather", true, &json!({"mode": "remove-brokers", "brokers": [1, 2]}));
+        self.await_state("regather", "Ready");
+        self.kubectl("annotate kafka c --overwrite ottla.io/healing=propose");
+        let patch = json!({"spec": {"cruiseControl": {"autoRebalance": [{"mode": "imbalance"}]}}});
+        self.kubectl(&format!("patch kafka c --type=merge --patch {patch}"));
+        let exists = || self.kubectl("get kafkarebalances --output name").contains(NAME);
+        let await_proposal = || {
+            eventually("a rebalance is generated", exists);
+            self.await_state(NAME, "ProposalReady");
+        };
+        await_proposal();
+        assert_eq!(self.get("kafkarebalance", NAME)["metadata"]["finalizers"], json!(["strimzi.io/auto-rebalancing"]));
+        self.kubectl(&format!("delete kafkarebalance {NAME} --timeout 120s"));
+        await_proposal();
+        self.kubectl(&format!("annotate kafkarebalance {NAME} strimzi.io/rebalance=approve"));
+        eventually("it has ended and is gone", || !exists() && self.on_volume(0, 0) + self.on_volume(0, 1) < 6);
     }
 
     fn is_reported_as_skewed(&self) -> bool {
@@ -134,9 +167,15 @@ fn a_skewed_cluster_is_rebalanced_on_approval_and_nothing_stays_half_moved() {
     );
     assert!(metrics.contains("strimzi_resources{kind=\"KafkaRebalance\""));
 
-    // At this rate no move finishes. The resource is deleted while no operator runs.
+    cluster.rebalance_disks();
+
+    // At this rate no move finishes. The resource leaves the cluster for a while, and is deleted while no operator runs.
     cluster.request("slow", true, &json!({"replicationThrottle": 100}));
     eventually("replicas move", || cluster.is_moving());
+    for (label, moves) in [("other", false), ("c", true)] {
+        cluster.kubectl(&format!("label kafkarebalance slow --overwrite strimzi.io/cluster={label}"));
+        eventually("the moves follow the label", || cluster.is_moving() == moves);
+    }
     cluster.operator = None;
     cluster.kubectl("delete kafkarebalance slow");
     cluster.start_operator();
@@ -158,6 +197,7 @@ fn a_skewed_cluster_is_rebalanced_on_approval_and_nothing_stays_half_moved() {
     cluster.await_replicas([2, 2, 2]);
     assert_eq!(cluster.get("configmap", "even")["data"]["completedByteMovementPercentage"], "100");
     eventually("the warning is gone", || !cluster.is_reported_as_skewed());
+    cluster.rebalance_automatically();
 
     assert_eq!(cluster.ottla("consume flights --from-beginning --end --output json").lines().count(), RECORDS);
     assert!(cluster.kubectl("get events --field-selector reason=UnevenLoad").contains("kafka/c"));

@@ -46,8 +46,11 @@ fn the_replicas_of_a_lost_broker_are_rebuilt_and_it_is_filled_when_it_returns_em
     std::fs::write(&volume, "").unwrap();
     local.kill("my-cluster-dual-role-2").unwrap();
     local.await_condition(KAFKA, "Warning", "my-cluster-healing-lost-brokers waits for the annotation").unwrap();
-    write_cluster(&local, "automatic");
+    let metadata = "{name: my-cluster-healing-lost-brokers, annotations: {strimzi.io/rebalance: approve}}";
+    let approval = format!("apiVersion: kafka.strimzi.io/v1\nkind: KafkaRebalance\nmetadata: {metadata}\n");
+    local.write("approval.yaml", &approval).unwrap();
     await_replicas(&local, false);
+    write_cluster(&local, "automatic");
     assert_eq!(consume(&local, &[]), (0..100).collect());
 
     std::fs::remove_file(&volume).unwrap();
