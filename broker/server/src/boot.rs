@@ -125,7 +125,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     steps.done("bound the listeners");
     // 3. Serve health checks from now on: log recovery may take longer than a Kubernetes probe waits.
     let mut beside = JoinSet::new();
-    let live = config_file::follow(options, &config.ottla, &mut beside);
+    let live = config_file::follow(options, &config, &mut beside);
     let exposition = Arc::new(Exposition::new(Handle::current(), live.clone(), options.config.as_deref()));
     let health = Health::start(http_socket, exposition.clone())?;
     // Certificates may also change during recovery.

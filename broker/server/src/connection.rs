@@ -121,7 +121,7 @@ async fn requests(
         };
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
         let started = Started::now(frames.bytes(&frame));
-        let Handled { answer, may_overlap } = traced(shell, peer, frames.bytes(&frame))?;
+        let Handled { answer, may_overlap } = traced(shell, peer, frames.bytes(&frame), started)?;
         let outlives_peer =
             !may_overlap && matches!(answer, MaybeReady::Later(_)) && expects_no_response(frames.bytes(&frame));
         frames.done(frame);
@@ -195,8 +195,8 @@ fn hold_back(mute_ms: u32, idle_max: Duration) -> impl Future<Output = Option<()
 }
 
 /// Handles a request, and reports it if the request log or tracing asks for it.
-fn traced(shell: &Shell, peer: &Peer, frame: &[u8]) -> Result<Handled<OpenFile>, String> {
-    let Some(traced) = shell.tracer.begin(peer, frame) else { return guarded(shell, peer, frame) };
+fn traced(shell: &Shell, peer: &Peer, frame: &[u8], started: Started) -> Result<Handled<OpenFile>, String> {
+    let Some(traced) = shell.tracer.begin(peer, frame, started.at) else { return guarded(shell, peer, frame) };
     guarded(shell, peer, frame).map(|handled| Handled { answer: traced.until(handled.answer), ..handled })
 }
 

@@ -20,14 +20,17 @@ use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use parking_lot::Mutex;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{Notify, Semaphore, oneshot};
 
 /// There are few scrapers. At this limit a new connection replaces the oldest: if it had to wait, a few idle
 /// connections could make the liveness probe time out, and Kubernetes would kill the broker.
 const CONNECTIONS_MAX: usize = 16;
 /// The time limit for receiving the headers of a request.
 const HEAD_TIME_MAX: Duration = Duration::from_secs(10);
+/// The time limit from a request until its response is sent. A page stays in memory meanwhile, and can be large.
+const EXCHANGE_TIME_MAX: Duration = Duration::from_secs(30);
 /// How long a probe waits for the node; Kubernetes waits a second by default.
 const PROBE_WAIT_MAX: Duration = Duration::from_millis(300);
 /// A node that has not responded for this long is reported as not ready. It stays alive, because a restart would not
@@ -189,8 +192,10 @@ async fn serve(listener: TcpListener, cache: Arc<QueryCache>) {
     }
 }
 
-async fn connection(stream: tokio::net::TcpStream, peer: SocketAddr, cache: Arc<QueryCache>) {
+async fn connection(stream: impl AsyncRead + AsyncWrite + Unpin, peer: SocketAddr, cache: Arc<QueryCache>) {
+    let requested = &Notify::new();
     let service = service_fn(move |request| {
+        requested.notify_one();
         let cache = Arc::clone(&cache);
         async move { Ok::<_, Infallible>(respond(&request, &cache).await) }
     });
@@ -199,8 +204,12 @@ async fn connection(stream: tokio::net::TcpStream, peer: SocketAddr, cache: Arc<
         .header_read_timeout(HEAD_TIME_MAX)
         .max_buf_size(16 * 1024)
         .serve_connection(TokioIo::new(stream), service);
-    if let Err(error) = connection.await {
-        tracing::debug!(%peer, "a connection for metrics ended: {error}");
+    let stalled = async { while tokio::time::timeout(EXCHANGE_TIME_MAX, requested.notified()).await.is_ok() {} };
+    tokio::select! {
+        ended = connection => if let Err(error) = ended {
+            tracing::debug!(%peer, "a connection for metrics ended: {error}");
+        },
+        () = stalled => tracing::debug!(%peer, "closed a connection for metrics that did not read its response"),
     }
 }
 
@@ -372,6 +381,18 @@ mod tests {
         }
         drop(tell);
         health.stop();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_client_that_does_not_read_its_page_is_disconnected() {
+        let (mut client, server) = tokio::io::duplex(64);
+        let request = b"GET /metrics HTTP/1.1\r\nConnection: close\r\n\r\n";
+        tokio::io::AsyncWriteExt::write_all(&mut client, request).await.unwrap();
+        let answers = Told(Mutex::new(channel::<ProcessState>().1), "ottla_up 1\n");
+        let start = tokio::time::Instant::now();
+        let serving = connection(server, ([127, 0, 0, 1], 1).into(), Arc::new(QueryCache::new(Arc::new(answers))));
+        tokio::time::timeout(2 * EXCHANGE_TIME_MAX, serving).await.expect("the connection is closed");
+        assert!(EXCHANGE_TIME_MAX <= start.elapsed(), "the client had time to read");
     }
 
     #[test]

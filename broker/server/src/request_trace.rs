@@ -11,7 +11,7 @@ use ottla_api::{Answer, Peer, Summary, trace_parent};
 use ottla_config::log_levels::REQUESTS;
 use ottla_config::ottla::OttlaConfig;
 use ottla_config::traces::TraceConfig;
-use ottla_external::traces::{Attribute, Collector, Span};
+use ottla_external::traces::{Attribute, Collector, Span, read_traceparent};
 use ottla_waiting::MaybeReady;
 use parking_lot::RwLock;
 use tokio::sync::watch;
@@ -53,8 +53,8 @@ pub(crate) struct Traced {
 }
 
 impl Tracer {
-    /// Starts to time a request, if it is to be reported.
-    pub(crate) fn begin(&self, peer: &Peer, frame: &[u8]) -> Option<Box<Traced>> {
+    /// Starts the report of a request that arrived at `start`, if it is to be reported.
+    pub(crate) fn begin(&self, peer: &Peer, frame: &[u8], start: Instant) -> Option<Box<Traced>> {
         let is_logged = tracing::enabled!(target: REQUESTS, tracing::Level::DEBUG);
         if !is_logged && !self.is_on.load(Ordering::Relaxed) {
             return None;
@@ -68,7 +68,7 @@ impl Tracer {
                 peer: peer.clone(),
                 request_bytes: frame.len(),
                 span,
-                start: Instant::now(),
+                start,
                 handling: Duration::ZERO,
                 outcome: Err("the connection ended first".to_owned()),
             })
@@ -95,10 +95,8 @@ fn mixed(count: u64) -> u64 {
 /// Returns the trace id and the span id of a `traceparent`, if its trace is sampled. A span in any other trace would
 /// have a parent that the collector never gets.
 fn parent_of(header: &[u8]) -> Option<Parent> {
-    let parts: Vec<&str> = str::from_utf8(header).ok()?.split('-').collect();
-    let ["00", trace_id, span_id, flags] = parts[..] else { return None };
-    let ids = (u128::from_str_radix(trace_id, 16).ok()?, u64::from_str_radix(span_id, 16).ok()?);
-    (u8::from_str_radix(flags, 16).ok()? & 1 == 1 && ids.0 != 0 && ids.1 != 0).then_some(ids)
+    let (trace_id, span_id, is_sampled) = read_traceparent(header)?;
+    is_sampled.then_some((trace_id, span_id))
 }
 
 impl Traced {

@@ -60,13 +60,29 @@ impl Rules {
 
     /// Returns the rules that a filter selects, sorted by content.
     pub fn matching(&self, filter: &Filter) -> Vec<(Uuid, &Arc<Rule>)> {
-        let mut found: Vec<(Uuid, &Arc<Rule>)> = match &filter.principal {
-            Some(principal) => self.entries(principal).iter().map(|(rule, id)| (*id, rule)).collect(),
+        let mut found: Vec<(Uuid, &Arc<Rule>)> = match self.candidates(filter) {
+            Some(entries) => entries.iter().map(|(rule, id)| (*id, rule)).collect(),
             None => self.iter().collect(),
         };
         found.retain(|(_, rule)| filter.selects(rule));
         found.sort_by(|(id, rule), (other_id, other)| (rule, id).cmp(&(other, other_id)));
         found
+    }
+
+    /// Returns how many rules [`Rules::matching`] examines for a filter.
+    pub fn cost_of(&self, filter: &Filter) -> usize {
+        self.candidates(filter).map_or(self.len(), <[Entry]>::len)
+    }
+
+    /// Returns the only rules that a filter can select, or `None` if no index narrows them down.
+    fn candidates(&self, filter: &Filter) -> Option<&[Entry]> {
+        let entries = self.entries(filter.principal.as_deref()?);
+        let is_exact = filter.resource_type != ResourceType::Any
+            && matches!(filter.pattern_type, PatternType::Literal | PatternType::Prefixed);
+        let Some(name) = filter.name.clone().filter(|_| is_exact) else { return Some(entries) };
+        let wanted = Pattern { resource_type: filter.resource_type, pattern_type: filter.pattern_type, name };
+        let begin = entries.partition_point(|(rule, _)| rule.pattern < wanted);
+        Some(&entries[begin..entries.partition_point(|(rule, _)| rule.pattern <= wanted)])
     }
 
     /// Returns the rules that apply to a principal and a resource.

@@ -39,7 +39,7 @@ fn a_listeners_own_key_wins_over_the_one_for_all() {
 
     let found = tls("ssl.client.auth=requested
         listener.name.tls.ssl.client.auth=required
-        listener.name.other.ssl.client.auth=none
+        listener.name.plain.ssl.client.auth=none
         listener.name.tls.ssl.keystore.location=/tls.pem
         listener.name.tls.ssl.endpoint.identification.algorithm=
         ssl.enabled.protocols=TLSv1.3
@@ -143,4 +143,17 @@ fn texts_of_stores_are_secret() {
     let (config, _) = load(&format!("{STORES}{more}")).expect("texts will do");
     assert!(matches!(config.tls["TLS"].keystore, Some(Store::Text(_))));
     assert!(!format!("{config:?}").contains("hunter2"));
+}
+
+#[test]
+fn a_restriction_that_would_be_ignored_warns() {
+    for (line, expected) in [
+        ("listener.name.tsl.ssl.client.auth=required", "has no listener tsl"),
+        ("listener.name.plain.ssl.client.auth=required", "listener plain does not use TLS"),
+        ("listener.name.tls.max.connections.per.ip=5", "max.connections.per.ip cannot be set for one listener"),
+        ("max.connections.per.ip.overrides=localhost:1,::1:2,10.0.0.1:3,batch.example:0", "for batch.example"),
+    ] {
+        let (_, warnings) = load(&format!("{STORES}listener.name.TLS.max.connections=5\n{line}")).expect(line);
+        assert!(matches!(&warnings[..], [only] if only.message.contains(expected)), "{line}: {warnings:?}");
+    }
 }

@@ -16,6 +16,7 @@ use ottla_waiting::{Work, before};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
 
+use crate::fetch_snapshot::SnapshotNotFetched;
 use crate::metadata_log::{METADATA_TOPIC, METADATA_TOPIC_ID};
 use crate::outbox::epoch_state_of;
 use crate::thread::TURNS_ONLY;
@@ -107,7 +108,9 @@ impl<F: Files> ControllerThread<F> {
                 Ok(()) => Next::Fetch,
                 Err(error) => {
                     tracing::warn!("fetch a snapshot of the metadata: {error}");
-                    Next::RetryAfter(backoff)
+                    self.submit(|controller, _, _| controller.log.abandon_snapshot()).await;
+                    let is_lasting = matches!(error, SnapshotNotFetched::File(_) | SnapshotNotFetched::Log(_));
+                    Next::RetryAfter(if is_lasting { ERROR_BACKOFF } else { backoff })
                 }
             },
             next => {

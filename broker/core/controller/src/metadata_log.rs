@@ -16,14 +16,14 @@ use ottla_quorum::{ElectionState, LogEnd, LogView};
 use ottla_records::{BatchView, Decompressor, batches};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
 
-use crate::snapshot_file::{SnapshotFile, is_unfinished};
+use crate::snapshot_file::{SnapshotFile, is_unfinished, remove_unfinished};
 
 /// The file that holds the quorum's persistent election state.
 const QUORUM_STATE: &str = "quorum-state";
 /// A sanity limit for the size of that file.
 const QUORUM_STATE_BYTES_MAX: u64 = 64 * 1024;
 /// A snapshot is read into memory whole. Real ones are far smaller: about 30 MiB for 200,000 partitions.
-const SNAPSHOT_BYTES_MAX: u64 = 1 << 30;
+pub(crate) const SNAPSHOT_BYTES_MAX: u64 = 1 << 30;
 /// The size of one read during replay.
 const READ_BYTES: u32 = 1 << 20;
 
@@ -64,6 +64,8 @@ pub(crate) struct MetadataLog<F: Files> {
     log: Log<F>,
     /// Sorted by end offset, without the bootstrap snapshot.
     snapshots: Vec<SnapshotId>,
+    /// The snapshot whose transfer began last. Its unfinished file may still exist.
+    fetched: Option<SnapshotId>,
     /// The bytes appended since the latest snapshot. After a restart it starts at the size of the log.
     bytes_since_snapshot: u64,
 }
@@ -107,7 +109,7 @@ impl<F: Files> MetadataLog<F> {
         // Fetches and vote requests report the log end, which must therefore survive a power failure.
         log.flush()?;
         let bytes_since_snapshot = log.bytes();
-        Ok(MetadataLog { files: files.clone(), folder, log, snapshots, bytes_since_snapshot })
+        Ok(MetadataLog { files: files.clone(), folder, log, snapshots, fetched: None, bytes_since_snapshot })
     }
 
     pub(crate) fn latest_snapshot_id(&self) -> Option<SnapshotId> {
@@ -120,8 +122,17 @@ impl<F: Files> MetadataLog<F> {
     }
 
     /// Begins to write a snapshot that is fetched from the leader.
-    pub(crate) fn begin_snapshot(&self, id: SnapshotId) -> Result<SnapshotFile<F>, FileError> {
+    pub(crate) fn begin_snapshot(&mut self, id: SnapshotId) -> Result<SnapshotFile<F>, FileError> {
+        self.abandon_snapshot();
+        self.fetched = Some(id);
         SnapshotFile::create(&self.files, self.folder.clone(), id)
+    }
+
+    /// Deletes what an unfinished transfer has written, which may be what has filled the disk.
+    pub(crate) fn abandon_snapshot(&mut self) {
+        if let Some(id) = self.fetched.take() {
+            remove_unfinished(&self.files, &self.folder, id);
+        }
     }
 
     /// Reads a chunk of a snapshot, and returns it with the total length. Returns `None` if the snapshot does not

@@ -1,10 +1,14 @@
 //! A metadata snapshot that is being written. It gets its final name only when it is complete and synced.
 
 use std::io::IoSlice;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use ottla_commit_log::files::read_whole;
 use ottla_commit_log::{FileError, Files, LogFile};
 use ottla_metadata::SnapshotId;
+use ottla_metadata::snapshot::verify_snapshot;
+
+use crate::metadata_log::{MetadataLogError, SNAPSHOT_BYTES_MAX};
 
 /// Kafka's suffix for an unfinished snapshot.
 const UNFINISHED: &str = ".part";
@@ -12,6 +16,13 @@ const UNFINISHED: &str = ".part";
 /// Returns whether a file name is that of an unfinished snapshot.
 pub(crate) fn is_unfinished(name: &str) -> bool {
     name.strip_suffix(UNFINISHED).and_then(SnapshotId::from_file_name).is_some()
+}
+
+/// Deletes an unfinished snapshot, if it exists. After a failure, the next start deletes it.
+pub(crate) fn remove_unfinished(files: &impl Files, folder: &Path, id: SnapshotId) {
+    if let Err(error) = files.remove(&folder.join(id.file_name() + UNFINISHED)) {
+        tracing::debug!("remove an unfinished snapshot: {error}");
+    }
 }
 
 #[derive(Debug)]
@@ -40,6 +51,14 @@ impl<F: Files> SnapshotFile<F> {
         Ok(())
     }
 
+    /// Verifies the bytes that were written. Once a snapshot has its final name it replaces the log, and a node cannot
+    /// start from a corrupt one.
+    pub(crate) fn verify(&self) -> Result<(), MetadataLogError> {
+        let path = self.folder.join(self.id.file_name() + UNFINISHED);
+        let bytes = read_whole(&self.files, &path, SNAPSHOT_BYTES_MAX)?.unwrap_or_default();
+        verify_snapshot(&bytes).map_err(|error| MetadataLogError::Damaged(path, error.to_string()))
+    }
+
     /// Syncs the snapshot and renames it to its final name.
     pub(crate) fn finish(&self) -> Result<(), FileError> {
         self.file.sync()?;
@@ -50,8 +69,6 @@ impl<F: Files> SnapshotFile<F> {
 
     /// Deletes the unfinished snapshot.
     pub(crate) fn remove(self) {
-        if let Err(error) = self.files.remove(&self.folder.join(self.id.file_name() + UNFINISHED)) {
-            tracing::debug!("remove an unfinished snapshot: {error}");
-        }
+        remove_unfinished(&self.files, &self.folder, self.id);
     }
 }

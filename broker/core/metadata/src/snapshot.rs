@@ -146,6 +146,20 @@ pub fn read_snapshot(id: SnapshotId, bytes: &[u8]) -> Result<(Metadata, Quorum),
     Ok((metadata, quorum))
 }
 
+/// Verifies the checksums of a snapshot and that it has its footer. This is much faster than reading it.
+///
+/// # Errors
+/// When the bytes are corrupt or truncated.
+pub fn verify_snapshot(bytes: &[u8]) -> Result<(), SnapshotError> {
+    let (mut has_footer, mut decompressor) = (false, Decompressor::new());
+    for batch in batches(bytes) {
+        let batch = batch.map_err(LogError::from)?;
+        batch.check_crc().map_err(LogError::from)?;
+        read_controls(&batch, &mut decompressor, &mut |_, control| has_footer |= control == Control::SnapshotFooter)?;
+    }
+    if has_footer { Ok(()) } else { Err(SnapshotError::Missing("footer")) }
+}
+
 /// Reads only the quorum state, from the first batch of a snapshot.
 ///
 /// # Errors

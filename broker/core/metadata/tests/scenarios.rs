@@ -112,3 +112,48 @@ fn the_controller_ignores_spaces_around_the_settings_of_a_topic() {
     }
     assert_eq!(controller.partition("unclean").leader.map(|leader| leader.0), Some(2));
 }
+
+/// Returns a controller with three active brokers, after it has performed these commands.
+fn after_commands(commands: &[&str]) -> Controller {
+    let mut controller = Controller::new();
+    let start = ["activate", "register 1", "register 2", "register 3", "heartbeat 1", "heartbeat 2", "heartbeat 3"];
+    for command in start.iter().chain(commands) {
+        controller.perform(command);
+    }
+    controller
+}
+
+#[test]
+fn a_replica_is_no_longer_eligible_once_a_leader_commits_without_it() {
+    let mut controller = after_commands(&[
+        "create-topic t assign=1+2 configs=min.insync.replicas:2",
+        "heartbeat 1 want-fence",
+        "heartbeat 2 want-fence",
+        "alter topic/t set=min.insync.replicas:1",
+        "heartbeat 1",
+    ]);
+    assert_eq!(controller.partition("t").leader_id().0, 1);
+    controller.perform("heartbeat 1 want-fence");
+    controller.perform("heartbeat 2");
+    assert_eq!(controller.partition("t").leader, None, "broker 2 lacks what broker 1 has acknowledged alone");
+}
+
+#[test]
+fn a_last_known_leader_that_is_no_longer_a_replica_is_not_elected() {
+    let mut controller = after_commands(&[
+        "create-topic t assign=1 configs=min.insync.replicas:2",
+        "reassign t-0 to=2+3",
+        "in-sync t-0 isr=1+2",
+        "heartbeat 1 want-fence",
+        "heartbeat 2 want-fence",
+        "after 9001ms",
+        "register 2 life=2",
+        "reassign t-0 to=1+3",
+        "heartbeat 2",
+    ]);
+    let before = controller.partition("t");
+    assert!(matches!(before.last_known_elr[..], [last] if !before.replicas.contains(&last)), "{before:?}");
+    controller.perform("register 1 life=2");
+    let after = controller.partition("t");
+    assert!(after.elr.is_empty() && after.leader.is_none(), "{after:?}");
+}

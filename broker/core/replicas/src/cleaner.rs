@@ -50,7 +50,7 @@ impl<F: Files> Replicas<F> {
     /// Starts passes until `log.cleaner.threads` are running or no log is due.
     fn dispatch(self: &Arc<Self>) {
         let (passes_max, now) = (self.view.config().log.cleaner_threads as usize, self.disks.runtime().now().instant);
-        while let Some(partition) = self.cleaner.with(|schedule| schedule.claim_dirtiest(passes_max, now)) {
+        while let Some(partition) = self.cleaner.with(|schedule| schedule.claim_next(passes_max, now)) {
             self.disks.runtime().spawn(Box::pin(Arc::clone(self).compact(partition)));
         }
     }

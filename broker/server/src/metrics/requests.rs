@@ -31,7 +31,8 @@ const QUANTILES: [(&str, f64); 6] =
 pub(crate) struct Started {
     key: u16,
     version: u16,
-    at: Instant,
+    /// Metrics, the request log and traces all measure from this time.
+    pub(crate) at: Instant,
 }
 
 /// The counters of each API, by its key. They are created by its first request.

@@ -12,7 +12,7 @@ use crate::value::{Secret, Value};
 use crate::values::Values;
 
 /// The prefixes of the keys in [`Keys`].
-const SUBJECTS: &[&str] = &["ssl.", "sasl.", "security.providers", "connections.max.reauth.ms"];
+pub(super) const SUBJECTS: &[&str] = &["ssl.", "sasl.", "security.providers", "connections.max.reauth.ms"];
 
 /// How a node uses the security settings of a listener name.
 #[derive(Clone, Copy)]

@@ -5,6 +5,7 @@
 
 pub mod authorization;
 pub mod consumer_groups;
+mod ignored;
 pub mod kerberos;
 mod keys;
 mod limits;
@@ -218,6 +219,7 @@ fn read_listeners(
     warnings: &mut Warnings,
 ) -> Result<SecuredListeners, Vec<ConfigError>> {
     let listeners = Listeners::read(values)?;
+    warnings.extend(ignored::warnings(merged, &listeners));
     let mut problems = rules::place(values, roles, &listeners, warnings);
     let tls = tls::read(merged, roles, &listeners, warnings).map_err(|more| problems.extend(more));
     let sasl = sasl::read(merged, roles, &listeners, warnings).map_err(|more| problems.extend(more));
@@ -253,6 +255,9 @@ fn warn_of_keys(file: &Properties) -> Warnings {
             }
         } else if let Some(advice) = removed::advice(name) {
             warnings.push(Warning::new(name, advice));
+        } else if name == crate::schema_validation::REGISTRY_URL {
+            let why = "has no effect: the broker reads schemas from the topic that ottla.schema.topic names";
+            warnings.push(Warning::new(name, why));
         } else if !crate::ottla::is_known(name) && !authorization::is_known(name) && !is_for_a_plugin(name) {
             warnings.push(Warning::new(name, "is unknown and has no effect"));
         }

@@ -1,6 +1,7 @@
 //! The metadata log on a real disk, after crashes and failed writes.
 
 use ottla_disk::Disk;
+use ottla_metadata::bootstrap::{bootstrap_records, bootstrap_snapshot};
 use ottla_metadata::log::encode_epoch_start;
 use ottla_vocabulary::{NodeId, Timestamp};
 
@@ -33,7 +34,7 @@ fn a_fetched_snapshot_replaces_a_longer_log_of_an_older_epoch_after_a_crash() {
 #[test]
 fn unfinished_snapshots_are_deleted_at_startup() {
     let folder = tempfile::tempdir().unwrap();
-    let log = open(folder.path(), LogSettings::default());
+    let mut log = open(folder.path(), LogSettings::default());
     let id = SnapshotId { end: Offset(2), epoch: LeaderEpoch(1) };
     drop(log.begin_snapshot(id).unwrap());
     let unfinished = log.folder().join(id.file_name() + ".part");
@@ -55,4 +56,25 @@ fn a_partly_appended_fetch_reports_the_control_records_that_reached_the_log() {
         log.append_replicated(&[0, 1].map(batch).concat(), Now::default(), &mut |offset, _| reported.push(offset));
     assert!(appended.is_err());
     assert_eq!((log.end_offset(), reported), (Offset(1), vec![Offset(0)]));
+}
+
+#[test]
+fn a_fetched_snapshot_is_verified_and_a_failed_one_leaves_no_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut log = open(folder.path(), LogSettings::default());
+    let whole = bootstrap_snapshot(bootstrap_records(&[]).unwrap(), None, Timestamp(0)).unwrap();
+    let footer_bytes = batches(&whole).last().unwrap().unwrap().bytes().len();
+    let truncated = &whole[..whole.len() - footer_bytes];
+    let mut flipped = whole.clone();
+    flipped[truncated.len() - 2] ^= 1;
+    let unfinished = |log: &MetadataLog<Disk>| {
+        log.files.list(log.folder()).unwrap().iter().filter(|entry| is_unfinished(&entry.name)).count()
+    };
+    for (end, bytes, is_valid) in [(1, &whole[..], true), (2, truncated, false), (3, &flipped[..], false)] {
+        let mut file = log.begin_snapshot(SnapshotId { end: Offset(end), epoch: LeaderEpoch(1) }).unwrap();
+        file.append(bytes).unwrap();
+        assert_eq!((file.verify().is_ok(), unfinished(&log)), (is_valid, 1), "{end}");
+    }
+    log.abandon_snapshot();
+    assert_eq!(unfinished(&log), 0);
 }

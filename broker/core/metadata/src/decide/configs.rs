@@ -10,7 +10,7 @@ use ottla_config::{Properties, catalogue, validate_topic_configs};
 use ottla_vocabulary::{NodeId, TopicName};
 use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, PartitionChangeRecord};
 
-use super::group_settings::check_group;
+use super::group_settings::{GroupBudget, check_group};
 use super::subscription::check_client_metrics;
 use super::{Context, Decision, Record, Refusal};
 use crate::image::{Resource, ResourceType, Settings};
@@ -89,7 +89,9 @@ fn together(
     validate_only: bool,
 ) -> Decision<Vec<Result<(), Refusal>>> {
     let mut records = Vec::new();
-    let replies = altered.map(|altered| altered.map(|made| records.extend(made))).collect();
+    let mut budget = GroupBudget::of(&context.image.configs);
+    let admitted = altered.map(|altered| altered.and_then(|made| budget.charge(&made).map(|()| made)));
+    let replies = admitted.map(|admitted| admitted.map(|made| records.extend(made))).collect();
     if validate_only {
         records.clear();
     }

@@ -10,12 +10,23 @@ use super::{Context, Outcome, RECORDS_MAX, Record, Refusal, outcome};
 
 /// The maximum number of rules in the reply. Many filters can match the same rules.
 const REPORTED_MAX: usize = 10 * RECORDS_MAX;
+/// The maximum number of rules that the filters of a request examine together, which takes a fraction of a second. A
+/// controller that is busy for two seconds loses its leadership, and brokers then send the request to its successor.
+const EXAMINED_MAX: usize = 10_000_000;
 
 /// The rules that a filter matched, or why the filter is invalid.
 pub type Selected = Result<Vec<Arc<Rule>>, Refusal>;
 
 /// Deletes access rules. The reply lists the matches of each filter.
 pub fn decide_delete_acls(context: Context<'_>, filters: &[Filter]) -> Outcome<Vec<Selected>> {
+    let examined: usize = filters.iter().map(|filter| context.image.access_rules.cost_of(filter)).sum();
+    if EXAMINED_MAX < examined {
+        let message = format!(
+            "The filters of a request may examine at most {EXAMINED_MAX} ACLs (got {examined}); send fewer filters, or \
+             name the principal in each."
+        );
+        return outcome(Err(Refusal::new(ErrorCode::PolicyViolation, message)));
+    }
     let (mut deleted, mut results, mut reported) = (BTreeSet::new(), Vec::with_capacity(filters.len()), 0);
     for filter in filters {
         results.push(check(filter).map(|()| {

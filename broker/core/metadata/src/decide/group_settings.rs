@@ -5,15 +5,69 @@ use std::collections::BTreeSet;
 
 use ottla_config::value::Value;
 use ottla_config::{Properties, Values, catalogue};
-use ottla_wire::ErrorCode;
+use ottla_wire::{ConfigRecord, ErrorCode};
 
 use super::Refusal;
+use crate::image::{Configs, Resource, ResourceType};
+
+/// The size limit for the settings of all groups: more than 100,000 ordinary ones. A group need not exist to have
+/// settings, so one user with rights on a prefix could otherwise make snapshots too large for any node to start.
+const SETTINGS_BYTES_MAX: usize = 16 << 20;
+/// About what a setting takes besides its strings.
+const OVERHEAD_BYTES: usize = 64;
 
 /// Group keys whose limit does not follow the usual naming pattern.
 const LIMITS_BY_ANOTHER_NAME: [(&str, &str); 2] = [
     ("streams.num.standby.replicas", "group.streams.max.standby.replicas"),
     ("streams.num.warmup.replicas", "group.streams.max.warmup.replicas"),
 ];
+
+/// Keeps the changes of one request within [`SETTINGS_BYTES_MAX`].
+pub(super) struct GroupBudget<'a> {
+    configs: &'a Configs,
+    /// Counted when a request first makes a group's settings larger.
+    used_bytes: Option<usize>,
+}
+
+impl<'a> GroupBudget<'a> {
+    pub(super) fn of(configs: &'a Configs) -> GroupBudget<'a> {
+        GroupBudget { configs, used_bytes: None }
+    }
+
+    /// Charges the records of one resource. A change that adds nothing is always admitted.
+    pub(super) fn charge(&mut self, records: &[ConfigRecord<'_>]) -> Result<(), Refusal> {
+        let configs = self.configs;
+        let growth = |record: &ConfigRecord<'_>| {
+            let group = Resource::new(ResourceType::GROUP, record.resource_name.as_ref());
+            let size = |value: Option<&str>| value.map_or(0, |value| setting_bytes(&group, &record.name, value));
+            size(record.value.as_deref()).saturating_sub(size(configs.value(&group, &record.name)))
+        };
+        let added: usize = records.iter().filter(|one| one.resource_type == ResourceType::GROUP.0).map(growth).sum();
+        if added == 0 {
+            return Ok(());
+        }
+        let used = self.used_bytes.get_or_insert_with(|| stored_bytes(configs));
+        if SETTINGS_BYTES_MAX < *used + added {
+            let message = format!(
+                "The settings of all groups may have at most {SETTINGS_BYTES_MAX} bytes (got {}); delete those of \
+                 unused groups.",
+                *used + added
+            );
+            return Err(Refusal::new(ErrorCode::PolicyViolation, message));
+        }
+        *used += added;
+        Ok(())
+    }
+}
+
+fn stored_bytes(configs: &Configs) -> usize {
+    let groups = configs.iter().filter(|(resource, _)| resource.kind == ResourceType::GROUP);
+    groups.flat_map(|(group, settings)| settings.iter().map(move |(key, value)| setting_bytes(group, key, value))).sum()
+}
+
+fn setting_bytes(group: &Resource, key: &str, value: &str) -> usize {
+    OVERHEAD_BYTES + group.name.len() + key.len() + value.len()
+}
 
 /// Validates the resulting configuration of a group.
 pub(super) fn check_group(after: &Properties, broker: &Values) -> Result<(), Refusal> {

@@ -170,7 +170,8 @@ impl<'a> PartitionChange<'a> {
     fn last_known_leader(&self) -> Option<NodeId> {
         let everyone_is_lost = self.elr_enabled() && self.elr.is_empty() && self.isr.is_empty();
         match self.partition.last_known_elr[..] {
-            [last] if everyone_is_lost && self.may_lead(last) => Some(last),
+            // A reassignment may have removed it since it led.
+            [last] if everyone_is_lost && self.assignment.replicas.contains(&last) && self.may_lead(last) => Some(last),
             _ => None,
         }
     }
@@ -185,7 +186,9 @@ impl<'a> PartitionChange<'a> {
         let Some((leader, unclean)) = chosen else { return };
         if self.elr.contains(&leader) {
             self.isr = vec![leader];
-            self.elr.retain(|replica| *replica != leader);
+            // If the minimum was lowered while the ISR was empty, the leader now commits records that the others lack.
+            let commits_alone = self.minimum_isr() <= self.isr.len();
+            self.elr.retain(|replica| *replica != leader && !commits_alone);
         }
         if unclean {
             record.isr = Some(vec![leader.0].into());

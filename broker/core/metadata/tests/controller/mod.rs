@@ -3,6 +3,7 @@
 //! A command consists of a verb, a subject, and options of the form `name=value`. Lists are comma-separated.
 
 mod acls;
+mod bounds;
 mod brokers;
 
 use std::collections::BTreeMap;

@@ -8,6 +8,10 @@ use ottla_vocabulary::{Duration, Instant, TopicPartition};
 
 use crate::partition::Partition;
 
+/// A log that has waited this long for a pass goes before dirtier ones. Otherwise busy logs could keep a quiet one from
+/// ever meeting its `max.compaction.lag.ms`.
+const WAIT_MAX: Duration = Duration::from_secs(10 * 60);
+
 /// The state of the cleaner.
 #[derive(Debug)]
 pub(crate) struct Schedule<F: Files> {
@@ -31,6 +35,8 @@ struct Known<F: Files> {
     backlog: CompactionBacklog,
     /// The earliest time of the next attempt. Set by an error and cleared by a successful pass.
     parked_until: Option<Instant>,
+    /// Since when a pass could begin, while that is so.
+    waiting_since: Option<Instant>,
 }
 
 /// A snapshot of the cleaner's metrics.
@@ -78,16 +84,24 @@ impl<F: Files> Schedule<F> {
         known.backlog = backlog;
     }
 
-    /// Chooses the dirtiest log that is due, unless `passes_max` are running. [`Schedule::release`] must follow.
-    pub(super) fn claim_dirtiest(&mut self, passes_max: usize, now: Instant) -> Option<Arc<Partition<F>>> {
+    /// Chooses a log that is due, unless `passes_max` are running: the dirtiest, or one that has waited too long.
+    /// [`Schedule::release`] must follow.
+    pub(super) fn claim_next(&mut self, passes_max: usize, now: Instant) -> Option<Arc<Partition<F>>> {
+        for (name, known) in &mut self.logs {
+            let is_parked = known.parked_until.is_some_and(|until| now < until);
+            let is_waiting = known.backlog.is_due && !is_parked && !self.running.contains(name);
+            known.waiting_since = is_waiting.then(|| known.waiting_since.unwrap_or(now));
+        }
         if passes_max <= self.running.len() {
             return None;
         }
-        let due = self.logs.iter().filter(|(name, known)| {
-            known.backlog.is_due && known.parked_until.is_none_or(|until| until <= now) && !self.running.contains(*name)
+        let waiting = self.logs.values_mut().filter_map(|known| {
+            let excess = now.since(known.waiting_since?).saturating_sub(WAIT_MAX);
+            Some((excess, known.backlog.dirty_ratio(), known.partition.upgrade()?, known))
         });
-        let due = due.filter_map(|(_, known)| Some((known.backlog.dirty_ratio(), known.partition.upgrade()?)));
-        let (_, partition) = due.max_by(|one, other| one.0.total_cmp(&other.0))?;
+        let (.., partition, known) =
+            waiting.max_by(|one, other| one.0.cmp(&other.0).then(one.1.total_cmp(&other.1)))?;
+        known.waiting_since = None;
         self.running.insert(partition.name.clone());
         Some(partition)
     }
@@ -141,12 +155,48 @@ impl<F: Files> Schedule<F> {
     /// Returns the entry of a partition, after resetting it if it belonged to another partition or directory.
     fn known(&mut self, partition: &Arc<Partition<F>>) -> &mut Known<F> {
         let (weak, place) = (Arc::downgrade(partition), partition.directory().place);
-        let new =
-            || Known { partition: weak.clone(), place, backlog: CompactionBacklog::default(), parked_until: None };
+        let new = || Known {
+            partition: weak.clone(),
+            place,
+            backlog: CompactionBacklog::default(),
+            parked_until: None,
+            waiting_since: None,
+        };
         let known = self.logs.entry(partition.name.clone()).or_insert_with(new);
         if !known.partition.ptr_eq(&weak) || known.place != place {
             *known = new();
         }
         known
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_config::{BrokerConfig, Properties};
+    use ottla_vocabulary::{Now, PartitionIndex, TopicName};
+
+    use super::*;
+    use crate::testing::lone_partition;
+
+    #[test]
+    fn a_busy_log_goes_first_but_does_not_starve_a_quiet_one() {
+        let text = "process.roles=broker\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:9092\n\
+                    controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=127.0.0.1:9093\n";
+        let (config, _) = BrokerConfig::load(&Properties::parse(text).unwrap()).unwrap();
+        let logs = [("busy", 99), ("quiet", 1)].map(|(topic, dirty_bytes)| {
+            let folder = tempfile::tempdir().unwrap();
+            let name = TopicPartition::new(TopicName::new(topic).unwrap(), PartitionIndex(0));
+            let partition = lone_partition(ottla_disk::Disk::new(64), folder.path(), &config, name, Now::default());
+            let backlog = CompactionBacklog { clean_bytes: 100, dirty_bytes, is_due: true, ..Default::default() };
+            (partition, backlog, folder)
+        });
+        let (mut schedule, mut quiet_at) = (Schedule::new(), Vec::new());
+        for minute in 0..15 {
+            logs.iter().for_each(|(partition, backlog, _)| schedule.on_surveyed(partition, *backlog));
+            let claimed = schedule.claim_next(1, Instant::from_millis(minute * 60_000)).unwrap();
+            quiet_at.extend((claimed.name.topic.as_str() == "quiet").then_some(minute));
+            schedule.release(&claimed.name);
+        }
+        assert_eq!(quiet_at, [11]);
     }
 }
