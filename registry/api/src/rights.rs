@@ -1,0 +1,144 @@
+//! Permissions follow the topic: who may read or write a topic may do the same with its subjects. The shell asks the
+//! brokers; this file says which topics matter, and what their ACLs allow.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_schema_log::{State, subject};
+
+use crate::response::{Code, Failure};
+
+/// What a caller may do with a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Access {
+    /// Nothing.
+    None,
+    /// Kafka's operation `Read`.
+    Read,
+    /// Kafka's operation `Write`. It includes reading the subjects, because a producer must look up its schema.
+    Write,
+}
+
+/// What the shell knows about a caller's permissions.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Rights {
+    /// Whether the caller has the operation `Alter` on the cluster, which allows everything.
+    pub alters_cluster: bool,
+    /// The topics that the brokers have been asked about.
+    pub topics: BTreeMap<String, Access>,
+}
+
+impl Rights {
+    /// The rights of every caller of a registry without login.
+    pub const ALL: Rights = Rights { alters_cluster: true, topics: BTreeMap::new() };
+}
+
+/// Returns the topic of a subject that is named `<topic>-key`, `<topic>-value` or `<topic>-<record name>`, in any context.
+pub fn topic_of(subject: &str) -> Option<&str> {
+    /// Kafka's limit.
+    const TOPIC_BYTES_MAX: usize = 249;
+    let (topic, suffix) = subject::split(subject).1.rsplit_once('-')?;
+    let is_name = |text: &str| {
+        !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
+    };
+    // The subject of a reference is usually a file's name.
+    let is_file = [".proto", ".json", ".avsc"].iter().any(|extension| suffix.ends_with(extension));
+    let is_topic = is_name(topic) && topic.len() <= TOPIC_BYTES_MAX && topic != "." && topic != "..";
+    // A JSON Schema's record name is its title, which is free text.
+    (is_topic && !is_file && !suffix.is_empty() && !suffix.contains('/')).then_some(topic)
+}
+
+/// Checks the permissions of one call. A topic that the [`Rights`] do not mention counts as forbidden and is noted, so
+/// that the answer is discarded and the shell asks for it.
+pub(crate) struct Guard<'a> {
+    rights: &'a Rights,
+    state: &'a State,
+    unknown: RefCell<BTreeSet<String>>,
+}
+
+impl<'a> Guard<'a> {
+    pub(crate) fn new(rights: &'a Rights, state: &'a State) -> Guard<'a> {
+        Guard { rights, state, unknown: RefCell::default() }
+    }
+
+    pub(crate) fn unknown_topics(self) -> Vec<String> {
+        self.unknown.into_inner().into_iter().collect()
+    }
+
+    pub(crate) fn may_read(&self, subject: &str) -> bool {
+        Access::Read <= self.access(subject)
+    }
+
+    /// Returns whether the caller may read a schema that these versions share: it may read one of their subjects, or a
+    /// schema that refers to them, which it could not use otherwise.
+    pub(crate) fn may_read_schema<'b>(&'b self, versions: impl Iterator<Item = (&'b str, i32)> + Clone) -> bool {
+        let is_readable = |subject: &str| self.known_access(subject).is_ok_and(|access| Access::Read <= access);
+        if self.rights.alters_cluster || versions.clone().any(|(subject, _)| is_readable(subject)) {
+            return true;
+        }
+        let mut seen: BTreeSet<(&str, i32)> = versions.collect();
+        let mut pending: Vec<(&str, i32)> = seen.iter().copied().collect();
+        while let Some((subject, number)) = pending.pop() {
+            if is_readable(subject) {
+                return true;
+            }
+            pending.extend(self.state.referrers(subject, number).filter(|&referrer| seen.insert(referrer)));
+        }
+        let unknown = seen.into_iter().filter_map(|(subject, _)| self.known_access(subject).err());
+        self.unknown.borrow_mut().extend(unknown.map(str::to_owned));
+        false
+    }
+
+    pub(crate) fn read(&self, subject: &str) -> Result<(), Failure> {
+        if self.may_read(subject) { Ok(()) } else { Err(forbidden("Reading", subject, "Read or Write")) }
+    }
+
+    pub(crate) fn write(&self, subject: &str) -> Result<(), Failure> {
+        if self.access(subject) == Access::Write { Ok(()) } else { Err(forbidden("Changing", subject, "Write")) }
+    }
+
+    /// Checks an action that affects more than one topic, such as "Changing a mode".
+    pub(crate) fn administer(&self, action: &str) -> Result<(), Failure> {
+        if self.rights.alters_cluster {
+            return Ok(());
+        }
+        Err(Code::Forbidden.because(format!("{action} needs the operation Alter on the cluster")))
+    }
+
+    fn access(&self, subject: &str) -> Access {
+        self.known_access(subject).unwrap_or_else(|topic| {
+            self.unknown.borrow_mut().insert(topic.to_owned());
+            Access::None
+        })
+    }
+
+    /// Returns the access to a subject, or the topic that the brokers must be asked about.
+    fn known_access<'b>(&self, subject: &'b str) -> Result<Access, &'b str> {
+        if self.rights.alters_cluster {
+            return Ok(Access::Write);
+        }
+        match topic_of(subject) {
+            Some(topic) => self.rights.topics.get(topic).copied().ok_or(topic),
+            // Shared types and subjects named after records belong to no topic, and every consumer may need them.
+            None => Ok(Access::Read),
+        }
+    }
+}
+
+/// Returns the failure for a schema that [`Guard::may_read_schema`] has refused. It names no subject.
+pub(crate) fn forbidden_schema() -> Failure {
+    let message = "Reading this schema needs the operation Read or Write on a topic that uses it";
+    // The version that gives the caller access may not have been replayed yet.
+    Failure { is_miss: true, ..Code::Forbidden.because(message) }
+}
+
+fn forbidden(action: &str, subject: &str, operations: &str) -> Failure {
+    Code::Forbidden.because(match topic_of(subject) {
+        Some(topic) => {
+            format!("{action} the subject '{subject}' needs the operation {operations} on the topic {topic}")
+        }
+        None => {
+            format!("{action} '{subject}' needs the operation Alter on the cluster, because it belongs to no topic")
+        }
+    })
+}

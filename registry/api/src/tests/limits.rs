@@ -1,0 +1,125 @@
+//! Requests that are too large for a script, and those whose headers matter.
+
+use ottla_schema_log::{Record, Reference, Registration, Schema};
+use serde_json::{Value, json};
+
+use super::{Bench, body_of};
+use crate::{Request, Response, topic_of};
+
+#[track_caller]
+fn assert_error(response: &Response, code: u16, words: &str) {
+    let body = body_of(response);
+    assert!(body["error_code"] == code && body["message"].as_str().unwrap().contains(words), "{body}");
+}
+
+fn fixed(number: i32) -> String {
+    format!(r#"{{"type":"fixed","name":"T{number}","size":1}}"#)
+}
+
+fn reference(number: i32) -> Reference {
+    Reference { name: format!("T{number}"), subject: "types".to_owned(), version: number }
+}
+
+/// Returns a registry whose subject `types` has a version for each of the types `T1`, `T2` and so on.
+fn with_types(count: i32, references: impl Fn(i32) -> Vec<Reference>) -> Bench {
+    let mut bench = Bench::default();
+    for id in 1..=count {
+        let (schema_type, text) = ("AVRO".to_owned(), fixed(id));
+        let schema = Schema { schema_type, text, references: references(id), metadata: None, rule_set: None };
+        let registration = Some(Box::new(Registration { id, guid: schema.guid(), schema, deleted: false }));
+        bench.append(Record::Version { subject: "types".to_owned(), version: id, registration }.encode());
+    }
+    bench
+}
+
+fn register(bench: &mut Bench, body: &Value) -> Response {
+    bench.send("POST", "/subjects/s/versions", &body.to_string())
+}
+
+#[test]
+fn a_schema_has_at_most_a_mebibyte() {
+    let padded = |bytes: usize| json!({"schema": format!(r#"{{"type":"int","x":"{}"}}"#, "x".repeat(bytes - 21))});
+    assert_error(&register(&mut Bench::default(), &padded((1 << 20) + 1)), 42209, "limit of 1048576 bytes");
+    assert_eq!(register(&mut Bench::default(), &padded(1 << 20)).status, 200);
+}
+
+#[test]
+fn a_schema_has_at_most_a_thousand_references() {
+    let mut bench = with_types(1001, |_| Vec::new());
+    let body =
+        |count: i32| json!({"schema": r#"["T1"]"#, "references": (1..=count).map(reference).collect::<Vec<_>>()});
+    assert_error(&register(&mut bench, &body(1001)), 42201, "limit of 1000 references");
+    assert_eq!(register(&mut bench, &body(1000)).status, 200);
+}
+
+#[test]
+fn chains_and_cycles_of_references_end() {
+    let body = |number| json!({"schema": r#"["T1"]"#, "references": [reference(number)]});
+    let mut chain = with_types(5000, |number| (1 < number).then(|| reference(number - 1)).into_iter().collect());
+    assert_error(&register(&mut chain, &body(5000)), 42201, "limit of 1000 references");
+    assert_eq!(register(&mut chain, &body(1000)).status, 200);
+    let mut cycle = with_types(2, |number| vec![reference(3 - number)]);
+    assert_eq!(register(&mut cycle, &body(2)).status, 200);
+}
+
+#[test]
+fn a_transitive_check_parses_a_bounded_amount() {
+    let mut bench = Bench::default();
+    bench.settings.limits.total_bytes_max = 200;
+    bench.send("PUT", "/config", r#"{"compatibility": "FULL_TRANSITIVE"}"#);
+    let body = |number: i32| json!({"schema": format!(r#"{{"type":"int","x":{number}}}"#)});
+    let refusal = (0..30).map(|number| register(&mut bench, &body(number))).find(|response| response.status != 200);
+    assert_error(&refusal.unwrap(), 42201, "limit of 1600 bytes");
+}
+
+#[test]
+fn deeply_nested_bodies_and_schemas_are_refused() {
+    let nested = "[".repeat(100_000);
+    assert_error(&Bench::default().send("PUT", "/config", &nested), 400, "recursion limit");
+    assert_error(&register(&mut Bench::default(), &json!({"schema": nested})), 42201, "levels");
+}
+
+#[test]
+fn media_types_are_negotiated() {
+    const V1: &str = "application/vnd.schemaregistry.v1+json";
+    let cases = [
+        (None, None, 200, V1),
+        (Some("Application/JSON; charset=utf-8"), Some("application/json"), 200, "application/json"),
+        (Some("application/octet-stream"), Some("text/html, *; q=.2, */*; q=.2"), 200, V1),
+        (None, Some("application/json; q=0.9, application/*; q=0.1"), 200, "application/json"),
+        (None, Some("application/vnd.schemaregistry+json"), 200, "application/vnd.schemaregistry+json"),
+        (None, Some("application/json; q=0, text/*"), 406, V1),
+        (Some("application/x-www-form-urlencoded"), None, 415, V1),
+    ];
+    for (content_type, accept, status, media_type) in cases {
+        let request = Request { method: "PUT", path: "/config", query: "", content_type, accept };
+        let response = Bench::default().exchange(&request, b"{}");
+        assert_eq!((response.status, response.content_type), (status, media_type), "{request:?}");
+    }
+    let utf16: Vec<u8> = "\u{feff}{\"mode\":\"READONLY\"}".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let response = Bench::default().exchange(&Request { method: "PUT", path: "/mode", ..Request::default() }, &utf16);
+    assert_eq!(body_of(&response), json!({"mode": "READONLY"}));
+    assert_eq!(Bench::default().send("PATCH", "/config", "").allow.unwrap(), "GET, PUT, DELETE");
+}
+
+#[test]
+fn only_a_missing_thing_makes_a_replica_catch_up() {
+    let mut bench = Bench::default();
+    let dangling = json!({"schema": "\"T1\"", "references": [reference(1)]});
+    assert!(register(&mut bench, &dangling).is_miss);
+    for (path, is_miss) in
+        [("/schemas/ids/1", true), ("/schemas/ids/x", false), ("/exporters", false), ("/subjects", false)]
+    {
+        assert_eq!(bench.send("GET", path, "").is_miss, is_miss, "{path}");
+    }
+}
+
+#[test]
+fn a_subjects_topic_is_the_part_before_its_last_hyphen() {
+    for subject in ["eu-orders-value", ":.team:eu-orders-key", "eu-orders-com.acme.Order", "eu-orders-An order"] {
+        assert_eq!(topic_of(subject), Some("eu-orders"), "{subject}");
+    }
+    for subject in ["com.acme.Order", "my-types.proto", "my-types/money", "-value", "a b-value", ":.a-b:"] {
+        assert_eq!(topic_of(subject), None, "{subject}");
+    }
+}
