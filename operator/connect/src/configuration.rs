@@ -1,7 +1,7 @@
 //! Everything that workers read when they start: properties, logging, metrics rules, credentials and the user's
 //! variables. Takes the model and the referenced objects; `render` puts the result into objects or files.
 
-mod logging;
+pub mod logging;
 mod properties;
 
 use k8s_openapi::api::core::v1::EnvVar;
@@ -12,7 +12,8 @@ use ottla_plan::names::Keys;
 use ottla_plan::platform::Platform;
 use serde_json::{Value, json};
 
-pub(crate) use self::properties::{for_machine, text};
+pub(crate) use self::properties::for_machine;
+pub use self::properties::{add_providers, text};
 use crate::credentials::Credentials;
 use crate::model::{Connector, Metrics, Properties, Runtime, Workers};
 use crate::names;
@@ -41,7 +42,9 @@ pub(crate) fn build(
     references: &mut References<'_>,
     findings: &mut Findings,
 ) -> Configuration {
-    let mut credentials = Credentials::new(workers, platform, references);
+    let sources = workers.sources.iter().map(|source| (Some(source.alias.as_str()), &source.connection));
+    let clusters: Vec<_> = [(None, &workers.connection)].into_iter().chain(sources).collect();
+    let mut credentials = Credentials::new(workers.workload(), &clusters, platform, references);
     let mut properties = properties::of(workers);
     // The settings without a prefix come first, so that a message names the one that users know.
     let mut prefixed: Properties =
@@ -57,25 +60,16 @@ pub(crate) fn build(
     let variables = workers.external_environment.iter().chain(&templates.container.environment);
     let variables = variables.filter_map(&mut value).collect();
     if platform.machine().is_none() {
-        let volumes = workers.external_volumes.iter().chain(templates.pod_spec.spec.volumes.iter().flatten());
-        volumes.for_each(|volume| references.check_volume(volume));
-        for mount in &templates.container.volume_mounts {
-            let volume = templates.pod_spec.spec.volumes.iter().flatten().find(|volume| volume.name == mount.name);
-            if let Some((volume, path)) = volume.zip(mount.sub_path.as_deref()) {
-                references.track_file(volume, path);
-            }
-        }
+        workers.external_volumes.iter().for_each(|volume| references.check_volume(volume));
+        references.check_template(templates);
     }
 
     let mut files = Keys::from([(names::PROPERTIES_FILE.to_owned(), text(&properties))]);
-    let rules = metrics_rules(workers, references, findings);
-    if workers.runtime == Runtime::Native {
-        check_native_metrics(workers, rules.as_deref(), findings);
-    }
+    let rules = metrics_rules(workers.metrics.as_ref(), workers.runtime, references, findings);
     files.extend(rules.map(|rules| (names::METRICS_FILE.to_owned(), rules)));
     // Workers reload the logging configuration, so that is left out.
     let fingerprint = fingerprint::of_value(&json!([files, references.digest()]));
-    let logging = logging::file(&workers.logging, references, findings);
+    let logging = logging::file(&workers.logging, &logging::OF_WORKERS, references, findings);
     if workers.runtime == Runtime::Native {
         logging::warn_of_appenders(&logging, findings);
     }
@@ -83,9 +77,23 @@ pub(crate) fn build(
     Configuration { properties, files, credentials: credentials.files, connectors, variables, fingerprint }
 }
 
-/// Checks that the native worker can follow the rules or the allow list.
-fn check_native_metrics(workers: &Workers, rules: Option<&str>, findings: &mut Findings) {
-    let checked = match (&workers.metrics, rules) {
+/// Returns the configuration of the JMX exporter as JSON, if it names the metrics. Checks that a native program can
+/// follow it, or the allow list.
+pub fn metrics_rules(
+    metrics: Option<&Metrics>,
+    runtime: Runtime,
+    references: &mut References<'_>,
+    findings: &mut Findings,
+) -> Option<String> {
+    let rules = read_rules(metrics?, runtime, references, findings);
+    if runtime == Runtime::Native {
+        check_native_metrics(metrics, rules.as_deref(), findings);
+    }
+    rules
+}
+
+fn check_native_metrics(metrics: Option<&Metrics>, rules: Option<&str>, findings: &mut Findings) {
+    let checked = match (metrics, rules) {
         (Some(Metrics::Reporter { allow_list }), _) => AllowList::parse(&allow_list.join(","))
             .map(|_| Vec::new())
             .map_err(|why| format!("values.allowList: each entry {why}")),
@@ -101,12 +109,16 @@ fn check_native_metrics(workers: &Workers, rules: Option<&str>, findings: &mut F
     }
 }
 
-/// Returns the configuration of the JMX exporter as JSON, if it names the workers' metrics.
-fn metrics_rules(workers: &Workers, references: &mut References<'_>, findings: &mut Findings) -> Option<String> {
-    let entry = match workers.metrics.as_ref()? {
+fn read_rules(
+    metrics: &Metrics,
+    runtime: Runtime,
+    references: &mut References<'_>,
+    findings: &mut Findings,
+) -> Option<String> {
+    let entry = match metrics {
         Metrics::Reporter { .. } => return None,
         // An empty map only used to switch the metrics on.
-        Metrics::InlineExporter(rules) if workers.runtime == Runtime::Native && *rules == json!({}) => return None,
+        Metrics::InlineExporter(rules) if runtime == Runtime::Native && *rules == json!({}) => return None,
         Metrics::InlineExporter(rules) => return Some(rules.to_string()),
         Metrics::Exporter(entry) => entry,
     };

@@ -8,28 +8,34 @@ use ottla_plan::model::Rack;
 use ottla_plan::platform::Platform;
 use regex_lite::Regex;
 
-use crate::model::{Certificates, Properties, TrustedCertificate, Workers};
+use crate::model::{Certificates, Connection, Properties, TrustedCertificate};
 use crate::names;
 use crate::references::{self, Entries, References};
+use crate::workload::Workload;
 
 /// The directory of the files on a machine. It is relative to a worker's working directory, because all workers share
 /// the configuration of a connector.
-pub(crate) const LOCAL_DIRECTORY: &str = "credentials";
+pub const LOCAL_DIRECTORY: &str = "credentials";
 
 /// The files that the settings of workers and connectors refer to.
-pub(crate) struct Credentials<'a> {
-    workers: &'a Workers,
-    directory: &'static str,
+pub struct Credentials<'a> {
+    workload: Workload<'a>,
+    /// The directory in which the clients find the files.
+    pub directory: &'static str,
     /// The content of each file, by name.
-    pub(crate) files: Entries,
+    pub files: Entries,
 }
 
 impl<'a> Credentials<'a> {
-    /// Collects the trusted certificates of all clusters that the workers connect to.
-    pub(crate) fn new(workers: &'a Workers, platform: &Platform, references: &mut References<'_>) -> Credentials<'a> {
+    /// Collects the trusted certificates of all clusters that the clients connect to. Sources of a mirror have an alias.
+    pub fn new(
+        workload: Workload<'a>,
+        clusters: &[(Option<&str>, &Connection)],
+        platform: &Platform,
+        references: &mut References<'_>,
+    ) -> Credentials<'a> {
         let mut files = Entries::new();
-        let sources = workers.sources.iter().map(|source| (Some(source.alias.as_str()), &source.connection));
-        for (alias, connection) in [(None, &workers.connection)].into_iter().chain(sources) {
+        for &(alias, connection) in clusters {
             let bundles = [
                 (names::trusted_file(alias), connection.trusted(), "tls.trustedCertificates"),
                 (names::oauth_file(alias), connection.trusted_for_oauth(), "authentication.tlsTrustedCertificates"),
@@ -40,11 +46,11 @@ impl<'a> Credentials<'a> {
             }
         }
         let directory = if platform.machine().is_some() { LOCAL_DIRECTORY } else { names::CREDENTIALS_PATH };
-        Credentials { workers, directory, files }
+        Credentials { workload, directory, files }
     }
 
     /// Replaces the placeholders in the values of `config`, and copies the entries that they name.
-    pub(crate) fn resolve(&mut self, config: &mut Properties, references: &mut References<'_>) {
+    pub fn resolve(&mut self, config: &mut Properties, references: &mut References<'_>) {
         for (setting, value) in config {
             let (mut resolved, mut rest) = (String::new(), value.as_str());
             while let Some((before, after)) = rest.split_once(names::SECRET_PLACEHOLDER)
@@ -57,7 +63,7 @@ impl<'a> Credentials<'a> {
                 rest = after;
             }
             *value = resolved + rest;
-            if let Some(Rack::Variable(name)) = &self.workers.rack {
+            if let Some(Rack::Variable(name)) = self.workload.rack {
                 *value = value.replace(names::RACK, &format!("${{strimzienv:{name}}}"));
             }
         }
@@ -100,8 +106,8 @@ impl<'a> Credentials<'a> {
         is_jaas_value: bool,
         references: &mut References<'_>,
     ) -> String {
-        let (namespace, name) = secret.split_once('/').unwrap_or((&self.workers.namespace, secret));
-        if namespace != self.workers.namespace {
+        let (namespace, name) = secret.split_once('/').unwrap_or((self.workload.namespace, secret));
+        if namespace != self.workload.namespace {
             let message = format!(
                 "{field}: the Secret must be in the namespace of this resource (got {secret}); copy it there, or read it \
                  with a config provider of your own"
@@ -121,7 +127,7 @@ impl<'a> Credentials<'a> {
 }
 
 /// Returns the certificates of one list entry, in PEM form.
-fn certificates(trusted: &TrustedCertificate, field: &str, references: &mut References<'_>) -> Vec<u8> {
+pub fn certificates(trusted: &TrustedCertificate, field: &str, references: &mut References<'_>) -> Vec<u8> {
     let secret = ObjectKind::Secret.named(&trusted.secret);
     let chosen = match &trusted.entries {
         Certificates::Key(key) => {

@@ -1,31 +1,31 @@
 //! Checks the rendered objects against each other and against the world, before anything is written.
 
 use ottla_plan::finding::{Findings, Reason, Subject};
-use ottla_plan::names::APPLIED;
+use ottla_plan::names::{APPLIED, NAME};
 use ottla_plan::question::Inquiry;
 use ottla_plan::{Failure, Object, ObjectKey, ObjectKind, World, difference, world};
 use serde_json::Value;
 
-use crate::model::Workers;
 use crate::trouble::{IMAGE_VOLUMES_NEEDED, NO_IMAGE_VOLUMES, Trouble};
+use crate::workload::Workload;
 
 /// Refuses the resource if its objects are invalid, or if foreign objects are in the way.
-pub(crate) fn check(
-    workers: &Workers,
+pub fn check(
+    workload: &Workload<'_>,
     objects: &[Object],
     job: Option<&Object>,
     inquiry: &Inquiry<'_>,
     findings: &mut Findings,
 ) {
-    let (names, world) = (workers.names(), inquiry.world);
+    let (names, world) = (workload.names, inquiry.world);
     let wanted = objects.iter().chain(job).map(|object| (object.key.clone(), inquiry.object(&object.key)));
     // Strimzi's objects have the cluster's label, so they need no question.
-    let others = (0..workers.replicas).map(|ordinal| ObjectKind::Pod.named(names.pod(ordinal)));
+    let others = (0..workload.replicas).map(|ordinal| ObjectKind::Pod.named(names.pod(ordinal)));
     let others = others.chain([ObjectKind::StrimziPodSet.named(names.component())]);
     let others = others.map(|key| (key.clone(), world.get(&key)));
     let present = wanted.chain(others).filter_map(|(key, body)| Some((key, body?)));
     let foreign: Vec<String> =
-        present.filter(|(key, body)| !is_ours(workers, key, body)).map(|(key, _)| key.to_string()).collect();
+        present.filter(|(key, body)| !is_ours(workload, key, body)).map(|(key, _)| key.to_string()).collect();
     if !foreign.is_empty() {
         let message = format!(
             "objects with the names that this resource needs belong to someone else: {}; nothing is changed until you \
@@ -82,10 +82,15 @@ fn has_image_volumes(set: &Value) -> bool {
 }
 
 /// Returns whether an object belongs to the resource. One that an earlier resource of this name has left is adopted.
-fn is_ours(workers: &Workers, key: &ObjectKey, body: &Value) -> bool {
+fn is_ours(workload: &Workload<'_>, key: &ObjectKey, body: &Value) -> bool {
+    let Workload { names, owner, .. } = workload;
     let mut owners = body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-    let is_of_resource = owners.all(|owner| owner["kind"] == workers.kind.name() && owner["name"] == workers.name);
-    // Pods are owned by the StatefulSet.
-    workers.names().has_labels(body)
-        && (key.kind == ObjectKind::Pod || is_of_resource || world::is_owned_by(body, &workers.owner.uid))
+    let is_of_resource = owners.all(|other| other["kind"] == owner.kind.as_str() && other["name"] == names.resource);
+    // The cluster label of a KafkaUser names its Kafka.
+    let has_labels = match key.kind {
+        ObjectKind::KafkaUser => world::label(body, NAME) == Some(&names.component()),
+        _ => names.has_labels(body),
+    };
+    // Pods are owned by their controller.
+    has_labels && (key.kind == ObjectKind::Pod || is_of_resource || world::is_owned_by(body, &owner.uid))
 }

@@ -10,25 +10,28 @@
 //!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` the next restart. `scale` applies
 //!   `spec.replicas` during a build. `trouble` and `status` report.
 //! - [`connector`] decides the REST calls for one connector, and builds its status.
+//!
+//! `ottla-http-plan` uses the parts that are not specific to workers, starting with [`workload`].
 
 pub mod client;
 pub mod connector;
 pub mod model;
 pub mod names;
 pub mod validate;
+pub mod workload;
 
 pub mod plan;
 
-mod configuration;
-mod credentials;
+pub mod configuration;
+pub mod credentials;
 mod image;
-mod inspect;
-mod references;
+pub mod inspect;
+pub mod references;
 mod render;
-mod roll;
+pub mod roll;
 mod scale;
-mod status;
-mod trouble;
+pub mod status;
+pub mod trouble;
 
 pub use plan::{Api, Inputs, WorkersPlan, plan_workers};
 pub use render::WantedWorker;

@@ -91,7 +91,7 @@ pub(crate) fn copied_file(secret: &str, key: &str) -> String {
     format!("{secret}_{key}")
 }
 
-/// The names that are derived from the kind and name of a resource.
+/// The names that are derived from the kind and name of a resource with workers or HTTP servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Names<'a> {
     /// The kind of the resource.
@@ -107,6 +107,8 @@ impl Names<'_> {
         let suffix = match self.kind {
             Kind::KafkaMirrorMaker2 => "mirrormaker2",
             Kind::KafkaMirrorMaker => "mirror-maker",
+            Kind::KafkaBridge => "bridge",
+            Kind::SchemaRegistry => "registry",
             _ => "connect",
         };
         format!("{}-{suffix}", self.resource)
@@ -153,6 +155,8 @@ impl Names<'_> {
         let component_type = match self.kind {
             Kind::KafkaMirrorMaker2 => "kafka-mirror-maker-2",
             Kind::KafkaMirrorMaker => "kafka-mirror-maker",
+            Kind::KafkaBridge => "kafka-bridge",
+            Kind::SchemaRegistry => "schema-registry",
             _ => "kafka-connect",
         };
         let mut labels = self.selector();

@@ -174,7 +174,7 @@ fn decide(
     let template = render::pod_template(&wanted);
     if workers.kind.is_mirror() && !roll::is_complete(workers, &template, world) {
         // Connectors are updated after the workers. Until then, they name the files of the previous spec.
-        let mut files = stored_entries(workers.names().credentials(), inquiry);
+        let mut files = references::stored(workers.names().credentials(), inquiry);
         files.append(&mut wanted.configuration.credentials);
         wanted.configuration.credentials = files;
     }
@@ -182,7 +182,7 @@ fn decide(
     let started = if stop.is_some() { 0 } else { workers.replicas };
     let mut objects = Vec::from_iter(build.account.clone());
     objects.extend(render::objects(&wanted, template.clone(), started));
-    inspect::check(workers, &objects, build.job.as_ref(), inquiry, findings);
+    inspect::check(&workers.workload(), &objects, build.job.as_ref(), inquiry, findings);
 
     if build.image.is_none() {
         let objects: Vec<_> = build.account.into_iter().chain(scale::objects(workers, &objects, world)).collect();
@@ -228,7 +228,7 @@ fn decide_for_pods(
     let requests = ottla_plan::roll::propagate_request(&workers.names().component(), pods.iter().copied(), world);
     // A pod that restarted while the StatefulSet still had the request would be asked again.
     let (restart, awaited) = roll::decide_step(workers, template, is_changing || !requests.is_empty(), world);
-    let (given, restarted) = (render::given_metadata(workers), restart.as_ref().map(Action::target));
+    let (given, restarted) = (workers.workload().given_metadata(), restart.as_ref().map(Action::target));
     let labels = pods.iter().filter_map(|pod| relabel::decide_for_pod(pod, &given, world));
     actions.extend(requests);
     actions.extend(labels.filter(|action| Some(action.target()) != restarted));
@@ -244,7 +244,7 @@ fn jmx_login(
     findings: &mut Findings,
 ) -> Option<Entries> {
     workers.jmx.filter(|jmx| jmx.has_password)?;
-    let mut stored = stored_entries(workers.names().jmx_secret(), inquiry);
+    let mut stored = references::stored(workers.names().jmx_secret(), inquiry);
     let entry = |key: &str| {
         let value = stored.remove(key).map_or_else(|| (inputs.password)().map(String::into_bytes), Ok)?;
         Ok((key.to_owned(), value))
@@ -255,12 +255,6 @@ fn jmx_login(
         findings.refuse_as(&Subject::Workers, Reason::MissingResource, message);
     };
     login.map_err(refuse).ok()
-}
-
-/// Returns the entries that one of the operator's Secrets has now.
-fn stored_entries(secret: String, inquiry: &Inquiry<'_>) -> Entries {
-    let stored = inquiry.object(&ObjectKind::Secret.named(secret));
-    stored.map(|secret| references::entries(ObjectKind::Secret, secret)).unwrap_or_default()
 }
 
 /// Describes the REST API from the observed objects, so that connectors are served even while the resource is refused.

@@ -13,16 +13,16 @@ use ottla_plan::question::Inquiry;
 use ottla_plan::{ObjectKey, ObjectKind, names, world};
 use serde_json::Value;
 
-use crate::model::ConfigMapEntry;
+use crate::model::{ConfigMapEntry, Templates};
 
 /// The entry of a Secret with logins for registries.
 pub(crate) const LOGINS: &str = ".dockerconfigjson";
 
 /// The entries of a Secret or ConfigMap.
-pub(crate) type Entries = BTreeMap<String, Vec<u8>>;
+pub type Entries = BTreeMap<String, Vec<u8>>;
 
 /// Looks up referenced objects, and collects those that are missing.
-pub(crate) struct References<'a> {
+pub struct References<'a> {
     inquiry: &'a Inquiry<'a>,
     /// The first complaint about each object or entry. Several settings usually refer to the same one.
     missing: BTreeMap<(ObjectKey, String), String>,
@@ -32,7 +32,7 @@ pub(crate) struct References<'a> {
 
 impl<'a> References<'a> {
     /// Creates a reader that has found nothing missing.
-    pub(crate) fn new(inquiry: &'a Inquiry<'a>) -> References<'a> {
+    pub fn new(inquiry: &'a Inquiry<'a>) -> References<'a> {
         References { inquiry, missing: BTreeMap::new(), tracked: BTreeSet::new() }
     }
 
@@ -50,7 +50,7 @@ impl<'a> References<'a> {
     }
 
     /// Returns one entry of an object.
-    pub(crate) fn entry(&mut self, object: &ObjectKey, key: &str, field: &str) -> Option<Vec<u8>> {
+    pub fn entry(&mut self, object: &ObjectKey, key: &str, field: &str) -> Option<Vec<u8>> {
         let mut entries = self.entries(object, field)?;
         let found = entries.remove(key);
         if found.is_none() {
@@ -62,7 +62,7 @@ impl<'a> References<'a> {
     }
 
     /// Returns the text of a ConfigMap's entry.
-    pub(crate) fn text(&mut self, entry: &ConfigMapEntry, field: &str) -> Option<String> {
+    pub fn text(&mut self, entry: &ConfigMapEntry, field: &str) -> Option<String> {
         let bytes = self.entry(&ObjectKind::ConfigMap.named(&entry.config_map), &entry.key, field)?;
         Some(String::from_utf8_lossy(&bytes).into_owned())
     }
@@ -78,9 +78,14 @@ impl<'a> References<'a> {
         self.tracked.insert((uid.to_owned(), key.to_owned(), value.to_vec()));
     }
 
+    /// Makes a random value of the operator part of the [`References::digest`]. It cannot be guessed, so it needs no salt.
+    pub fn track_generated(&mut self, value: &[u8]) {
+        self.tracked.insert((String::new(), String::new(), value.to_vec()));
+    }
+
     /// Returns the value of a variable, unless only a pod can know it. A worker reads its environment once, so a value
     /// from a Secret or ConfigMap is tracked.
-    pub(crate) fn variable(&mut self, variable: &EnvVar) -> Option<String> {
+    pub fn variable(&mut self, variable: &EnvVar) -> Option<String> {
         let Some(source) = &variable.value_from else { return variable.value.clone() };
         let (object, key, optional) = match (&source.secret_key_ref, &source.config_map_key_ref) {
             (Some(entry), _) => (ObjectKind::Secret.named(&entry.name), &entry.key, entry.optional),
@@ -95,6 +100,18 @@ impl<'a> References<'a> {
         Some(String::from_utf8_lossy(&value).into_owned())
     }
 
+    /// Checks the volumes of the user's pod template, and tracks the files that are mounted with `subPath`.
+    pub fn check_template(&mut self, templates: &Templates) {
+        let volumes = || templates.pod_spec.spec.volumes.iter().flatten();
+        volumes().for_each(|volume| self.check_volume(volume));
+        for mount in &templates.container.volume_mounts {
+            let volume = volumes().find(|volume| volume.name == mount.name);
+            if let Some((volume, path)) = volume.zip(mount.sub_path.as_deref()) {
+                self.track_file(volume, path);
+            }
+        }
+    }
+
     /// Checks that a volume can be mounted. Its content is not tracked, because Kubernetes updates the files.
     pub(crate) fn check_volume(&mut self, volume: &Volume) {
         let Some((object, items, optional)) = source_of(volume) else { return };
@@ -107,7 +124,7 @@ impl<'a> References<'a> {
     }
 
     /// Tracks the file of a volume that is mounted with `subPath`. Kubernetes never updates such a file.
-    pub(crate) fn track_file(&mut self, volume: &Volume, path: &str) {
+    fn track_file(&mut self, volume: &Volume, path: &str) {
         let Some((object, items, _)) = source_of(volume) else { return };
         let key = items.iter().find(|item| item.path == path).map_or(path, |item| item.key.as_str());
         if let Some(value) = self.find(&object).and_then(|body| entries(object.kind, body).remove(key)) {
@@ -125,7 +142,7 @@ impl<'a> References<'a> {
 
     /// Returns a digest of the tracked entries. It ends up in an annotation of pods, so each value is salted with the
     /// uid of its Secret: someone who may only read pods cannot test guesses of a password.
-    pub(crate) fn digest(&self) -> String {
+    pub fn digest(&self) -> String {
         let mut digest = Context::new(&SHA256);
         for (uid, key, value) in &self.tracked {
             digest.update(format!("{uid} {key} {} ", value.len()).as_bytes());
@@ -135,7 +152,7 @@ impl<'a> References<'a> {
     }
 
     /// Refuses the resource for everything that is missing.
-    pub(crate) fn report(self, findings: &mut Findings) {
+    pub fn report(self, findings: &mut Findings) {
         for message in self.missing.into_values() {
             findings.refuse_as(&Subject::Workers, Reason::MissingResource, message);
         }
@@ -174,6 +191,12 @@ pub(crate) fn entries(kind: ObjectKind, body: &Value) -> Entries {
     let texts = body["data"].as_object().filter(|_| kind != ObjectKind::Secret).into_iter().flatten();
     entries.extend(texts.filter_map(|(key, text)| Some((key.clone(), text.as_str()?.as_bytes().to_vec()))));
     entries
+}
+
+/// Returns the entries that one of the operator's Secrets has now.
+pub fn stored(secret: String, inquiry: &Inquiry<'_>) -> Entries {
+    let stored = inquiry.object(&ObjectKind::Secret.named(secret));
+    stored.map(|secret| entries(ObjectKind::Secret, secret)).unwrap_or_default()
 }
 
 /// Describes the keys that an object has, for a message.

@@ -8,27 +8,20 @@ mod plugins;
 mod pod;
 mod process;
 
-use std::collections::BTreeMap;
-
-use k8s_openapi::ByteString;
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
-use k8s_openapi::api::core::v1::{ConfigMap, Secret, ServiceAccount};
-use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
-use ottla_plan::model::Metadata;
 use ottla_plan::names::Keys;
 use ottla_plan::{Object, ObjectKind, Settings, parts};
 use serde_json::Value;
 
 pub(crate) use self::plugins::{build_account, build_job};
-pub(crate) use self::pod::{given_metadata, template as pod_template};
+pub(crate) use self::pod::template as pod_template;
 pub use self::process::WantedWorker;
 pub(crate) use self::process::{missing_ports, processes};
 use crate::configuration::Configuration;
 use crate::model::Workers;
 use crate::names::Names;
 use crate::references::Entries;
+use crate::workload::Workload;
 
 /// The entries of the JMX Secret: the user name and the password.
 pub(crate) const JMX_ENTRIES: [&str; 2] = ["jmx-username", "jmx-password"];
@@ -54,23 +47,9 @@ pub(crate) struct Wanted<'a> {
 /// Renders all objects, in the order in which they are applied. The StatefulSet gets `template` and `started` replicas.
 pub(crate) fn objects(wanted: &Wanted<'_>, template: Value, started: i32) -> Vec<Object> {
     let Wanted { workers, settings, configuration, .. } = wanted;
-    let (names, templates) = (workers.names(), &workers.templates);
-    let account = ServiceAccount {
-        metadata: metadata(workers, &names.component(), &templates.service_account),
-        ..ServiceAccount::default()
-    };
-    let record = Metadata { labels: Keys::new(), annotations: wanted.build_record.clone() };
-    let config = ConfigMap {
-        metadata: metadata(workers, &names.config(), &record),
-        data: Some(configuration.files.clone()),
-        ..ConfigMap::default()
-    };
-    let mut objects = vec![
-        Object::new(ObjectKind::ServiceAccount, &account),
-        Object::new(ObjectKind::ConfigMap, &config),
-        secret(metadata(workers, &names.credentials(), &Metadata::default()), &configuration.credentials),
-    ];
-    let jmx = |entries| secret(metadata(workers, &names.jmx_secret(), &templates.jmx_secret), entries);
+    let workload = workers.workload();
+    let mut objects = workload.pod_inputs(&configuration.files, &wanted.build_record, &configuration.credentials);
+    let jmx = |entries| workload.secret(&workers.names().jmx_secret(), &workers.templates.jmx_secret, entries);
     objects.extend(wanted.jmx.as_ref().map(jmx));
     objects.extend([network::headless_service(workers), network::api_service(workers)]);
     // Without connector resources, users' own programs call the REST API, and only users know which.
@@ -78,7 +57,7 @@ pub(crate) fn objects(wanted: &Wanted<'_>, template: Value, started: i32) -> Vec
         objects.push(network::policy(workers, settings));
     }
     if settings.disruption_budgets {
-        objects.push(disruption_budget(workers));
+        objects.push(workload.disruption_budget());
     }
     objects.push(stateful_set(workers, template, started));
     objects.iter_mut().for_each(parts::mark);
@@ -90,22 +69,22 @@ impl Workers {
     pub fn names(&self) -> Names<'_> {
         Names { kind: self.kind, resource: &self.name }
     }
-}
 
-fn secret(metadata: ObjectMeta, entries: &Entries) -> Object {
-    let data: BTreeMap<_, _> = entries.iter().map(|(key, value)| (key.clone(), ByteString(value.clone()))).collect();
-    let secret = Secret { metadata, data: Some(data), type_: Some("Opaque".to_owned()), ..Secret::default() };
-    Object::new(ObjectKind::Secret, &secret)
-}
-
-fn disruption_budget(workers: &Workers) -> Object {
-    let spec = PodDisruptionBudgetSpec {
-        min_available: Some(IntOrString::Int(workers.replicas.saturating_sub(workers.workers_down_max).max(0))),
-        selector: Some(parts::selector(workers.names().selector())),
-        ..PodDisruptionBudgetSpec::default()
-    };
-    let metadata = metadata(workers, &workers.names().component(), &workers.templates.disruption_budget);
-    Object::new(ObjectKind::PodDisruptionBudget, &PodDisruptionBudget { metadata, spec: Some(spec), status: None })
+    /// Returns the parts that do not depend on the program in the pods.
+    pub(crate) fn workload(&self) -> Workload<'_> {
+        Workload {
+            names: self.names(),
+            namespace: &self.namespace,
+            owner: &self.owner,
+            inherited_labels: &self.inherited_labels,
+            replicas: self.replicas,
+            down_max: self.workers_down_max,
+            resources: self.resources.as_ref(),
+            probes: &self.probes,
+            rack: self.rack.as_ref(),
+            templates: &self.templates,
+        }
+    }
 }
 
 fn stateful_set(workers: &Workers, template: Value, started: i32) -> Object {
@@ -119,23 +98,9 @@ fn stateful_set(workers: &Workers, template: Value, started: i32) -> Object {
         selector: parts::selector(names.selector()),
         ..StatefulSetSpec::default()
     };
-    let metadata = metadata(workers, &names.component(), &workers.templates.stateful_set);
+    let metadata = workers.workload().metadata(&names.component(), &workers.templates.stateful_set);
     let mut set = Object::new(ObjectKind::StatefulSet, &StatefulSet { metadata, spec: Some(spec), status: None });
     set.body["spec"]["template"] = template;
     parts::mark_fixed(&mut set);
     set
-}
-
-fn metadata(workers: &Workers, name: &str, template: &Metadata) -> ObjectMeta {
-    let mut labels = workers.inherited_labels.clone();
-    labels.extend(template.labels.clone());
-    labels.extend(workers.names().labels());
-    ObjectMeta {
-        name: Some(name.to_owned()),
-        namespace: Some(workers.namespace.clone()),
-        labels: Some(labels),
-        annotations: Some(template.annotations.clone()).filter(|annotations| !annotations.is_empty()),
-        owner_references: Some(vec![workers.owner.clone()]),
-        ..ObjectMeta::default()
-    }
 }

@@ -9,16 +9,17 @@ use serde_json::{Value, json};
 
 use crate::model::Workers;
 use crate::names::{self, Names};
+use crate::workload::Workload;
 
 /// Returns the pods of the workers by name, including those that are no longer wanted.
-pub(crate) fn pods<'a>(names: Names<'_>, world: &'a World) -> Vec<(&'a str, &'a Value)> {
+pub fn pods<'a>(names: Names<'_>, world: &'a World) -> Vec<(&'a str, &'a Value)> {
     let component = names.component();
     let is_worker = |pod: &Value| names.has_labels(pod) && world::label(pod, shared::NAME) == Some(&component);
     world.of_kind(ObjectKind::Pod).filter(|(_, pod)| is_worker(pod)).collect()
 }
 
 /// Returns whether a pod serves requests.
-pub(crate) fn is_up(pod: &Value) -> bool {
+pub fn is_up(pod: &Value) -> bool {
     world::is_ready(pod) && !world::is_terminating(pod)
 }
 
@@ -65,12 +66,24 @@ pub(crate) fn decide_step(
     world: &World,
 ) -> (Option<Action>, Vec<Wait>) {
     let names = workers.names();
-    let wanted: Vec<String> = (0..workers.replicas).map(|ordinal| names.pod(ordinal)).collect();
-    let mut waits = Vec::new();
     let is_seen = world.named(ObjectKind::StatefulSet, &names.component()).is_some_and(is_observed);
+    let (restart, mut waits) = decide_restart(&workers.workload(), template, is_seen && !is_changing, world);
     if !is_seen && !is_changing {
-        waits.push(Wait::StatefulSetObserved(names.component()));
+        waits.insert(0, Wait::StatefulSetObserved(names.component()));
     }
+    (restart, waits)
+}
+
+/// Decides which of the numbered pods restarts next, if any `may`. Returns the restart with the waits for pods.
+pub fn decide_restart(
+    workload: &Workload<'_>,
+    template: &Value,
+    may: bool,
+    world: &World,
+) -> (Option<Action>, Vec<Wait>) {
+    let names = workload.names;
+    let wanted: Vec<String> = (0..workload.replicas).map(|ordinal| names.pod(ordinal)).collect();
+    let mut waits = Vec::new();
     let set = json!({"spec": {"template": template}});
     let mut due = Vec::new();
     for name in &wanted {
@@ -95,7 +108,7 @@ pub(crate) fn decide_step(
     // A pod that is not ready comes first: its restart costs nothing, and the change may be what repairs it. A ready pod
     // waits until all others are up, so that a bad change takes down only one worker.
     due.sort_by_key(|(_, pod, _)| world::is_ready(pod));
-    let may_restart = |pod: &Value| is_seen && !is_changing && (!world::is_ready(pod) || waits.is_empty());
+    let may_restart = |pod: &Value| may && (!world::is_ready(pod) || waits.is_empty());
     let Some((name, pod, reasons)) = due.into_iter().next().filter(|(_, pod, _)| may_restart(pod)) else {
         return (None, waits);
     };

@@ -19,7 +19,7 @@ use crate::trouble::{self, Trouble};
 /// The condition that says which program a mirror runs, and why.
 const RUNTIME: &str = "Runtime";
 /// The condition of a ready cluster that is being changed.
-const UPDATING: &str = "Updating";
+pub const UPDATING: &str = "Updating";
 /// A cluster stays ready for this long while one step keeps a worker down.
 const STEP_MS_MAX: i64 = 300_000;
 
@@ -84,7 +84,7 @@ pub(crate) fn of_workers(report: &Report<'_>) -> Value {
 }
 
 /// Builds the status of a paused resource.
-pub(crate) fn paused(resource: &WorkerResource, now: Timestamp) -> Value {
+pub fn paused(resource: &WorkerResource, now: Timestamp) -> Value {
     let mut status = fields(resource);
     let mut conditions = vec![json!({"type": "ReconciliationPaused", "status": "True"})];
     // This condition is the only record of which resource has lost a conflict.
@@ -95,11 +95,13 @@ pub(crate) fn paused(resource: &WorkerResource, now: Timestamp) -> Value {
     status
 }
 
-fn fields(resource: &WorkerResource) -> Value {
+/// Returns the fields of the last status.
+pub fn fields(resource: &WorkerResource) -> Value {
     Value::Object(resource.status.as_object().cloned().unwrap_or_default())
 }
 
-fn refusal(findings: &Findings) -> Option<Trouble> {
+/// Returns all refusals as one problem.
+pub fn refusal(findings: &Findings) -> Option<Trouble> {
     let messages: Vec<&str> = findings.refusals.iter().map(|finding| finding.message.as_str()).collect();
     Some(Trouble { reason: findings.refusals.first()?.reason.name(), is_stalled: true, message: messages.join("; ") })
 }
@@ -164,11 +166,12 @@ fn runtime(workers: &Workers) -> Option<Value> {
 }
 
 /// Formats the first waits. A cluster with hundreds of workers has as many.
-fn listed(waits: &[Wait]) -> String {
+pub fn listed(waits: &[Wait]) -> String {
     const WAITS_MAX: usize = 5;
     waits.iter().take(WAITS_MAX).map(ToString::to_string).collect::<Vec<_>>().join("; ")
 }
 
-fn holding(kind: &str, reason: &str, message: &str) -> Value {
+/// Returns a condition that is true.
+pub fn holding(kind: &str, reason: &str, message: &str) -> Value {
     json!({"type": kind, "status": "True", "reason": reason, "message": message})
 }

@@ -9,7 +9,7 @@ use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use crate::model::{Runtime, Workers};
-use crate::names;
+use crate::names::{self, Names};
 
 /// The reason of the condition for a Kubernetes that cannot mount images.
 pub(crate) const NO_IMAGE_VOLUMES: &str = "ImageVolumesUnavailable";
@@ -20,7 +20,7 @@ pub(crate) const IMAGE_VOLUMES_NEEDED: &str = "spec.plugins needs image volumes,
 /// A running Java worker that stays unhealthy for this long is no longer just starting.
 const JAVA_START_MS_MAX: i64 = 180_000;
 /// The same for a native worker. It never gives up on its brokers, so this is how their absence shows.
-const NATIVE_START_MS_MAX: i64 = 30_000;
+pub const NATIVE_START_MS_MAX: i64 = 30_000;
 /// How long a warning recalls that a worker ran out of memory and was restarted.
 const RECALLED_MS: i64 = 3_600_000;
 /// The most characters of a container's message that a condition repeats.
@@ -39,13 +39,13 @@ const UNREACHABLE: [&str; 5] = [
 
 /// A problem that keeps a resource from being ready.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Trouble {
+pub struct Trouble {
     /// The reason of the condition.
-    pub(crate) reason: &'static str,
+    pub reason: &'static str,
     /// Whether it stays until a user changes something.
-    pub(crate) is_stalled: bool,
+    pub is_stalled: bool,
     /// The cause and the remedy.
-    pub(crate) message: String,
+    pub message: String,
 }
 
 /// Returns why a pod that is not ready will not become ready just by waiting.
@@ -56,19 +56,13 @@ pub(crate) fn of_pod(workers: &Workers, name: &str, pod: &Value, now: Timestamp)
             format!("pod {name} cannot install the plugins of spec.build: {why}"),
         ));
     }
-    let waiting = |reasons: &[&str]| {
-        let mut all = containers(pod).map(|container| &container["state"]["waiting"]);
-        all.find(|waiting| reasons.contains(&text(&waiting["reason"])))
-            .map(|waiting| shortened(text(&waiting["message"])))
-    };
-    if let Some(why) = waiting(&PULL_FAILURES) {
-        let remedy = "check the name of the image, and spec.template.pod.imagePullSecrets";
-        return Some(passing("ImagePullFailed", format!("pod {name} cannot pull an image: {why}; {remedy}")));
+    if let Some(trouble) = of_pull(name, pod) {
+        return Some(trouble);
     }
-    if let Some(why) = waiting(&["CreateContainerError"]).filter(|_| !workers.mounted_plugins.is_empty()) {
+    if let Some(why) = waiting(pod, &["CreateContainerError"]).filter(|_| !workers.mounted_plugins.is_empty()) {
         return Some(stalled(NO_IMAGE_VOLUMES, format!("pod {name} cannot start: {why}; {IMAGE_VOLUMES_NEEDED}")));
     }
-    let worker = worker(workers, pod)?;
+    let worker = main_container(workers.names(), pod)?;
     let Some(exit) = last_exit(worker) else {
         let start_ms_max = if workers.runtime == Runtime::Java { JAVA_START_MS_MAX } else { NATIVE_START_MS_MAX };
         let is_late = worker["state"]["running"].is_object() && world::ready_since(pod).0 + start_ms_max <= now.0;
@@ -96,11 +90,18 @@ pub(crate) fn of_pod(workers: &Workers, name: &str, pod: &Value, now: Timestamp)
     Some(passing("WorkerFailed", format!("the worker of pod {name} {state}{cause}; read its log{own}")))
 }
 
+/// Returns the trouble of a pod that cannot pull an image.
+pub fn of_pull(name: &str, pod: &Value) -> Option<Trouble> {
+    let why = waiting(pod, &PULL_FAILURES)?;
+    let remedy = "check the name of the image, and spec.template.pod.imagePullSecrets";
+    Some(passing("ImagePullFailed", format!("pod {name} cannot pull an image: {why}; {remedy}")))
+}
+
 /// Returns a warning if the worker of a ready pod has recently run out of memory. It is back within seconds, so the
 /// cause would otherwise hardly ever be seen.
 pub(crate) fn recalled(workers: &Workers, name: &str, pod: &Value, now: Timestamp) -> Option<Trouble> {
     let is_recent = now.0 < world::ready_since(pod).0 + RECALLED_MS;
-    out_of_memory(workers, name, last_exit(worker(workers, pod)?)?).filter(|_| is_recent)
+    out_of_memory(workers, name, last_exit(main_container(workers.names(), pod)?)?).filter(|_| is_recent)
 }
 
 /// Returns why the container that downloads plugins has failed, in a worker's pod or in the build's.
@@ -134,13 +135,19 @@ fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
         .flatten()
 }
 
-/// Returns the status of the worker's container. A process on a machine is reported under the name of a broker's.
-fn worker<'a>(workers: &Workers, pod: &'a Value) -> Option<&'a Value> {
-    container(pod, &workers.names().component()).or_else(|| container(pod, shared::CONTAINER))
+/// Returns the message of a container that waits for one of these reasons.
+fn waiting(pod: &Value, reasons: &[&str]) -> Option<String> {
+    let mut all = containers(pod).map(|container| &container["state"]["waiting"]);
+    all.find(|waiting| reasons.contains(&text(&waiting["reason"]))).map(|waiting| shortened(text(&waiting["message"])))
+}
+
+/// Returns the status of a pod's main container. A process on a machine is reported under the name of a broker's.
+pub fn main_container<'a>(names: Names<'_>, pod: &'a Value) -> Option<&'a Value> {
+    container(pod, &names.component()).or_else(|| container(pod, shared::CONTAINER))
 }
 
 /// Returns how a container last ended. For a process, this is a waiting state without a reason.
-fn last_exit(container: &Value) -> Option<&Value> {
+pub fn last_exit(container: &Value) -> Option<&Value> {
     let exits = [&container["state"]["terminated"], &container["lastState"]["terminated"]];
     let of_process =
         Some(&container["state"]["waiting"]).filter(|state| state["reason"].is_null() && state["message"].is_string());
@@ -173,7 +180,7 @@ fn check_brokers(workers: &Workers) -> String {
 }
 
 /// Returns the line of a log that best explains an exit: the innermost cause of a stack trace, or else the last line.
-fn cause(log: &str) -> String {
+pub fn cause(log: &str) -> String {
     let mut lines = log.lines().rev().filter(|line| !line.is_empty() && !line.starts_with(char::is_whitespace));
     let innermost = lines.clone().find_map(|line| line.strip_prefix("Caused by: "));
     shortened(innermost.or_else(|| lines.next()).unwrap_or_default())
@@ -189,10 +196,12 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-fn stalled(reason: &'static str, message: String) -> Trouble {
+/// Returns a problem that only a user can solve.
+pub fn stalled(reason: &'static str, message: String) -> Trouble {
     Trouble { reason, is_stalled: true, message }
 }
 
-fn passing(reason: &'static str, message: String) -> Trouble {
+/// Returns a problem that may end by itself.
+pub fn passing(reason: &'static str, message: String) -> Trouble {
     Trouble { reason, is_stalled: false, message }
 }

@@ -8,18 +8,18 @@
 
 mod conflict;
 mod connect;
-mod connection;
+pub mod connection;
 mod connector;
 mod mirror;
 mod mirror_connectors;
 mod mirror_maker;
 mod oauth;
 mod plugins;
-mod process;
+pub mod process;
 mod runtime;
-mod settings;
-mod templates;
-mod unread;
+pub mod settings;
+pub mod templates;
+pub mod unread;
 
 use ottla_crds::{Kind, WorkerResource};
 use ottla_plan::Settings;
@@ -38,7 +38,8 @@ use crate::names::Names;
 /// The annotation with which a KafkaConnect asks the operator to manage its connectors.
 pub const USE_CONNECTOR_RESOURCES: &str = "strimzi.io/use-connector-resources";
 
-const WORKERS: &Subject = &Subject::Workers;
+/// The subject of all findings about a resource that runs clients.
+pub const WORKERS: &Subject = &Subject::Workers;
 
 /// The number of workers if the resource gives none, as in Strimzi.
 const REPLICAS: i32 = 3;
@@ -89,7 +90,7 @@ pub fn workers(
 
 /// Reads the fields that differ between kinds. Returns `None`, after a refusal, if the workers' own cluster is unknown.
 fn role(resource: &WorkerResource, spec: &Place<'_>, findings: &mut Findings) -> Option<Role> {
-    let replicas = replicas(&spec.field("replicas"), findings);
+    let replicas = replicas(&spec.field("replicas"), REPLICAS, findings);
     match resource.kind {
         Kind::KafkaMirrorMaker2 => mirror::read(spec, replicas, findings),
         Kind::KafkaMirrorMaker => Some(mirror_maker::read(resource, spec, replicas, findings)),
@@ -160,7 +161,8 @@ fn read(
     }
 }
 
-fn check_name(resource: &WorkerResource, findings: &mut Findings) {
+/// Refuses a name from which those of Services and pods cannot be derived.
+pub fn check_name(resource: &WorkerResource, findings: &mut Findings) {
     let name = resource.name();
     let suffix_length = Names { kind: resource.kind, resource: "" }.component().len();
     let length_max = COMPONENT_LENGTH_MAX - suffix_length;
@@ -176,8 +178,9 @@ fn check_name(resource: &WorkerResource, findings: &mut Findings) {
     }
 }
 
-fn replicas(place: &Place<'_>, findings: &mut Findings) -> i32 {
-    let Some(number) = place.whole() else { return REPLICAS };
+/// Reads the number of pods.
+pub fn replicas(place: &Place<'_>, default: i32, findings: &mut Findings) -> i32 {
+    let Some(number) = place.whole() else { return default };
     i32::try_from(number).ok().filter(|number| *number <= REPLICAS_MAX).unwrap_or_else(|| {
         findings.refuse(WORKERS, place.path(), format!("must be at most {REPLICAS_MAX} (got {number})"));
         REPLICAS_MAX

@@ -95,14 +95,14 @@ pub fn is_up_to_date(object: &Object, observed: &Value) -> bool {
             || remembered.is_some_and(|remembered| admitted(object, observed).as_deref() == Some(remembered)))
 }
 
-/// Returns the annotation that records how webhooks or policies changed a StatefulSet's pod spec.
+/// Returns the annotation that records how webhooks or policies changed the pod spec of a StatefulSet or Deployment.
 ///
 /// Platforms raise resource requests or redirect images to their own registry. Applying the object again would change
 /// nothing, and waiting for it would block every later change. Returns `None` if anything outside the pod spec differs,
 /// because the plan relies on those fields.
 pub fn admitted(object: &Object, written: &Value) -> Option<String> {
     let pod = &written["spec"]["template"]["spec"];
-    if object.key.kind != ObjectKind::StatefulSet || !pod.is_object() {
+    if !object.key.kind.has_pods() || !pod.is_object() {
         return None;
     }
     let mut wanted = object.body.clone();

@@ -110,7 +110,7 @@ pub enum Subject {
     User,
     /// A KafkaAccess.
     Access,
-    /// A resource that runs workers of Kafka Connect.
+    /// A resource that runs workers of Kafka Connect, or HTTP servers; or a Schema.
     Workers,
     /// A KafkaConnector.
     Connector,

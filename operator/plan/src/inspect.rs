@@ -28,7 +28,7 @@ pub fn inspect(objects: &[Object]) -> Vec<String> {
         check_labels(object, &mut faults);
         match key.kind {
             ObjectKind::Service => check_service(object, objects, &mut faults),
-            ObjectKind::StatefulSet => check_stateful_set(object, objects, &mut faults),
+            kind if kind.has_pods() => check_pods(object, objects, &mut faults),
             ObjectKind::NetworkPolicy => check_selects(object, "podSelector", objects, &mut faults),
             ObjectKind::PodDisruptionBudget => check_selects(object, "selector", objects, &mut faults),
             _ => {}
@@ -69,7 +69,7 @@ fn check_service(object: &Object, objects: &[Object], faults: &mut Vec<String>) 
     check_ports(object, ports.map(|port| (&port["name"], &port["port"])), faults);
 }
 
-fn check_stateful_set(object: &Object, objects: &[Object], faults: &mut Vec<String>) {
+fn check_pods(object: &Object, objects: &[Object], faults: &mut Vec<String>) {
     let spec = &object.body["spec"];
     let template = &spec["template"];
     if !selects(&spec["selector"]["matchLabels"], &template["metadata"]["labels"]) {
@@ -78,7 +78,7 @@ fn check_stateful_set(object: &Object, objects: &[Object], faults: &mut Vec<Stri
     let is_planned = |kind: ObjectKind, name: &Value| {
         objects.iter().any(|object| object.key.kind == kind && Some(object.key.name.as_str()) == name.as_str())
     };
-    if !is_planned(ObjectKind::Service, &spec["serviceName"]) {
+    if object.key.kind == ObjectKind::StatefulSet && !is_planned(ObjectKind::Service, &spec["serviceName"]) {
         faults.push(format!("{} names a service that is not planned", object.key));
     }
     let pod = &template["spec"];
@@ -148,7 +148,7 @@ fn check_selects(object: &Object, field: &str, objects: &[Object], faults: &mut 
     // The StatefulSet controller adds this label. A pod's name starts with that of its StatefulSet.
     let pod = labels.as_object_mut().and_then(|labels| labels.remove(names::POD_NAME));
     let is_of = |set: &Object| pod.as_ref().and_then(Value::as_str).is_none_or(|pod| pod.starts_with(&set.key.name));
-    let mut sets = objects.iter().filter(|object| object.key.kind == ObjectKind::StatefulSet && is_of(object));
+    let mut sets = objects.iter().filter(|object| object.key.kind.has_pods() && is_of(object));
     if !sets.any(|set| selects(&labels, &set.body["spec"]["template"]["metadata"]["labels"])) {
         faults.push(format!("{} selects no planned pod", object.key));
     }

@@ -35,6 +35,10 @@ pub enum ObjectKind {
     PersistentVolumeClaim,
     /// The nodes of a pool.
     StatefulSet,
+    /// The servers of a bridge or a registry.
+    Deployment,
+    /// The user that a registry connects as.
+    KafkaUser,
     /// Builds an image with the plugins of Kafka Connect.
     Job,
     /// A node. The StatefulSet creates pods, and the operator deletes them to restart them.
@@ -63,7 +67,7 @@ pub struct Object {
 
 impl ObjectKind {
     /// All kinds, in the order in which a plan applies them: a pod's dependencies come before its StatefulSet.
-    pub const ALL: [ObjectKind; 15] = [
+    pub const ALL: [ObjectKind; 17] = [
         ObjectKind::ServiceAccount,
         ObjectKind::ConfigMap,
         ObjectKind::Secret,
@@ -76,6 +80,8 @@ impl ObjectKind {
         ObjectKind::PodDisruptionBudget,
         ObjectKind::PersistentVolumeClaim,
         ObjectKind::StatefulSet,
+        ObjectKind::Deployment,
+        ObjectKind::KafkaUser,
         ObjectKind::Job,
         ObjectKind::Pod,
         ObjectKind::StrimziPodSet,
@@ -96,6 +102,8 @@ impl ObjectKind {
             ObjectKind::PodDisruptionBudget => "PodDisruptionBudget",
             ObjectKind::PersistentVolumeClaim => "PersistentVolumeClaim",
             ObjectKind::StatefulSet => "StatefulSet",
+            ObjectKind::Deployment => "Deployment",
+            ObjectKind::KafkaUser => "KafkaUser",
             ObjectKind::Job => "Job",
             ObjectKind::Pod => "Pod",
             ObjectKind::StrimziPodSet => "StrimziPodSet",
@@ -109,7 +117,8 @@ impl ObjectKind {
             ObjectKind::Route => "route.openshift.io/v1",
             ObjectKind::TlsRoute => "gateway.networking.k8s.io/v1",
             ObjectKind::PodDisruptionBudget => "policy/v1",
-            ObjectKind::StatefulSet => "apps/v1",
+            ObjectKind::StatefulSet | ObjectKind::Deployment => "apps/v1",
+            ObjectKind::KafkaUser => ottla_crds::Kind::KafkaUser.api_version(),
             ObjectKind::Job => "batch/v1",
             ObjectKind::Certificate => "cert-manager.io/v1",
             // The version that all Strimzi releases from 0.28 to 0.51 serve. Strimzi 1.0 serves only v1, so the shell
@@ -134,6 +143,8 @@ impl ObjectKind {
             ObjectKind::PodDisruptionBudget => "poddisruptionbudgets",
             ObjectKind::PersistentVolumeClaim => "persistentvolumeclaims",
             ObjectKind::StatefulSet => "statefulsets",
+            ObjectKind::Deployment => "deployments",
+            ObjectKind::KafkaUser => "kafkausers",
             ObjectKind::Job => "jobs",
             ObjectKind::Pod => "pods",
             ObjectKind::StrimziPodSet => "strimzipodsets",
@@ -150,6 +161,11 @@ impl ObjectKind {
         matches!(self, ObjectKind::PersistentVolumeClaim | ObjectKind::PodDisruptionBudget) || self.is_route()
     }
 
+    /// Returns whether objects of the kind keep pods running.
+    pub(crate) const fn has_pods(self) -> bool {
+        matches!(self, ObjectKind::StatefulSet | ObjectKind::Deployment)
+    }
+
     /// Returns whether the kind routes external traffic to a Service. Not every Kubernetes cluster has all of these
     /// kinds.
     pub const fn is_route(self) -> bool {
@@ -162,9 +178,10 @@ impl ObjectKind {
     }
 
     /// Returns whether objects of the kind are only fetched by name, and never listed or watched. The right to list
-    /// Secrets is the right to read them all, and few clusters have routes, use cert-manager or build images.
+    /// Secrets is the right to read them all, and few clusters have routes, use cert-manager, build images or run HTTP servers.
     pub const fn is_asked_for(self) -> bool {
-        matches!(self, ObjectKind::Secret | ObjectKind::Job) || self.may_be_unavailable()
+        matches!(self, ObjectKind::Secret | ObjectKind::Job | ObjectKind::Deployment | ObjectKind::KafkaUser)
+            || self.may_be_unavailable()
     }
 
     /// Returns the key of an object of this kind.

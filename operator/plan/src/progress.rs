@@ -74,7 +74,7 @@ impl Progress {
 /// Returns the objects that must be up to date before this one is changed.
 pub(crate) fn needs(objects: &[Object], key: &ObjectKey) -> BTreeSet<ObjectKey> {
     let set = match key.kind {
-        ObjectKind::StatefulSet => key.clone(),
+        kind if kind.has_pods() => key.clone(),
         // A pod's name consists of its StatefulSet's name and its ordinal.
         ObjectKind::Pod => match key.name.rsplit_once('-') {
             Some((set, _)) => ObjectKind::StatefulSet.named(set),

@@ -34,6 +34,7 @@ use serde_json::{Value, json};
 pub(crate) use config::judge;
 pub(crate) use ids::{configured as configured_pods, made as pods_made, started as started_nodes};
 pub(crate) use listeners::declared as declared_listeners;
+pub use listeners::read_peer;
 pub(crate) use nodes::{pools_of, present_roles};
 pub(crate) use template::metadata;
 pub(crate) use users::read as users;
@@ -139,6 +140,7 @@ fn is_about_access(kind: Kind, path: &Path, nearest: Option<&str>) -> bool {
         }
         // Without its type and its host, an ACL allows access from everywhere.
         Kind::KafkaUser => field(&["spec", "authorization", "acls"]).contains(path),
+        Kind::SchemaRegistry => field(&["spec", "http"]).contains(path),
         _ => false,
     }
 }

@@ -6,9 +6,14 @@ use super::text;
 use crate::model::{Logging, Properties};
 use crate::references::References;
 
-/// Strimzi's names for the appender and the loggers, because users' inline settings refer to them.
-const DEFAULTS: [(&str, &str); 10] = [
+/// Strimzi's names for the loggers of workers, because users' inline settings refer to them.
+pub(super) const OF_WORKERS: [(&str, &str); 3] = [
     ("name", "KafkaConnectConfig"),
+    ("logger.reflections.name", "org.reflections"),
+    ("logger.reflections.level", "ERROR"),
+];
+/// The settings of every file, with Strimzi's name for the appender.
+const DEFAULTS: [(&str, &str); 7] = [
     ("appender.console.type", "Console"),
     ("appender.console.name", "STDOUT"),
     ("appender.console.layout.type", "PatternLayout"),
@@ -16,17 +21,21 @@ const DEFAULTS: [(&str, &str); 10] = [
     ("appender.console.layout.pattern", "%d{yyyy-MM-dd HH:mm:ss} %-5p [%t] %X{connector.context}%c{1} - %m%n"),
     ("rootLogger.level", "INFO"),
     ("rootLogger.appenderRef.console.ref", "STDOUT"),
-    ("logger.reflections.name", "org.reflections"),
-    ("logger.reflections.level", "ERROR"),
     (RELOAD, RELOAD_SECONDS),
 ];
 /// The setting that makes Log4j watch its file, so that a new level needs no restart.
 const RELOAD: &str = "monitorInterval";
 const RELOAD_SECONDS: &str = "30";
 
-/// Returns the content of `log4j2.properties`.
-pub(super) fn file(logging: &Logging, references: &mut References<'_>, findings: &mut Findings) -> String {
-    let mut all: Properties = DEFAULTS.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+/// Returns the content of `log4j2.properties`. `loggers` are the program's own defaults.
+pub fn file(
+    logging: &Logging,
+    loggers: &[(&str, &str)],
+    references: &mut References<'_>,
+    findings: &mut Findings,
+) -> String {
+    let mut all: Properties =
+        DEFAULTS.iter().chain(loggers).map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
     let entry = match logging {
         Logging::Inline(laid) => {
             all.extend(laid.clone());
@@ -49,13 +58,13 @@ pub(super) fn file(logging: &Logging, references: &mut References<'_>, findings:
 }
 
 /// Warns if a file changes the pattern or the destination of the log, which the native runtime cannot.
-pub(super) fn warn_of_appenders(file: &str, findings: &mut Findings) {
+pub fn warn_of_appenders(file: &str, findings: &mut Findings) {
     let parsed = ottla_config::Properties::parse(file).unwrap_or_default();
     let is_json = ottla_config::log4j::Log4j::read(&parsed, &|_| None).is_json;
     let is_applied =
         |setting: &(&str, &str)| DEFAULTS.contains(setting) || (is_json && setting.0.ends_with(".layout.type"));
     if let Some((key, _)) = parsed.iter().find(|setting| setting.0.starts_with("appender.") && !is_applied(setting)) {
-        let message = format!("spec.logging: {key} has no effect, because the native mirror applies only the levels");
+        let message = format!("spec.logging: {key} has no effect, because only the levels are applied");
         findings.warn(&Subject::Workers, Reason::UnsupportedFields, message);
     }
 }

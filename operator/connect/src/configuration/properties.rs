@@ -62,10 +62,7 @@ pub(super) fn of(workers: &Workers) -> Properties {
     set(&mut all, "status.storage.topic", &workers.topics.status);
     set(&mut all, "rest.advertised.host.name", "${strimzienv:ADVERTISED_HOSTNAME}");
     set(&mut all, "rest.advertised.port", names::REST_PORT.to_string());
-    for (alias, class) in PROVIDERS {
-        add_to_list(&mut all, "config.providers", alias);
-        set(&mut all, &format!("config.providers.{alias}.class"), class);
-    }
+    add_providers(&mut all);
     set(&mut all, ALLOWED_PATHS, "/opt/kafka");
     if workers.runtime == Runtime::Java {
         set(&mut all, "plugin.path", names::PLUGINS_PATH);
@@ -107,8 +104,16 @@ pub(crate) fn for_machine(of_pod: &Properties, rest_port: u16, metrics_port: u16
     all
 }
 
+/// Adds the config providers for variables and files to those that the user has named.
+pub fn add_providers(all: &mut Properties) {
+    for (alias, class) in PROVIDERS {
+        add_to_list(all, "config.providers", alias);
+        set(all, &format!("config.providers.{alias}.class"), class);
+    }
+}
+
 /// Formats properties as a file.
-pub(crate) fn text(properties: &Properties) -> String {
+pub fn text(properties: &Properties) -> String {
     let mut file = ottla_config::Properties::new();
     properties.iter().for_each(|(key, value)| file.set(key, value));
     file.to_string()

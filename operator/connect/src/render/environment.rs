@@ -1,11 +1,12 @@
 //! The environment variables that the operator sets for a worker. Those of Java workers are Strimzi's, so that an image
 //! that is built on Strimzi's starts with its own script.
 
-use k8s_openapi::api::core::v1::{EnvVar, EnvVarSource, ObjectFieldSelector, SecretKeySelector};
+use k8s_openapi::api::core::v1::{EnvVar, EnvVarSource, SecretKeySelector};
 use ottla_plan::names::Keys;
 
 use super::{JMX_ENTRIES, Wanted};
 use crate::model::{JvmOptions, Metrics, Runtime, Workers};
+use crate::workload::pod_variable;
 
 /// The share of the container's memory for the heap, as in Strimzi.
 const HEAP_PERCENTAGE: &str = "75";
@@ -15,12 +16,8 @@ const HEAP_OPTIONS: [&str; 2] = ["InitialRAMPercentage", "MaxRAMPercentage"];
 /// Returns the variables of a worker's container. The user's variables cannot override the operator's.
 pub(super) fn of_container(wanted: &Wanted<'_>) -> Vec<EnvVar> {
     let workers = wanted.workers;
-    let pod_name = ObjectFieldSelector { field_path: "metadata.name".to_owned(), api_version: None };
     let host = format!("$(POD_NAME).{}.{}.svc", workers.names().component(), workers.namespace);
-    let mut all = vec![
-        sourced("POD_NAME", EnvVarSource { field_ref: Some(pod_name), ..EnvVarSource::default() }),
-        literal("ADVERTISED_HOSTNAME", &host),
-    ];
+    let mut all = vec![pod_variable("POD_NAME", "metadata.name"), literal("ADVERTISED_HOSTNAME", &host)];
     all.extend(of_process(wanted).iter().map(|(name, value)| literal(name, value)));
     all.extend(workers.jmx.map(|_| literal("STRIMZI_JMX_ENABLED", "true")));
     if wanted.jmx.is_some() {

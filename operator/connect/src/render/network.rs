@@ -6,7 +6,6 @@ use ottla_plan::model::Metadata;
 use ottla_plan::names::METRICS_PORT;
 use ottla_plan::{Object, ObjectKind, Settings, parts};
 
-use super::metadata;
 use crate::model::Workers;
 use crate::names;
 
@@ -21,7 +20,7 @@ pub(super) fn headless_service(workers: &Workers) -> Object {
         ports: Some(vec![parts::service_port(names::REST_PORT_NAME, names::REST_PORT)]),
         ..parts::service_spec(template)
     };
-    let metadata = metadata(workers, &workers.names().component(), &template.metadata);
+    let metadata = workers.workload().metadata(&workers.names().component(), &template.metadata);
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
@@ -32,7 +31,7 @@ pub(super) fn api_service(workers: &Workers) -> Object {
     ports.extend(workers.jmx.map(|_| parts::service_port(names::JMX_PORT_NAME, names::JMX_PORT)));
     let spec =
         ServiceSpec { selector: Some(workers.names().selector()), ports: Some(ports), ..parts::service_spec(template) };
-    let metadata = metadata(workers, &workers.names().api_service(), &template.metadata);
+    let metadata = workers.workload().metadata(&workers.names().api_service(), &template.metadata);
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
@@ -48,6 +47,6 @@ pub(super) fn policy(workers: &Workers, settings: &Settings) -> Object {
         ingress: Some(ingress),
         egress: None,
     };
-    let metadata = metadata(workers, &workers.names().component(), &Metadata::default());
+    let metadata = workers.workload().metadata(&workers.names().component(), &Metadata::default());
     Object::new(ObjectKind::NetworkPolicy, &NetworkPolicy { metadata, spec: Some(spec) })
 }

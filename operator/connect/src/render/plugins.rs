@@ -11,11 +11,11 @@ use ottla_plan::parts::{self, mount};
 use ottla_plan::{Object, ObjectKind, Settings, fingerprint};
 use serde_json::json;
 
-use super::pod::{base_container, secret_volume};
-use super::{Wanted, environment, metadata};
+use super::{Wanted, environment};
 use crate::model::{Build, Output, Workers};
 use crate::names;
 use crate::references::LOGINS;
+use crate::workload::{base_container, secret_volume};
 
 /// The volume into which plugins are downloaded.
 const VOLUME: &str = "plugins";
@@ -143,7 +143,7 @@ fn downloader(
 }
 
 fn build_metadata(workers: &Workers, template: &Metadata) -> ObjectMeta {
-    let mut metadata = metadata(workers, &workers.names().build(), template);
+    let mut metadata = workers.workload().metadata(&workers.names().build(), template);
     metadata.labels.get_or_insert_default().extend(workers.names().build_labels());
     metadata
 }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::ByteString;
+use ottla_crds::Kind;
 use ottla_plan::names::{Keys, METRICS_PORT};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
 use ottla_plan::{Object, ObjectKind};
@@ -14,7 +15,7 @@ use super::{Wanted, environment};
 use crate::model::{Runtime, Workers};
 use crate::{configuration, credentials, names};
 
-/// A worker that should run as a local process.
+/// A worker or an HTTP server that should run as a local process.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub struct WantedWorker {
     /// The name that its pod would have.
@@ -23,7 +24,7 @@ pub struct WantedWorker {
     pub kind: String,
     /// The name of its resource.
     pub resource: String,
-    /// The StatefulSet that it would belong to.
+    /// The StatefulSet or Deployment that it would belong to.
     pub stateful_set: String,
     /// The program that it runs.
     pub runtime: Runtime,
@@ -32,10 +33,11 @@ pub struct WantedWorker {
     /// Its files, by their paths in `folder`. Some hold keys and passwords.
     pub files: BTreeMap<String, ByteString>,
     /// The arguments of `ottla-connect`. A Java worker also needs `--home` with the directory of the distribution.
+    /// For an HTTP server, the arguments of `ottla`.
     pub arguments: Vec<String>,
     /// Its environment variables. Some may hold passwords.
     pub environment: Keys,
-    /// The host and port of its REST API.
+    /// The host and port of its REST API, or of an HTTP server's management port.
     pub address: String,
     /// The host and port of its metrics, if it serves any.
     pub metrics: Option<String>,
@@ -44,10 +46,15 @@ pub struct WantedWorker {
     /// The directory for the plugins.
     pub plugins_folder: String,
     /// Its pod, as Kubernetes would create it.
-    document: Value,
+    pub document: Value,
 }
 
 impl WantedWorker {
+    /// Returns whether it is a bridge or a registry.
+    pub fn is_server(&self) -> bool {
+        Kind::SERVERS.iter().any(|kind| kind.name() == self.kind)
+    }
+
     /// Returns its pod as the plan sees it right after creation.
     pub fn pod(&self) -> Object {
         Object { key: ObjectKind::Pod.named(&self.pod), body: self.document.clone() }

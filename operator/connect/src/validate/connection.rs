@@ -7,7 +7,7 @@ use super::{WORKERS, oauth, optional, required, settings};
 use crate::model::{Authentication, Certificates, Connection, SecretEntry, TrustedCertificate};
 
 /// Reads the connection from the section that has the three fields.
-pub(super) fn read(section: &Place<'_>, findings: &mut Findings) -> Connection {
+pub fn read(section: &Place<'_>, findings: &mut Findings) -> Connection {
     let tls = section.field("tls").enter();
     let connection = Connection {
         bootstrap_servers: bootstrap_servers(&section.field("bootstrapServers"), findings),
@@ -23,7 +23,7 @@ pub(super) fn read(section: &Place<'_>, findings: &mut Findings) -> Connection {
 }
 
 /// Reads a list of CA certificates.
-pub(super) fn trusted(list: &Place<'_>, findings: &mut Findings) -> Vec<TrustedCertificate> {
+pub fn trusted(list: &Place<'_>, findings: &mut Findings) -> Vec<TrustedCertificate> {
     let mut trusted = Vec::new();
     for place in list.enter().elements() {
         let secret = secret_name(&place.field("secretName"), findings);
@@ -42,7 +42,7 @@ pub(super) fn trusted(list: &Place<'_>, findings: &mut Findings) -> Vec<TrustedC
 }
 
 /// Reads a reference to an entry of a Secret, whose key is in the field `key`.
-pub(super) fn entry(place: &Place<'_>, key: &str, findings: &mut Findings) -> SecretEntry {
+pub fn entry(place: &Place<'_>, key: &str, findings: &mut Findings) -> SecretEntry {
     let secret = secret_name(&place.field("secretName"), findings);
     let place = place.field(key);
     let key = optional(&place).unwrap_or_default();
@@ -80,7 +80,8 @@ fn bootstrap_servers(place: &Place<'_>, findings: &mut Findings) -> String {
     text.to_owned()
 }
 
-fn authentication(place: &Place<'_>, findings: &mut Findings) -> Option<Authentication> {
+/// Reads `authentication`.
+pub fn authentication(place: &Place<'_>, findings: &mut Findings) -> Option<Authentication> {
     let kind = place.field("type").text()?;
     let why = format!("the type {kind} needs it");
     let section = |name: &str, findings: &mut Findings| {

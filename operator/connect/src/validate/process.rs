@@ -59,7 +59,7 @@ fn release(text: &str) -> Option<[u32; 2]> {
 }
 
 /// Reads whether records are traced.
-pub(super) fn tracing(place: &Place<'_>, findings: &mut Findings) -> bool {
+pub fn tracing(place: &Place<'_>, findings: &mut Findings) -> bool {
     let kind = place.field("type");
     if kind.text() == Some("jaeger") {
         let message = format!(
@@ -124,7 +124,7 @@ pub(super) fn jmx(place: &Place<'_>) -> Option<Jmx> {
 }
 
 /// Reads `logging`.
-pub(super) fn logging(place: &Place<'_>, findings: &mut Findings) -> Logging {
+pub fn logging(place: &Place<'_>, findings: &mut Findings) -> Logging {
     if place.field("type").text() != Some("external") {
         return Logging::Inline(loggers(&place.field("loggers"), findings));
     }
@@ -166,7 +166,7 @@ fn loggers(place: &Place<'_>, findings: &mut Findings) -> Properties {
 }
 
 /// Reads `metricsConfig`, or else the older `metrics`.
-pub(super) fn metrics(spec: &Place<'_>, findings: &mut Findings) -> Option<Metrics> {
+pub fn metrics(spec: &Place<'_>, findings: &mut Findings) -> Option<Metrics> {
     let place = spec.field("metricsConfig");
     match place.field("type").text() {
         None => spec.field("metrics").take().cloned().map(Metrics::InlineExporter),
@@ -178,7 +178,8 @@ pub(super) fn metrics(spec: &Place<'_>, findings: &mut Findings) -> Option<Metri
     }
 }
 
-fn config_map_entry(section: &Place<'_>, findings: &mut Findings) -> ConfigMapEntry {
+/// Reads the `valueFrom` of a section.
+pub fn config_map_entry(section: &Place<'_>, findings: &mut Findings) -> ConfigMapEntry {
     let place = section.field("valueFrom").field("configMapKeyRef");
     if !place.is_present() {
         findings.refuse(WORKERS, place.path(), "is missing: this type reads its configuration from a ConfigMap");

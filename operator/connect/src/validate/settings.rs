@@ -39,7 +39,7 @@ const STORAGE: [(&str, &str, &str); 4] = [
 ];
 
 /// Takes a map of settings. A key for which `forbidden` gives a reason is dropped with a warning, as in Strimzi.
-pub(super) fn read(
+pub fn read(
     place: &Place<'_>,
     forbidden: impl Fn(&str) -> Option<&'static str>,
     subject: &Subject,
@@ -62,7 +62,7 @@ pub(super) fn read(
 }
 
 /// Returns why users may not set a key that the operator derives from a connection.
-pub(super) fn of_connection(key: &str) -> Option<&'static str> {
+pub fn of_connection(key: &str) -> Option<&'static str> {
     if key == "bootstrap.servers" {
         return Some("use the field bootstrapServers");
     }

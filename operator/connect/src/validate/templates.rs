@@ -1,4 +1,4 @@
-//! Reads the templates for the objects of a cluster of workers. Those of a build are in `plugins`.
+//! Reads the templates for the objects of a cluster of workers or HTTP servers. Those of a build are in `plugins`.
 
 use k8s_openapi::api::core::v1 as core;
 use ottla_crds::Kind;
@@ -11,16 +11,15 @@ use super::WORKERS;
 use crate::model::{Jmx, Templates};
 
 /// Reads `spec.template`, and the older `affinity` and `tolerations`.
-pub(super) fn read(
-    kind: Kind,
-    spec: &Place<'_>,
-    has_pods: bool,
-    jmx: Option<Jmx>,
-    findings: &mut Findings,
-) -> Templates {
+pub fn read(kind: Kind, spec: &Place<'_>, has_pods: bool, jmx: Option<Jmx>, findings: &mut Findings) -> Templates {
     let templates = spec.field("template").enter();
     let section = |name: &str| templates.field(name).enter();
-    let container = section(if kind == Kind::KafkaMirrorMaker { "mirrorMakerContainer" } else { "connectContainer" });
+    let container = section(match kind {
+        Kind::KafkaMirrorMaker => "mirrorMakerContainer",
+        Kind::KafkaBridge => "bridgeContainer",
+        Kind::SchemaRegistry => "registryContainer",
+        _ => "connectContainer",
+    });
     if !has_pods {
         return of_process(&section("pod"), &container, findings);
     }
@@ -35,7 +34,10 @@ pub(super) fn read(
         pod: metadata(&section("pod"), findings),
         pod_spec: template::pod_spec(&section("pod"), spec, WORKERS, findings),
         container: template::container(&container, WORKERS, findings),
-        init_container: template::container(&section("initContainer"), WORKERS, findings),
+        init_container: match Kind::SERVERS.contains(&kind) {
+            true => ContainerTemplate::default(),
+            false => template::container(&section("initContainer"), WORKERS, findings),
+        },
         api_service: template::service(&section("apiService"), WORKERS, findings),
         headless_service: template::service(&section("headlessService"), WORKERS, findings),
         service_account: metadata(&section("serviceAccount"), findings),

@@ -13,7 +13,7 @@ const NO_BUILD: &str = "no image is built";
 const NO_PODS: &str = "the workers are processes of this machine, not pods";
 
 /// Why fields that users may rely on have no effect. The longest matching prefix wins, and among equals the last.
-const REASONS: &[(&str, &str)] = &[
+pub const REASONS: &[(&str, &str)] = &[
     ("spec.authentication", OTHER_AUTHENTICATION),
     ("spec.target.authentication", OTHER_AUTHENTICATION),
     ("spec.consumer.authentication", OTHER_AUTHENTICATION),
@@ -49,7 +49,7 @@ const REASONS: &[(&str, &str)] = &[
 ];
 
 /// The fields that need pods.
-const OF_PODS: [&str; 15] = [
+pub const OF_PODS: [&str; 15] = [
     "spec.image",
     "spec.resources",
     "spec.livenessProbe",

@@ -21,10 +21,12 @@ pub struct ClientListener {
     pub bootstrap: Option<String>,
     /// The certificates to trust, in PEM.
     pub certificates: String,
-    authentication: Option<String>,
+    /// The type of its authentication.
+    pub authentication: Option<String>,
     /// Whether a listener of type `custom` enables SCRAM-SHA-512.
     has_scram: bool,
-    is_internal: bool,
+    /// Whether it is of type `internal`.
+    pub is_internal: bool,
 }
 
 impl ClientListener {

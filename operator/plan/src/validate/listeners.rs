@@ -247,11 +247,12 @@ fn read_peers(place: &Place<'_>, findings: &mut Findings) -> Option<Option<Vec<N
         return Some(None);
     }
     let peers: Vec<Option<NetworkPolicyPeer>> =
-        place.elements().iter().map(|element| read_peer(element, findings)).collect();
+        place.elements().iter().map(|element| read_peer(element, &Subject::Kafka, findings)).collect();
     peers.into_iter().collect::<Option<Vec<_>>>().map(Some)
 }
 
-fn read_peer(place: &Place<'_>, findings: &mut Findings) -> Option<NetworkPolicyPeer> {
+/// Reads one peer of a NetworkPolicy.
+pub fn read_peer(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Option<NetworkPolicyPeer> {
     let peer = place.take().map(|value| serde_json::from_value::<NetworkPolicyPeer>(value.clone()))?;
     let why = match peer {
         Err(error) => format!("is not a valid NetworkPolicy peer: {error}"),
@@ -262,7 +263,7 @@ fn read_peer(place: &Place<'_>, findings: &mut Findings) -> Option<NetworkPolicy
             _ => return Some(peer),
         },
     };
-    findings.refuse(&Subject::Kafka, place.path(), why);
+    findings.refuse(subject, place.path(), why);
     None
 }
 

@@ -16,7 +16,7 @@ pub fn read(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Op
         _ => (label.clone(), label.text().map(|key| Rack::Label(key.to_owned()))),
     };
     if rack.is_none() {
-        let member = if *subject == Subject::Workers { "worker" } else { "broker" };
+        let member = if *subject == Subject::Workers { "pod" } else { "broker" };
         findings.refuse(subject, field.path(), format!("is missing: without it no {member} can know its rack"));
     }
     rack

@@ -1,7 +1,7 @@
 //! Checks the YAML examples of the Markdown pages against the schemas and the operator's validation.
 //!
 //! An example is either a complete resource, or a fragment whose first line is `# Part of a KIND`. A fragment is merged into a minimal
-//! resource of that kind. `operator/connect` checks the kinds of Kafka Connect and MirrorMaker.
+//! resource of that kind. `operator/connect` checks the kinds of Kafka Connect and MirrorMaker, and `operator/http` those of bridges and registries.
 
 use ottla_crds::Kind;
 use ottla_harness::pages;
@@ -15,7 +15,7 @@ use crate::support::{NOW, Namespace, Resources, pooled, smallest, users};
 const FAULTS: [&str; 4] = ["InvalidResourceException", "NotSupported", "UnknownFields", "UnsupportedFields"];
 
 fn is_of_connect(kind: Kind) -> bool {
-    kind == Kind::KafkaConnector || Kind::WORKERS.contains(&kind)
+    kind == Kind::KafkaConnector || kind == Kind::Schema || kind.runs_clients()
 }
 
 fn merge(target: &mut Value, fragment: &Value) {
