@@ -275,6 +275,7 @@ impl Kind {
         }
     }
 
+    // A table of the columns of each kind.
     fn columns(self) -> Vec<Value> {
         let condition = |kind: &str| format!(".status.conditions[?(@.type==\"{kind}\")].status");
         let cluster =

@@ -4,7 +4,7 @@
 //! no other; see [`MirrorPasses`] for those of one mirror. They never fail: every error ends up in the status.
 
 mod mirror;
-mod rest;
+pub(crate) mod rest;
 #[cfg(test)]
 mod tests;
 

@@ -1,11 +1,11 @@
 //! The operator's admin client: answers a plan's questions about brokers, carries out its actions on them, and
 //! reconciles topics and users with their KafkaTopic and KafkaUser resources. It also reconciles connectors, through the
-//! REST API of Kafka Connect.
+//! REST API of Kafka Connect, and registers schemas.
 //!
 //! Deliberately not here: decisions, which `ottla-plan` makes; Kubernetes, so that plans can be carried out without it;
 //! and the clock, which callers pass in.
 //!
-//! Reading order: [`answer`], [`execute`], [`topics`], [`users`], [`balancing`], [`balancer`], [`connect`], [`connectors`].
+//! Reading order: [`answer`], [`execute`], [`topics`], [`users`], [`balancing`], [`balancer`], [`connect`], [`connectors`], [`schemas`].
 //!
 //! ```no_run
 //! # async fn example(access: ottla_plan::Access) -> Result<(), ottla_client::ClientError> {
@@ -30,6 +30,7 @@ pub mod balancing;
 mod connection;
 pub mod connectors;
 mod questions;
+pub mod schemas;
 pub mod topics;
 pub mod users;
 

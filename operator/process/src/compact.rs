@@ -19,7 +19,7 @@ use kube::core::DynamicResourceScope;
 use ottla_crds::resource::{
     Marker, OfKafka, OfKafkaAccess, OfKafkaConnector, OfKafkaNodePool, OfKafkaTopic, OfKafkaUser,
 };
-use ottla_crds::{CustomResource, KafkaRebalance, Kind, WorkerResource};
+use ottla_crds::{CustomResource, Kind, WorkerResource};
 use ottla_plan::names;
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
@@ -198,16 +198,16 @@ impl<K: Marker> CompactResource<K> {
 }
 
 impl CompactAny {
-    /// Returns the parsed resource, which is of one of [`Kind::WORKERS`].
+    /// Returns the parsed resource, whose kind [runs clients](Kind::runs_clients).
     pub(crate) fn workers(&self, kind: Kind) -> WorkerResource {
         let CustomResource { metadata, spec, status, .. } = self.0.resource();
         WorkerResource { api_version: kind.api_version().to_owned(), kind, metadata, spec, status }
     }
 
-    /// Returns the parsed resource, which is a KafkaRebalance.
-    pub(crate) fn rebalance(&self) -> KafkaRebalance {
+    /// Returns the parsed resource, whose kind the caller knows.
+    pub(crate) fn typed<K: Marker>(&self) -> CustomResource<K> {
         let CustomResource { metadata, spec, status, .. } = self.0.resource();
-        let mut resource = KafkaRebalance::default();
+        let mut resource = CustomResource::default();
         (resource.metadata, resource.spec, resource.status) = (metadata, spec, status);
         resource
     }

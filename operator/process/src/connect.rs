@@ -1,19 +1,17 @@
 //! The controller of Kafka Connect and MirrorMaker: KafkaConnect, KafkaConnectS2I, KafkaMirrorMaker2, KafkaMirrorMaker
 //! and KafkaConnector resources.
 //!
-//! The pods of a cluster of workers, its REST API, and each of its connectors are separate items of one [`queue`], so a
+//! The pods of a cluster of workers, its REST API, and each of its connectors are separate items of one [`crate::queue`], so a
 //! call that hangs delays only the item that made it. Items share no lock. They exchange their latest results through a
 //! [`Cluster`], and wake each other when a result changes.
 //!
-//! Reading order: [`resources`] watches, [`queue`] decides what runs, [`workers`] reconciles the pods, [`connectors`] the
+//! Reading order: [`workers`] reconciles the pods, [`connectors`] the
 //! connectors of a KafkaConnect, and [`mirror`] those of a mirror. [`outcome`] writes the results of the last two.
 
 mod connectors;
 mod link;
 mod mirror;
 mod outcome;
-mod queue;
-mod resources;
 #[cfg(test)]
 mod tests;
 mod workers;
@@ -22,7 +20,6 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::{self, BoxStream, FuturesUnordered};
@@ -34,22 +31,14 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use self::link::Link;
-use self::queue::{Item, Part, Queue};
-use self::resources::{Change, Resources, Source};
 use crate::compact::CompactAny;
 use crate::context::Context;
 use crate::error::Error;
-use crate::metrics::Present;
 use crate::observe;
 use crate::owner::{Reference, reference};
-use crate::watched::Watched;
-
-/// How long running passes may take after a stop signal. A call that hangs must not keep the lease from the next
-/// operator, and any pass can be repeated.
-const STOP_MAX: Duration = Duration::from_secs(5);
-
-/// The caches of objects, by namespace. The key `None` stands for all namespaces.
-pub(crate) type Caches = BTreeMap<Option<String>, Arc<Watched>>;
+use crate::queue::{Item, Part, Queue, STOP_MAX};
+use crate::resources::{self, Change, Resources, Source};
+use crate::watched::Caches;
 
 /// The state of the controller. No borrow is held across an await.
 struct Connect<'a> {
@@ -86,15 +75,12 @@ pub(crate) async fn run(
     mut woken: BoxStream<'static, Reference>,
     stop: impl Future<Output = ()>,
 ) {
-    let kinds = || Kind::WORKERS.into_iter().chain([Kind::KafkaConnector]);
-    let in_namespace = |namespace: &Option<String>| {
-        kinds().map(|kind| Source { kind, namespace: namespace.clone() }).collect::<Vec<_>>()
-    };
-    let sources: Vec<Source> = caches.keys().flat_map(in_namespace).collect();
+    let kinds = [&Kind::WORKERS[..], &[Kind::KafkaConnector]].concat();
+    let sources = resources::sources(&kinds, &caches);
     let watch = |source: &Source| source.clone().watch(context, caches[&source.namespace].failures().clone());
     let mut news = stream::select_all(sources.iter().map(watch));
     let connect = Connect::new(context, caches, &sources);
-    kinds().for_each(|kind| connect.count(kind));
+    resources::count(context, &connect.resources, &kinds);
     let (mut stop, mut passes) = (std::pin::pin!(stop), FuturesUnordered::new());
     loop {
         // Which of two conflicting resources may run is known only once all have been listed.
@@ -128,15 +114,6 @@ impl<'a> Connect<'a> {
             patched: RefCell::default(),
             unremoved: RefCell::default(),
         }
-    }
-
-    /// Registers the resources of a kind with the metrics.
-    fn count(&self, kind: Kind) {
-        let resources = Arc::clone(&self.resources);
-        self.context.metrics.count(kind, move || {
-            let resources = resources.lock().unwrap_or_else(PoisonError::into_inner);
-            resources.of_kind(kind).map(|(_, resource)| Present::of(&resource.0)).collect()
-        });
     }
 
     fn on_change(&self, Change { id, versions }: &Change) {

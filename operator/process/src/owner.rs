@@ -69,5 +69,5 @@ pub(crate) fn reference(kind: Kind, namespace: &str, name: &str) -> Reference {
 /// Returns the kind of resource that an object was created for, given its label `strimzi.io/kind`. The label
 /// `strimzi.io/cluster` is not enough, because a Kafka and a KafkaConnect may have the same name.
 pub(crate) fn kind_of(label: Option<&str>) -> Kind {
-    label.and_then(Kind::from_name).filter(|kind| Kind::WORKERS.contains(kind)).unwrap_or(Kind::Kafka)
+    label.and_then(Kind::from_name).filter(|kind| kind.runs_clients()).unwrap_or(Kind::Kafka)
 }

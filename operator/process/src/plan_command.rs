@@ -9,7 +9,8 @@ use anyhow::{Context, Result, bail};
 use ottla_connect_plan::model::Connector;
 use ottla_connect_plan::{Inputs, plan_workers, validate};
 use ottla_crds::manifest::{DEFAULT_NAMESPACE, documents};
-use ottla_crds::{Kafka, KafkaConnector, KafkaNodePool, Kind, WorkerResource};
+use ottla_crds::{Kafka, KafkaConnector, KafkaNodePool, Kind, ServerResource, WorkerResource};
+use ottla_http_plan::{kafka_of, plan_servers};
 use ottla_pki::PrivateKey;
 use ottla_plan::platform::Platform;
 use ottla_plan::question::ROUNDS_MAX;
@@ -26,11 +27,12 @@ struct Documents {
     pools: Vec<KafkaNodePool>,
     workers: Vec<WorkerResource>,
     connectors: Vec<KafkaConnector>,
+    servers: Vec<ServerResource>,
     /// Kubernetes objects, which answer the questions of plans.
     objects: Vec<Object>,
 }
 
-/// Prints the plan of every cluster of brokers or workers in the files, and the configuration of every connector. The
+/// Prints the plan of every cluster of brokers, workers or servers in the files, and the configuration of every connector. The
 /// exit code is a failure if any could not be planned.
 ///
 /// # Errors
@@ -42,7 +44,7 @@ pub(crate) fn print(files: &[PathBuf], settings: &Settings) -> Result<ExitCode> 
     }
     let plans = documents.plans(settings)?;
     if plans.is_empty() {
-        bail!("there is no Kafka resource in {files:?}, and none of Connect or MirrorMaker");
+        bail!("there is no Kafka resource in {files:?}, and none of Connect, MirrorMaker, a bridge or a registry");
     }
     let mut output = std::io::stdout().lock();
     plans.iter().try_for_each(|plan| output.write_all(plan.text.as_bytes())).context("write the plan")?;
@@ -67,6 +69,7 @@ impl Documents {
                 Some(Kind::KafkaNodePool) => self.pools.push(serde_json::from_value(document)?),
                 Some(Kind::KafkaConnector) => self.connectors.push(serde_json::from_value(document)?),
                 Some(kind) if Kind::WORKERS.contains(&kind) => self.workers.push(serde_json::from_value(document)?),
+                Some(kind) if Kind::SERVERS.contains(&kind) => self.servers.push(serde_json::from_value(document)?),
                 // Topics and users are not part of a plan.
                 _ => self.objects.extend(Object::observed(document)),
             }
@@ -91,6 +94,17 @@ impl Documents {
             let (workers, _) = validate::workers(resource, &others, &Platform::default(), settings);
             printed.text.extend(workers.iter().flat_map(|workers| &workers.connectors).map(configuration));
             plans.push(printed);
+        }
+        for resource in &self.servers {
+            let is_named =
+                |kafka: &&Kafka| kafka.namespace() == resource.namespace() && Some(kafka.name()) == kafka_of(resource);
+            let (kafka, password) = (self.kafkas.iter().find(is_named), ottla_pki::random_password);
+            let plan = |world: &World| {
+                plan_servers(&ottla_http_plan::Inputs { resource, kafka, world, settings, now: now(), password }).plan
+            };
+            let printed = self.plan(resource.into(), &plan)?;
+            // A registry that waits for its Kafka has no objects yet.
+            plans.push(Printed { is_accepted: !printed.text.contains("#   Stalled=True"), ..printed });
         }
         for resource in &self.connectors {
             let (connector, findings) = validate::connector(resource);

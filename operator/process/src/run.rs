@@ -19,7 +19,7 @@ use crate::leader::Candidate;
 use crate::metrics::Metrics;
 use crate::owner::Reference;
 use crate::settings::{Scope, Settings};
-use crate::{balancer, binding, connect, discovery, kafka, topic, user, wake};
+use crate::{balancer, binding, connect, discovery, kafka, servers, topic, user, wake};
 
 /// The read timeout for requests to the API server, which detects dead connections.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -106,10 +106,11 @@ async fn work(context: Context, stopped: &watch::Receiver<bool>) {
     let context = Arc::new(context);
     balancer::register(&context);
     let (wake_workers, woken_workers) = mpsc::unbounded();
+    let (wake_servers, woken_servers) = mpsc::unbounded();
     let (mut each, mut caches) = (Vec::new(), BTreeMap::new());
     for namespace in namespaces {
         let (watched, owners) = wake::objects(&context, namespace.as_deref());
-        let (watched, woken) = (Arc::new(watched), divert_workers(owners, wake_workers.clone()));
+        let (watched, woken) = (Arc::new(watched), divert(owners, wake_workers.clone(), wake_servers.clone()));
         caches.insert(namespace.clone(), Arc::clone(&watched));
         let clusters = kafka::run(Arc::clone(&context), namespace.clone(), watched, woken, stop_signal(stopped));
         let topics = topic::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
@@ -119,20 +120,23 @@ async fn work(context: Context, stopped: &watch::Receiver<bool>) {
         each.push(future::join5(clusters, topics, users, bindings, balancers));
     }
     // Workers of different namespaces can conflict, so one controller serves them all.
-    let workers = connect::run(&context, caches, woken_workers.boxed(), stop_signal(stopped));
-    future::join(future::join_all(each), Box::pin(workers)).await;
+    let workers = connect::run(&context, caches.clone(), woken_workers.boxed(), stop_signal(stopped));
+    let servers = servers::run(&context, caches, woken_servers.boxed(), stop_signal(stopped));
+    future::join3(future::join_all(each), Box::pin(workers), Box::pin(servers)).await;
 }
 
-/// Keeps the Kafka resources in a stream, and sends all others to the controller of workers. That controller never
-/// blocks, so the channel holds at most the events of one turn of the runtime.
-fn divert_workers(
+/// Keeps the Kafka resources in a stream, and sends all others to the controller of workers or of servers. These
+/// never block, so a channel holds at most the events of one turn of the runtime.
+fn divert(
     owners: BoxStream<'static, Reference>,
     workers: mpsc::UnboundedSender<Reference>,
+    servers: mpsc::UnboundedSender<Reference>,
 ) -> BoxStream<'static, Reference> {
     let is_kept = move |owner: &Reference| {
         if owner.kind != Kind::Kafka {
+            let controller = if Kind::SERVERS.contains(&owner.kind) { &servers } else { &workers };
             // Sending fails only after the controller has stopped.
-            let _ = workers.unbounded_send(owner.clone());
+            let _ = controller.unbounded_send(owner.clone());
         }
         future::ready(owner.kind == Kind::Kafka)
     };

@@ -37,6 +37,9 @@ const UNREAD_MAX: Duration = Duration::from_secs(600);
 /// the permission to watch them exposes all of them.
 const SECRET_TTL_MAX: Duration = Duration::from_secs(100);
 
+/// The caches of objects, by namespace. The key `None` stands for all namespaces.
+pub(crate) type Caches = BTreeMap<Option<String>, Arc<Watched>>;
+
 /// The cached clusters of one namespace, or of all.
 pub(crate) struct Watched {
     pub(crate) pools: Store<CompactPool>,
@@ -123,9 +126,9 @@ impl Watched {
             if !plan.actions.is_empty() {
                 pass.secrets = None;
             } else if pass.secrets.is_none() {
-                // A Job may finish at any moment, and a route without a host may get one.
+                // These statuses may change at any moment, and a route without a host may get one.
                 let is_lasting = |key: &ObjectKey, body: &Value| match key.kind {
-                    ObjectKind::Job => false,
+                    ObjectKind::Job | ObjectKind::Deployment | ObjectKind::KafkaUser => false,
                     ObjectKind::Route => body["status"]["ingress"].is_array(),
                     _ => true,
                 };
@@ -149,6 +152,12 @@ impl Watched {
     fn passes(&self) -> MutexGuard<'_, BTreeMap<Reference, Pass>> {
         self.passes.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Returns the cache for a namespace.
+pub(crate) fn of_namespace<'a>(caches: &'a Caches, namespace: &str) -> &'a Watched {
+    let cache = caches.get(&None).or_else(|| caches.get(&Some(namespace.to_owned())));
+    cache.expect("a resource comes from the watch of a namespace that has a cache")
 }
 
 /// Returns whether a store has received its initial list.

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::{ACCEPT, CONTENT_TYPE};
-use hyper::{Method, Request};
+use hyper::{Method, Request, StatusCode};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
@@ -30,7 +30,7 @@ const WRITE_MAX: Duration = Duration::from_secs(100);
 const RETRY_DELAY_MIN: Duration = Duration::from_millis(200);
 const RETRIES_MAX: u32 = 5;
 /// The largest response. The statuses of 500 failed connectors with their traces fit.
-const RESPONSE_BYTES_MAX: usize = 16 << 20;
+pub(crate) const RESPONSE_BYTES_MAX: usize = 16 << 20;
 /// The most connectors that are deleted at the same time.
 const DELETIONS_MAX: usize = 16;
 
@@ -152,14 +152,7 @@ impl RestApi {
         let (head, body) = self.client.request(request).await.map_err(|error| self.unusable(&error))?.into_parts();
         let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
         let body = body.map_err(|error| self.unusable(&*error))?.to_bytes();
-        let parsed = if body.is_empty() { Ok(Value::Null) } else { serde_json::from_slice(&body) };
-        if head.status.is_success() {
-            return parsed.map_err(|error| self.unusable(&error));
-        }
-        // A proxy in between may respond with a page of HTML.
-        let parsed = parsed.unwrap_or_default();
-        let message = parsed["message"].as_str().or(head.status.canonical_reason()).unwrap_or_default().to_owned();
-        Err(RestError::Refused { status: head.status.as_u16(), message })
+        read_response(&self.url, head.status, &body)
     }
 
     fn parse<T: serde::de::DeserializeOwned>(&self, body: Value) -> Result<T, RestError> {
@@ -175,12 +168,29 @@ impl RestApi {
 
 /// Returns the path of a connector. A name may contain any character, such as the `>` in those of mirrors.
 fn path_of(name: &str) -> String {
-    let mut path = "/connectors/".to_owned();
-    for byte in name.bytes() {
+    format!("/connectors/{}", escaped(name))
+}
+
+/// Escapes a segment of a path.
+pub(crate) fn escaped(segment: &str) -> String {
+    let mut text = String::new();
+    for byte in segment.bytes() {
         match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            true => path.push(char::from(byte)),
-            false => write!(path, "%{byte:02X}").expect("a string accepts any text"),
+            true => text.push(char::from(byte)),
+            false => write!(text, "%{byte:02X}").expect("a string accepts any text"),
         }
     }
-    path
+    text
+}
+
+/// Returns the JSON of a successful response, or the message of an error. A registry's errors have the same form.
+pub(crate) fn read_response(url: &str, status: StatusCode, body: &[u8]) -> Result<Value, RestError> {
+    let parsed = if body.is_empty() { Ok(Value::Null) } else { serde_json::from_slice(body) };
+    if status.is_success() {
+        return parsed.map_err(|error| RestError::Unanswered(format!("no usable response from {url}: {error}")));
+    }
+    // A proxy in between may respond with a page of HTML.
+    let parsed = parsed.unwrap_or_default();
+    let message = parsed["message"].as_str().or(status.canonical_reason()).unwrap_or_default().to_owned();
+    Err(RestError::Refused { status: status.as_u16(), message })
 }

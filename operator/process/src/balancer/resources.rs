@@ -97,7 +97,7 @@ async fn report_unserved(context: &Context, cache: &Store<CompactAny>, changed: 
     loop {
         let (mut delay, mut existing) = (context.settings.full_interval, BTreeMap::new());
         for resource in cache.state() {
-            let resource: ottla_crds::KafkaRebalance = resource.typed();
+            let resource: KafkaRebalance = resource.typed();
             let key = (resource.namespace().to_owned(), resource.label(names::CLUSTER).unwrap_or_default().to_owned());
             let has_work =
                 ottla_balancing::awaits_release(&resource) || ottla_balancing::unserved(&resource, now()).is_some();

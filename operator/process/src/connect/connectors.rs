@@ -16,11 +16,11 @@ use ottla_plan::names;
 
 use super::Connect;
 use super::link::{Link, Service};
-use super::queue::Part;
 use crate::compact::CompactAny;
 use crate::context::now;
 use crate::error::{Attempt, Error};
 use crate::owner::{Owner, Reference, reference};
+use crate::queue::Part;
 use crate::{kubernetes, observe, report};
 
 /// The kinds that a KafkaConnector may name.

@@ -10,10 +10,10 @@ use ottla_crds::WorkerResource;
 use serde_json::Value;
 
 use super::Connect;
-use super::queue::Part;
 use crate::context::now;
 use crate::error::Error;
 use crate::owner::Reference;
+use crate::queue::Part;
 use crate::report;
 
 /// The status of a mirror's connectors.

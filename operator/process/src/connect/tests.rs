@@ -8,9 +8,9 @@ use ottla_crds::WorkerResource;
 use serde_json::json;
 
 use super::link::Service;
-use super::resources::News;
 use super::*;
 use crate::fake_api::{NAMESPACE, Server};
+use crate::resources::News;
 
 fn cluster() -> Reference {
     reference(Kind::KafkaConnect, NAMESPACE, "c")

@@ -13,14 +13,14 @@ use ottla_plan::question::ROUNDS_MAX;
 use serde_json::Value;
 
 use super::link::Link;
-use super::queue::Part;
 use super::{Connect, mirror};
 use crate::apply::apply;
 use crate::compact::CompactAny;
 use crate::context::now;
 use crate::error::Error;
 use crate::owner::{Owner, Reference};
-use crate::watched::Watched;
+use crate::queue::Part;
+use crate::watched::{self, Watched};
 use crate::{kafka, observe, report};
 
 /// A plan with its inputs.
@@ -151,7 +151,6 @@ impl Connect<'_> {
     }
 
     fn watched(&self, id: &Reference) -> &Watched {
-        let cache = self.caches.get(&None).or_else(|| self.caches.get(&Some(id.namespace.clone())));
-        cache.expect("a resource comes from the watch of a namespace that has a cache")
+        watched::of_namespace(&self.caches, &id.namespace)
     }
 }

@@ -1,9 +1,10 @@
-//! The work queue of [`crate::connect`]: which pass runs next.
+//! The work queue of [`crate::connect`] and of [`crate::servers`]: which pass runs next.
 //!
 //! An item is queued at most once and never runs twice at the same time, so the queue is bounded by the number of
 //! resources and connectors. Time is an argument.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use tokio::time::Instant;
 
@@ -14,21 +15,25 @@ use crate::owner::Reference;
 /// to delay another. Each holds a connection and one of the 200 request threads of a worker.
 const CONNECTORS_MAX: usize = 64;
 
+/// How long running passes may take after a stop signal. A call that hangs must not keep the lease from the next
+/// operator, and any pass can be repeated.
+pub(crate) const STOP_MAX: Duration = Duration::from_secs(5);
+
 /// One unit of work.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Item {
-    /// The resource of the workers. For a connector, the KafkaConnect that its label names, which need not exist.
-    pub(super) cluster: Reference,
+pub(crate) struct Item {
+    /// The resource of the workers or servers. For a connector, the KafkaConnect that its label names, which need not exist.
+    pub(crate) cluster: Reference,
     /// The part to reconcile.
-    pub(super) part: Part,
+    pub(crate) part: Part,
 }
 
-/// A part of a cluster of workers that is reconciled independently.
+/// A part of a cluster of workers or servers that is reconciled independently.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Part {
+pub(crate) enum Part {
     /// The Kubernetes objects and the status. It never calls a worker.
     Workers,
-    /// The lists of plugins and connectors of a KafkaConnect, or all connectors of a mirror.
+    /// The lists of plugins and connectors of a KafkaConnect, all connectors of a mirror, or all Schemas of a registry.
     Api,
     /// One connector of a KafkaConnect.
     Connector(String),
@@ -47,7 +52,7 @@ impl Item {
 
 /// The items that wait or run.
 #[derive(Default)]
-pub(super) struct Queue {
+pub(crate) struct Queue {
     due: BTreeMap<Item, Instant>,
     /// The entries of `due`, ordered by time.
     order: BTreeSet<(Instant, Item)>,
@@ -59,7 +64,7 @@ pub(super) struct Queue {
 
 impl Queue {
     /// Queues an item, unless it is due earlier. An item that is running will run again.
-    pub(super) fn schedule(&mut self, item: Item, at: Instant) {
+    pub(crate) fn schedule(&mut self, item: Item, at: Instant) {
         if let Some(&old) = self.due.get(&item) {
             if old <= at {
                 return;
@@ -71,12 +76,12 @@ impl Queue {
     }
 
     /// Returns when the next item can start, if any can before a running one finishes.
-    pub(super) fn next(&self) -> Option<Instant> {
+    pub(crate) fn next(&self) -> Option<Instant> {
         self.first().map(|(at, _)| *at)
     }
 
     /// Starts the item that has been due longest, among those that can start.
-    pub(super) fn start(&mut self, now: Instant) -> Option<Item> {
+    pub(crate) fn start(&mut self, now: Instant) -> Option<Item> {
         let entry = self.first().filter(|(at, _)| *at <= now)?.clone();
         self.order.remove(&entry);
         let (_, item) = entry;
@@ -91,7 +96,7 @@ impl Queue {
     }
 
     /// Records that an item has finished, and when it is due again.
-    pub(super) fn finish(&mut self, item: Item, again_at: Option<Instant>) {
+    pub(crate) fn finish(&mut self, item: Item, again_at: Option<Instant>) {
         assert!(self.running.remove(&item), "only a running item can finish");
         match (&item.part, self.running_connectors.get_mut(&item.cluster)) {
             (Part::Workers, _) => self.running_workers -= 1,

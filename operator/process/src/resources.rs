@@ -1,9 +1,9 @@
-//! The watches of the five kinds of Connect and MirrorMaker, and their cache.
+//! The watches of the kinds that run Kafka clients and of the resources that belong to them, and their cache.
 //!
 //! Each kind is optional: its watch starts once its definition is installed and the operator may list it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::channel::mpsc;
 use futures::stream::LocalBoxStream;
@@ -14,8 +14,9 @@ use ottla_crds::Kind;
 
 use crate::compact::CompactAny;
 use crate::context::Context;
+use crate::metrics::Present;
 use crate::owner::{Reference, reference};
-use crate::watched::Failures;
+use crate::watched::{Caches, Failures};
 use crate::{discovery, kubernetes, wake};
 
 /// A page is held in memory while it is parsed, and the status of a failed connector has stack traces.
@@ -23,15 +24,15 @@ const RESOURCES_PER_PAGE: u32 = 100;
 
 /// One watch: a kind in one namespace, or in all.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Source {
+pub(crate) struct Source {
     /// The kind.
-    pub(super) kind: Kind,
+    pub(crate) kind: Kind,
     /// The namespace.
-    pub(super) namespace: Option<String>,
+    pub(crate) namespace: Option<String>,
 }
 
 /// A message from a watch.
-pub(super) enum News {
+pub(crate) enum News {
     /// The kind cannot be listed yet.
     Missing,
     /// An event.
@@ -39,16 +40,16 @@ pub(super) enum News {
 }
 
 /// A resource whose desired state has changed, with its versions before and after.
-pub(super) struct Change {
+pub(crate) struct Change {
     /// The resource.
-    pub(super) id: Reference,
+    pub(crate) id: Reference,
     /// The versions that exist.
-    pub(super) versions: Vec<Arc<CompactAny>>,
+    pub(crate) versions: Vec<Arc<CompactAny>>,
 }
 
 /// The cached resources.
 #[derive(Default)]
-pub(super) struct Resources {
+pub(crate) struct Resources {
     all: BTreeMap<Reference, Arc<CompactAny>>,
     /// The resources that each running list has not delivered so far.
     unlisted: BTreeMap<Source, BTreeSet<Reference>>,
@@ -58,11 +59,30 @@ pub(super) struct Resources {
     filled: BTreeSet<Source>,
 }
 
+/// Returns the watches for these kinds in every namespace that has a cache.
+pub(crate) fn sources(kinds: &[Kind], caches: &Caches) -> Vec<Source> {
+    let in_namespace = |namespace: &Option<String>| {
+        kinds.iter().map(|&kind| Source { kind, namespace: namespace.clone() }).collect::<Vec<_>>()
+    };
+    caches.keys().flat_map(in_namespace).collect()
+}
+
+/// Registers the resources of these kinds with the metrics.
+pub(crate) fn count(context: &Context, resources: &Arc<Mutex<Resources>>, kinds: &[Kind]) {
+    for &kind in kinds {
+        let resources = Arc::clone(resources);
+        context.metrics.count(kind, move || {
+            let resources = resources.lock().unwrap_or_else(PoisonError::into_inner);
+            resources.of_kind(kind).map(|(_, resource)| Present::of(&resource.0)).collect()
+        });
+    }
+}
+
 impl Source {
     /// Starts the watch.
-    pub(super) fn watch(self, context: &Context, failures: Failures) -> LocalBoxStream<'_, (Source, News)> {
-        // A KafkaConnector belongs to the operator of its KafkaConnect, whatever its own labels are.
-        let label_selector = context.settings.selector.clone().filter(|_| self.kind != Kind::KafkaConnector);
+    pub(crate) fn watch(self, context: &Context, failures: Failures) -> LocalBoxStream<'_, (Source, News)> {
+        // A KafkaConnector belongs to the operator of its KafkaConnect, and a Schema to that of its registry.
+        let label_selector = context.settings.selector.clone().filter(|_| self.kind.runs_clients());
         let config = Config { label_selector, ..Config::default() }.page_size(RESOURCES_PER_PAGE);
         let api = kubernetes::of_kind(&context.watch_client, self.namespace.as_deref(), self.kind);
         let events = wake::log_errors(watcher(api, config).default_backoff().inspect_err(move |_| failures.note()));
@@ -83,13 +103,13 @@ impl Source {
 
 impl Resources {
     /// Creates an empty cache that these watches will fill.
-    pub(super) fn new(sources: &[Source]) -> Resources {
+    pub(crate) fn new(sources: &[Source]) -> Resources {
         Resources { starting: sources.iter().cloned().collect(), ..Resources::default() }
     }
 
     /// Updates the cache. A change of only the status is not returned: the operator wrote it, and an error message that
     /// differs each time would otherwise trigger passes without end.
-    pub(super) fn on_news(&mut self, source: &Source, news: News) -> Vec<Change> {
+    pub(crate) fn on_news(&mut self, source: &Source, news: News) -> Vec<Change> {
         let News::Event(event) = news else {
             self.starting.remove(source);
             return Vec::new();
@@ -116,22 +136,22 @@ impl Resources {
     }
 
     /// Returns whether every watch has delivered its first list or found its kind missing.
-    pub(super) fn has_started(&self) -> bool {
+    pub(crate) fn has_started(&self) -> bool {
         self.starting.is_empty()
     }
 
     /// Returns whether a complete list has shown that a resource does not exist.
-    pub(super) fn lacks(&self, id: &Reference) -> bool {
+    pub(crate) fn lacks(&self, id: &Reference) -> bool {
         !self.all.contains_key(id) && self.filled.iter().any(|source| source.covers(id))
     }
 
     /// Returns a resource.
-    pub(super) fn get(&self, id: &Reference) -> Option<Arc<CompactAny>> {
+    pub(crate) fn get(&self, id: &Reference) -> Option<Arc<CompactAny>> {
         self.all.get(id).cloned()
     }
 
     /// Iterates over the resources of a kind.
-    pub(super) fn of_kind(&self, kind: Kind) -> impl Iterator<Item = (&Reference, &CompactAny)> {
+    pub(crate) fn of_kind(&self, kind: Kind) -> impl Iterator<Item = (&Reference, &CompactAny)> {
         let later = self.all.range(reference(kind, "", "")..);
         later.take_while(move |(id, _)| id.kind == kind).map(|(id, resource)| (id, &**resource))
     }

@@ -1,0 +1,121 @@
+//! Registers the Schemas of one registry through its API. `ottla_http_plan::schema` decides each call.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
+use hyper::{Method, Request};
+use ottla_crds::SchemaResource;
+use ottla_http::{Origin, Peers};
+use ottla_http_plan::RegistryApi;
+use ottla_http_plan::schema::{Call, Pass, REFUSED, REGISTRY_NOT_READY};
+use ottla_plan::World;
+use ottla_plan::status::condition;
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use crate::connectors::RestError;
+use crate::connectors::rest::{RESPONSE_BYTES_MAX, escaped, read_response};
+
+/// The deadline of a call. Registering waits for the registry's leader and its brokers.
+const CALL_MAX: Duration = Duration::from_secs(15);
+/// The most rounds over refused Schemas. Each resolves one more level of references, and the next pass goes on.
+const ROUNDS_MAX: usize = 10;
+
+/// A client of one registry.
+struct Registry<'a> {
+    api: &'a RegistryApi,
+    origin: Origin,
+    client: Peers,
+}
+
+/// Reconciles Schemas in the order given, and returns their statuses. `api` is `None` while the registry is not ready.
+/// `world` has the ConfigMaps that the Schemas name.
+pub async fn reconcile(
+    api: Option<&RegistryApi>,
+    resources: &[&SchemaResource],
+    world: &World,
+    now: fn() -> Timestamp,
+) -> Vec<Value> {
+    let mut registry = api.ok_or_else(|| "it is not ready, and its status says why".to_owned()).and_then(Registry::new);
+    let (mut statuses, mut open) = (vec![Value::Null; resources.len()], Vec::from_iter(0..resources.len()));
+    for _ in 0..ROUNDS_MAX {
+        for &index in &open {
+            statuses[index] = match Pass::start(resources[index], &resources[..index], world, now()) {
+                Ok(pass) => drive(pass, &mut registry, now).await,
+                Err(status) => status,
+            };
+        }
+        // A reference of a refused Schema may have been registered after it.
+        let has_progressed = open.iter().any(|&index| condition(&statuses[index], "Ready").is_some());
+        open.retain(|&index| has_reason(&statuses[index], REFUSED));
+        if open.is_empty() || !has_progressed {
+            break;
+        }
+    }
+    statuses
+}
+
+/// Returns whether a Schema with this status should be tried again soon.
+pub fn is_waiting(status: &Value) -> bool {
+    has_reason(status, REGISTRY_NOT_READY) || has_reason(status, ottla_plan::finding::Reason::MissingResource.name())
+}
+
+fn has_reason(status: &Value, reason: &str) -> bool {
+    condition(status, "NotReady").is_some_and(|unready| unready["reason"] == reason)
+}
+
+/// Makes the calls of one pass. A registry that does not respond is not asked again, so that it costs only one timeout.
+async fn drive(mut pass: Pass<'_>, registry: &mut Result<Registry<'_>, String>, now: fn() -> Timestamp) -> Value {
+    let subject = escaped(&pass.subject);
+    loop {
+        let (method, path, body) = match &pass.call {
+            Call::ReadLevel => (Method::GET, format!("/config/{subject}"), None),
+            Call::SetLevel(level) => (Method::PUT, format!("/config/{subject}"), Some(json!({"compatibility": level}))),
+            Call::RemoveLevel => (Method::DELETE, format!("/config/{subject}"), None),
+            Call::LookUp => (Method::POST, format!("/subjects/{subject}"), Some(pass.body.clone())),
+            Call::Register => (Method::POST, format!("/subjects/{subject}/versions"), Some(pass.body.clone())),
+        };
+        let reply = match &*registry {
+            Ok(registry) => registry.send(method, &path, body.as_ref()).await,
+            Err(why) => Err(RestError::Unanswered(why.clone())),
+        };
+        match &reply {
+            Err(RestError::Unanswered(why)) => *registry = Err(why.clone()),
+            Ok(_) if pass.call == Call::Register => tracing::info!("registered a schema under {}", pass.subject),
+            _ => {}
+        }
+        if let Some(status) = pass.on_reply(reply, now()) {
+            return status;
+        }
+    }
+}
+
+impl<'a> Registry<'a> {
+    fn new(api: &'a RegistryApi) -> Result<Registry<'a>, String> {
+        let origin = Origin::parse(&api.url).ok_or_else(|| format!("{} is not a URL", api.url))?;
+        let client = api.certificate.as_deref().map_or_else(|| Ok(Peers::default()), Peers::pinned);
+        Ok(Registry { api, origin, client: client.map_err(|why| format!("spec.http.tls.certificateAndKey: {why}"))? })
+    }
+
+    async fn send(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, RestError> {
+        let mut request = Request::builder().method(method).uri(path).header(CONTENT_TYPE, "application/json");
+        if let Some(token) = &self.api.token {
+            request = request.header(AUTHORIZATION, format!("Bearer {token}"));
+        }
+        let body = body.map(|body| Bytes::from(body.to_string())).unwrap_or_default();
+        // Only a subject that is too long for a URL gets here.
+        let request =
+            request.body(body).map_err(|error| RestError::Refused { status: 400, message: error.to_string() })?;
+        let unanswered = |why: &dyn std::fmt::Display| RestError::Unanswered(why.to_string());
+        let exchange = async {
+            let response = self.client.send(&self.origin, request, CALL_MAX).await.map_err(|why| unanswered(&why))?;
+            let status = response.status();
+            let body = response.into_body().collect(RESPONSE_BYTES_MAX).await.map_err(|why| unanswered(&why))?;
+            read_response(&self.api.url, status, &body)
+        };
+        let late =
+            |_| Err(unanswered(&format_args!("{} did not respond within {} s", self.origin, CALL_MAX.as_secs())));
+        tokio::time::timeout(CALL_MAX, exchange).await.unwrap_or_else(late)
+    }
+}

@@ -1,0 +1,25 @@
+//! The operator of the HTTP bridge and the schema registry as a function: resources and observed state in, a plan out.
+//! It has no client, clock, thread or randomness. What these servers have in common with Connect workers, such as
+//! credentials, templates and probes, comes from `ottla-connect-plan`.
+//!
+//! Reading order:
+//!
+//! - [`plan`] is the pipeline on one page.
+//! - `validate` builds the `model` from a KafkaBridge or a SchemaRegistry.
+//! - `cluster` connects a registry to the Kafka that its label names.
+//! - `configuration` builds the files that a server reads, `render` the objects, and `status` the report.
+//! - [`schema`] decides the calls that register one Schema.
+
+pub mod plan;
+pub mod schema;
+
+mod cluster;
+mod configuration;
+mod model;
+mod render;
+mod status;
+mod validate;
+
+pub use cluster::kafka_of;
+pub use model::management_port;
+pub use plan::{Inputs, RegistryApi, ServersPlan, plan_servers};

@@ -1,0 +1,122 @@
+//! The validated description of the servers of a bridge or a registry, whatever the API version.
+
+use k8s_openapi::api::core::v1::ResourceRequirements;
+use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use ottla_connect_plan::model::{Connection, Logging, Metrics, Properties, SecretEntry, Templates, TrustedCertificate};
+use ottla_connect_plan::names::Names;
+use ottla_connect_plan::workload::Workload;
+use ottla_crds::Kind;
+use ottla_plan::model::Probes;
+use ottla_plan::names::Keys;
+
+/// The name of the management port.
+pub(crate) const MANAGEMENT_PORT_NAME: &str = "rest-api-mgmt";
+
+/// The servers of one resource.
+#[derive(Clone, Debug)]
+pub(crate) struct Servers {
+    /// One of [`Kind::SERVERS`].
+    pub(crate) kind: Kind,
+    pub(crate) name: String,
+    pub(crate) namespace: String,
+    pub(crate) owner: OwnerReference,
+    pub(crate) inherited_labels: Keys,
+    pub(crate) replicas: i32,
+    /// The user's own image.
+    pub(crate) image: Option<String>,
+    pub(crate) role: Role,
+    pub(crate) resources: Option<ResourceRequirements>,
+    pub(crate) probes: Probes,
+    pub(crate) logging: Logging,
+    pub(crate) down_max: i32,
+    pub(crate) templates: Templates,
+}
+
+/// The parts that a bridge and a registry read from different fields.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Role {
+    pub(crate) connection: Connection,
+    /// The cluster from which `connection` has yet to be completed.
+    pub(crate) attachment: Option<Attachment>,
+    /// The port of the API.
+    pub(crate) port: u16,
+    pub(crate) https: Option<Https>,
+    /// Whether callers must log in.
+    pub(crate) has_login: bool,
+    /// Who may connect, if not everybody.
+    pub(crate) callers: Option<Vec<NetworkPolicyPeer>>,
+    /// The program's settings, except for addresses, files and the connection to the brokers.
+    pub(crate) properties: Properties,
+    /// How metrics are named, unless they have their default names.
+    pub(crate) metrics: Option<Metrics>,
+}
+
+/// The certificates of an API that is served over TLS.
+#[derive(Clone, Debug)]
+pub(crate) struct Https {
+    pub(crate) certificate: SecretEntry,
+    pub(crate) key: SecretEntry,
+    /// The CAs of callers' certificates.
+    pub(crate) trusted: Vec<TrustedCertificate>,
+}
+
+/// What a registry needs from the Kafka that its label names.
+#[derive(Clone, Debug)]
+pub(crate) struct Attachment {
+    /// The name of the Kafka resource.
+    pub(crate) kafka: String,
+    /// The listener that the user has chosen.
+    pub(crate) listener: Option<String>,
+    /// The type of `spec.authentication`. Without it, the operator creates a user.
+    pub(crate) authentication: Option<String>,
+    /// The type of `spec.http.authentication`.
+    pub(crate) login: Option<String>,
+    pub(crate) topic: String,
+    pub(crate) group: String,
+}
+
+/// Returns the port for health and metrics in a pod of this kind. The bridge's is Strimzi's.
+pub const fn management_port(kind: Kind) -> u16 {
+    if matches!(kind, Kind::KafkaBridge) { 8081 } else { 8082 }
+}
+
+impl Servers {
+    pub(crate) fn is_bridge(&self) -> bool {
+        self.kind == Kind::KafkaBridge
+    }
+
+    pub(crate) fn names(&self) -> Names<'_> {
+        Names { kind: self.kind, resource: &self.name }
+    }
+
+    /// Returns the name of the Service of the API.
+    pub(crate) fn service(&self) -> String {
+        let component = self.names().component();
+        if self.is_bridge() { format!("{component}-service") } else { component }
+    }
+
+    /// Returns the name of the headless Service through which the servers of a bridge find each other.
+    pub(crate) fn peers_service(&self) -> String {
+        format!("{}-peers", self.names().component())
+    }
+
+    pub(crate) fn scheme(&self) -> &'static str {
+        if self.role.https.is_some() { "https" } else { "http" }
+    }
+
+    pub(crate) fn workload(&self) -> Workload<'_> {
+        Workload {
+            names: self.names(),
+            namespace: &self.namespace,
+            owner: &self.owner,
+            inherited_labels: &self.inherited_labels,
+            replicas: self.replicas,
+            down_max: self.down_max,
+            resources: self.resources.as_ref(),
+            probes: &self.probes,
+            rack: None,
+            templates: &self.templates,
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! The pipeline from a KafkaBridge or a SchemaRegistry, and the observed world, to a [`ServersPlan`]: validate, connect to
+//! the cluster, read the references, render, inspect, compare, report.
+//!
+//! On Kubernetes a Deployment replaces outdated pods. On a machine the plan restarts them one at a time.
+
+use ottla_connect_plan::references::{self, References};
+use ottla_connect_plan::trouble::{self, Trouble};
+use ottla_connect_plan::validate::WORKERS;
+use ottla_connect_plan::{WantedWorker, inspect, roll};
+use ottla_crds::{Kafka, ServerResource};
+use ottla_pki::CryptoError;
+use ottla_plan::finding::{Findings, Reason};
+use ottla_plan::question::Inquiry;
+use ottla_plan::roll::why_not_ready;
+use ottla_plan::status::with_failures;
+use ottla_plan::{Action, Object, ObjectKind, Plan, Progress, Settings, Wait, World, difference, names, world};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use crate::configuration::{self, CERTIFICATE_FILE, TOKEN_FILE};
+use crate::model::Servers;
+use crate::status::{self, Report};
+use crate::{cluster, render, validate};
+
+/// The interval between plans while something is awaited that no watch reports: a Kafka, a KafkaUser, a Secret or a
+/// condition of the Deployment.
+const POLL_MS: i64 = 3000;
+
+/// The inputs of [`plan_servers`].
+#[derive(Clone, Copy)]
+pub struct Inputs<'a> {
+    /// The resource.
+    pub resource: &'a ServerResource,
+    /// The Kafka that [`crate::kafka_of`] names, if it exists.
+    pub kafka: Option<&'a Kafka>,
+    /// The observed objects of the resource's namespace, and the answers to questions.
+    pub world: &'a World,
+    /// The operator's settings.
+    pub settings: &'a Settings,
+    /// The current time.
+    pub now: Timestamp,
+    /// Generates the operator's token for a registry.
+    pub password: fn() -> Result<String, CryptoError>,
+}
+
+/// The plan for one resource.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ServersPlan {
+    /// The questions, objects, actions, waits and notes, when to plan again, and the status.
+    pub plan: Plan,
+    /// The servers that should run as local processes. `None` on Kubernetes, and if they must be left as they are.
+    pub processes: Option<Vec<WantedWorker>>,
+    /// The API of a registry that has a ready server, and is neither paused nor refused.
+    pub api: Option<RegistryApi>,
+}
+
+/// How the operator reaches a registry. Its `Debug` output hides the token.
+#[derive(Clone, PartialEq, Eq)]
+pub struct RegistryApi {
+    /// The address.
+    pub url: String,
+    /// The bearer token, if callers must log in.
+    pub token: Option<String>,
+    /// The servers' certificate chain in PEM form, if they use TLS. It need not name the Service.
+    pub certificate: Option<Vec<u8>>,
+}
+
+/// Plans for one KafkaBridge or SchemaRegistry.
+///
+/// A plan with questions has no actions: answer them with [`World::learn`] and plan again.
+pub fn plan_servers(inputs: &Inputs<'_>) -> ServersPlan {
+    let inquiry = Inquiry::new(inputs.world);
+    let mut planned = plan(inputs, &inquiry);
+    planned.plan.questions = inquiry.questions();
+    if !planned.plan.questions.is_empty() {
+        (planned.plan.actions, planned.processes, planned.api) = (Vec::new(), None, None);
+    }
+    planned
+}
+
+impl ServersPlan {
+    /// Updates the status with the outcome of the actions.
+    pub fn conclude(&mut self, resource: &ServerResource, progress: &Progress, now: Timestamp) {
+        let status = &mut self.plan.status;
+        *status = with_failures(status, &resource.status, &progress.failures, now);
+        let is_rest_done = self.plan.actions.len() <= progress.missing() && self.plan.waits.is_empty();
+        let is_refused = progress.failures.iter().any(|failure| failure.reason.is_some());
+        if is_refused && (is_rest_done || ottla_plan::status::condition(status, "NotReady").is_some()) {
+            status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
+        }
+    }
+}
+
+impl core::fmt::Debug for RegistryApi {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("RegistryApi").field("url", &self.url).finish_non_exhaustive()
+    }
+}
+
+fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> ServersPlan {
+    let Inputs { resource, world, now, .. } = *inputs;
+    if resource.annotation(names::PAUSE) == Some("true") {
+        let status = ottla_connect_plan::status::paused(resource, now);
+        return ServersPlan { plan: Plan { status, ..Plan::default() }, ..ServersPlan::default() };
+    }
+    let (mut servers, mut findings) = validate::servers(resource, &world.platform, inputs.settings);
+    let decided = servers.as_mut().map(|servers| decide(inputs, servers, inquiry, &mut findings));
+    // After a refusal, the running servers are left as they are.
+    let (mut planned, obstacle) = decided.filter(|_| findings.refusals.is_empty()).unwrap_or_default();
+    let servers = servers.as_ref().filter(|_| findings.refusals.is_empty());
+    let plan = &mut planned.plan;
+    plan.notes = findings.notes.iter().map(|note| note.message.clone()).collect();
+    let is_unwatched = |reason| [Reason::MissingResource, Reason::ForeignObject].contains(&reason);
+    let is_polled =
+        obstacle.is_some() || !plan.waits.is_empty() || findings.refusals.iter().any(|one| is_unwatched(one.reason));
+    plan.again_at = is_polled.then_some(Timestamp(now.0 + POLL_MS));
+    plan.status = status::of_servers(&Report { resource, servers, findings: &findings, plan, obstacle, world, now });
+    planned
+}
+
+/// Builds the plan, except for the status. Also returns any problem that keeps the servers from being current.
+fn decide(
+    inputs: &Inputs<'_>,
+    servers: &mut Servers,
+    inquiry: &Inquiry<'_>,
+    findings: &mut Findings,
+) -> (ServersPlan, Option<Trouble>) {
+    let Inputs { world, settings, .. } = *inputs;
+    let attached = cluster::attach(servers, inputs.kafka, inquiry, findings);
+    let (servers, mut objects) = (&*servers, Vec::from_iter(attached.user));
+    if attached.awaited.is_some() || !findings.refusals.is_empty() {
+        inspect::check(&servers.workload(), &objects, None, inquiry, findings);
+        let plan = Plan { actions: difference::changes(&objects, world).actions, objects, ..Plan::default() };
+        return (
+            ServersPlan { plan, ..ServersPlan::default() },
+            attached.awaited.map(|why| trouble::passing(status::CREATING, why)),
+        );
+    }
+    if let Some(machine) = world.platform.machine() {
+        inquiry.need_ports(render::missing_ports(servers, machine));
+    }
+    let token = token(inputs, servers, inquiry, findings);
+    let mut references = References::new(inquiry);
+    let configuration = configuration::build(servers, token.as_deref(), &world.platform, &mut references, findings);
+    references.report(findings);
+    let template = render::pod_template(servers, &configuration, settings);
+    objects.extend(render::objects(servers, &configuration, &template, settings));
+    inspect::check(&servers.workload(), &objects, None, inquiry, findings);
+
+    let difference::Changes { mut actions, mut waits } = difference::changes(&objects, world);
+    if world.platform.machine().is_some() {
+        let (restart, awaited) = roll::decide_restart(&servers.workload(), &template, actions.is_empty(), world);
+        actions.extend(restart);
+        waits.extend(awaited);
+    } else {
+        waits.extend(rollout(servers, &template, world));
+    }
+    // Outdated pods may still need what the current ones do not.
+    if actions.is_empty() && waits.is_empty() {
+        actions = prune(servers, &objects, inquiry);
+    }
+    let is_served =
+        !servers.is_bridge() && roll::pods(servers.names(), world).into_iter().any(|(_, pod)| roll::is_up(pod));
+    let certificate = configuration.credentials.get(CERTIFICATE_FILE).cloned();
+    let planned = ServersPlan {
+        processes: render::processes(servers, &configuration, &template, &world.platform),
+        api: is_served.then(|| RegistryApi { url: status::url(servers, world), token, certificate }),
+        plan: Plan { objects, actions, waits, ..Plan::default() },
+    };
+    (planned, status::trouble_of_pods(servers, &template, world, inputs.now))
+}
+
+/// Returns the operator's token, if the servers are a registry with a login. It is generated once.
+fn token(inputs: &Inputs<'_>, servers: &Servers, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Option<String> {
+    if servers.is_bridge() || !servers.role.has_login {
+        return None;
+    }
+    let stored = references::stored(servers.names().credentials(), inquiry).remove(TOKEN_FILE);
+    let stored = stored.and_then(|bytes| String::from_utf8(bytes).ok()).filter(|token| !token.is_empty());
+    let refuse = |error| {
+        let message = format!("spec.http.authentication: no token for the operator could be generated: {error}");
+        findings.refuse_as(WORKERS, Reason::MissingResource, message);
+    };
+    stored.map_or_else(inputs.password, Ok).map_err(refuse).ok()
+}
+
+/// Returns what the Deployment has yet to do. Pods are watched and Deployments are not, so this looks only at pods.
+fn rollout(servers: &Servers, template: &Value, world: &World) -> Vec<Wait> {
+    let revision = world::annotation(template, names::REVISION);
+    let mut pods = roll::pods(servers.names(), world);
+    // Evicted pods stay until the garbage collector needs their space.
+    pods.retain(|(_, pod)| !world::is_terminating(pod) && !status::has_ended(pod));
+    let (current, outdated): (Vec<_>, Vec<_>) =
+        pods.into_iter().partition(|(_, pod)| world::annotation(pod, names::REVISION) == revision);
+    let unready = current.iter().filter(|(_, pod)| !world::is_ready(pod));
+    let mut waits: Vec<Wait> =
+        unready.map(|(name, pod)| Wait::PodReady((*name).to_owned(), why_not_ready(pod))).collect();
+    let any = format!("{}-*", servers.names().component());
+    match current.len().cmp(&usize::try_from(servers.replicas).unwrap_or(0)) {
+        std::cmp::Ordering::Less => waits.push(Wait::PodCreated(any)),
+        std::cmp::Ordering::Equal => {}
+        std::cmp::Ordering::Greater => waits.push(Wait::PodGone(any)),
+    }
+    waits.extend(outdated.into_iter().map(|(name, _)| Wait::PodGone(name.to_owned())));
+    waits
+}
+
+fn prune(servers: &Servers, objects: &[Object], inquiry: &Inquiry<'_>) -> Vec<Action> {
+    let component = servers.names().component();
+    if !servers.is_bridge() {
+        // KafkaUsers are not listed, so one that is no longer wanted has to be asked for.
+        inquiry.object(&ObjectKind::KafkaUser.named(&component));
+    }
+    let is_ours = |body: &Value| {
+        world::label(body, names::NAME) == Some(&component) && world::is_owned_by(body, &servers.owner.uid)
+    };
+    difference::prune(objects, is_ours, inquiry.world)
+}

@@ -1,0 +1,210 @@
+//! Renders the objects of a bridge or a registry and, without Kubernetes, its processes. Those of a bridge have Strimzi's
+//! names, labels and ports.
+//!
+//! The result is complete: any other object of the resource is pruned, except for the KafkaUser of `cluster`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use k8s_openapi::ByteString;
+use k8s_openapi::api::apps::v1::{Deployment, DeploymentSpec, DeploymentStrategy, RollingUpdateDeployment};
+use k8s_openapi::api::core::v1::{Container, Service, ServicePort, ServiceSpec};
+use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicyPeer, NetworkPolicySpec};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use ottla_connect_plan::credentials::LOCAL_DIRECTORY;
+use ottla_connect_plan::model::Runtime;
+use ottla_connect_plan::workload::{Extras, Health, pod_variable};
+use ottla_connect_plan::{WantedWorker, names};
+use ottla_plan::model::Metadata;
+use ottla_plan::names::{self as shared, Keys};
+use ottla_plan::platform::{Machine, Platform, Socket};
+use ottla_plan::{Object, ObjectKind, Settings, fingerprint, parts};
+use serde_json::{Value, json};
+
+use crate::configuration::{self, Configuration, POD_IP, PROPERTIES_FILE};
+use crate::model::{MANAGEMENT_PORT_NAME, Servers, management_port};
+
+const HEALTH: Health = Health { port: MANAGEMENT_PORT_NAME, liveness: "/healthy", readiness: "/ready" };
+
+/// Renders the pod template, with the fingerprints by which outdated pods are recognized.
+pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, settings: &Settings) -> Value {
+    let workload = servers.workload();
+    let base = workload.container(servers.image.as_ref().unwrap_or(&settings.http_image), HEALTH, settings);
+    let mut variables = Vec::from_iter((!servers.is_bridge()).then(|| pod_variable(POD_IP, "status.podIP")));
+    let is_free = |name: &str| servers.is_bridge() || name != POD_IP;
+    variables
+        .extend(servers.templates.container.environment.iter().filter(|variable| is_free(&variable.name)).cloned());
+    let file = format!("{}/{PROPERTIES_FILE}", names::CONFIG_PATH);
+    let container = Container {
+        command: Some(vec![format!("/ottla-{}", program(servers)), "--config-file".to_owned(), file]),
+        env: Some(variables).filter(|variables| !variables.is_empty()),
+        ports: Some(ports(servers).map(|(name, port)| parts::container_port(name, port)).into()),
+        ..base
+    };
+    let spec = json!(workload.pod_spec(container, Extras::default(), settings));
+    let given = workload.given_metadata();
+    let revision = fingerprint::of_value(&json!([spec, configuration.fingerprint, given]));
+    let Metadata { mut labels, mut annotations } = given;
+    labels.extend(servers.names().labels());
+    annotations.extend(shared::keys([
+        (shared::CONFIGURATION_HASH, &configuration.fingerprint),
+        (shared::REVISION, &revision),
+    ]));
+    json!({"metadata": {"labels": labels, "annotations": annotations}, "spec": spec})
+}
+
+/// Renders all objects, in the order in which they are applied.
+pub(crate) fn objects(
+    servers: &Servers,
+    configuration: &Configuration,
+    template: &Value,
+    settings: &Settings,
+) -> Vec<Object> {
+    let workload = servers.workload();
+    let mut objects = workload.pod_inputs(&configuration.files, &Keys::new(), &configuration.credentials);
+    objects.push(api_service(servers));
+    objects.extend(servers.is_bridge().then(|| peers_service(servers)));
+    objects.extend(servers.role.callers.clone().map(|callers| policy(servers, callers, settings)));
+    objects.extend(settings.disruption_budgets.then(|| workload.disruption_budget()));
+    objects.push(deployment(servers, template));
+    objects.iter_mut().for_each(parts::mark);
+    objects
+}
+
+/// Returns the ports of the servers that the machine has not assigned yet.
+pub(crate) fn missing_ports(servers: &Servers, machine: &Machine) -> BTreeSet<Socket> {
+    let of_server = |ordinal| ports(servers).map(|(_, port)| Socket { pod: servers.names().pod(ordinal), port });
+    (0..servers.replicas).flat_map(of_server).filter(|socket| !machine.ports.contains_key(socket)).collect()
+}
+
+/// Returns the servers as local processes, or `None` on Kubernetes.
+pub(crate) fn processes(
+    servers: &Servers,
+    configuration: &Configuration,
+    template: &Value,
+    platform: &Platform,
+) -> Option<Vec<WantedWorker>> {
+    let machine = platform.machine()?;
+    let process = |ordinal| {
+        let pod = servers.names().pod(ordinal);
+        let folder = format!("{}/workers/{pod}", machine.folder);
+        let addresses = configuration::addresses(servers, ordinal, machine.host, platform);
+        let mut texts = configuration.files.clone();
+        texts.insert(
+            PROPERTIES_FILE.to_owned(),
+            configuration::properties_file(servers, &configuration.properties, addresses),
+        );
+        let mut files: BTreeMap<_, _> =
+            texts.into_iter().map(|(name, text)| (name, ByteString(text.into_bytes()))).collect();
+        for (name, content) in &configuration.credentials {
+            files.insert(format!("{LOCAL_DIRECTORY}/{name}"), ByteString(content.clone()));
+        }
+        let mut document = template.clone();
+        document["metadata"]["name"] = json!(pod);
+        WantedWorker {
+            pod,
+            kind: servers.kind.name().to_owned(),
+            resource: servers.name.clone(),
+            stateful_set: servers.names().component(),
+            runtime: Runtime::Native,
+            files,
+            arguments: vec![
+                program(servers).to_owned(),
+                "--config-file".to_owned(),
+                format!("{folder}/{PROPERTIES_FILE}"),
+            ],
+            folder,
+            environment: configuration.variables.clone(),
+            address: addresses[1].to_string(),
+            metrics: Some(addresses[1].to_string()),
+            plugins: json!([]),
+            plugins_folder: String::new(),
+            document,
+        }
+    };
+    Some((0..servers.replicas).map(process).collect())
+}
+
+/// Returns the subcommand of `ottla` that runs a server. In the image, the program has it as a suffix.
+fn program(servers: &Servers) -> &'static str {
+    if servers.is_bridge() { "bridge" } else { "registry" }
+}
+
+/// Returns the ports of the API and for management, with their names.
+fn ports(servers: &Servers) -> [(&'static str, u16); 2] {
+    [(names::REST_PORT_NAME, servers.role.port), (MANAGEMENT_PORT_NAME, management_port(servers.kind))]
+}
+
+/// Returns a port of a Service. It targets the pods' port by name, so that old pods serve while the number changes.
+fn service_port((name, port): (&str, u16)) -> ServicePort {
+    ServicePort { target_port: Some(IntOrString::String(name.to_owned())), ..parts::service_port(name, port) }
+}
+
+fn api_service(servers: &Servers) -> Object {
+    let (role, mut template) = (&servers.role, servers.templates.api_service.clone());
+    let [api, management] = ports(servers);
+    let mut ports = vec![service_port(api)];
+    if servers.is_bridge() {
+        let login = role.properties.get("bridge.http.authentication").map_or("none", String::as_str);
+        let mut discovered =
+            vec![json!({"port": api.1, "tls": role.https.is_some(), "auth": login, "protocol": servers.scheme()})];
+        // Metrics name topics and clients, and the management port has no login.
+        if !role.has_login {
+            ports.push(service_port(management));
+            discovered.push(json!({"port": management.1, "tls": false, "auth": "none", "protocol": "http"}));
+        }
+        template.metadata.labels.insert(shared::DISCOVERY.to_owned(), "true".to_owned());
+        template.metadata.annotations.insert(shared::DISCOVERY.to_owned(), json!(discovered).to_string());
+    }
+    let spec = ServiceSpec {
+        selector: Some(servers.names().selector()),
+        ports: Some(ports),
+        ..parts::service_spec(&template)
+    };
+    let metadata = servers.workload().metadata(&servers.service(), &template.metadata);
+    Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
+}
+
+fn peers_service(servers: &Servers) -> Object {
+    let spec = ServiceSpec {
+        cluster_ip: Some("None".to_owned()),
+        // A server that is not ready still has its consumers.
+        publish_not_ready_addresses: Some(true),
+        selector: Some(servers.names().selector()),
+        ports: Some(vec![service_port(ports(servers)[0])]),
+        ..ServiceSpec::default()
+    };
+    let metadata = servers.workload().metadata(&servers.peers_service(), &Metadata::default());
+    Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
+}
+
+/// Renders the NetworkPolicy. The API also admits the other servers and the operator; the management port admits everyone.
+fn policy(servers: &Servers, mut callers: Vec<NetworkPolicyPeer>, settings: &Settings) -> Object {
+    callers.extend([parts::peer(servers.names().selector(), None), parts::operator_peer(settings)]);
+    let [(_, api), (_, management)] = ports(servers);
+    let spec = NetworkPolicySpec {
+        pod_selector: Some(parts::selector(servers.names().selector())),
+        policy_types: Some(vec!["Ingress".to_owned()]),
+        ingress: Some(vec![parts::ingress_rule(api, Some(callers)), parts::ingress_rule(management, None)]),
+        egress: None,
+    };
+    let metadata = servers.workload().metadata(&servers.names().component(), &Metadata::default());
+    Object::new(ObjectKind::NetworkPolicy, &NetworkPolicy { metadata, spec: Some(spec) })
+}
+
+fn deployment(servers: &Servers, template: &Value) -> Object {
+    // An old server stops only once a new one is ready, so a bad change takes nothing down.
+    let rolling =
+        RollingUpdateDeployment { max_surge: Some(IntOrString::Int(1)), max_unavailable: Some(IntOrString::Int(0)) };
+    let (kind, rolling_update) =
+        if servers.templates.recreates { ("Recreate", None) } else { ("RollingUpdate", Some(rolling)) };
+    let spec = DeploymentSpec {
+        replicas: Some(servers.replicas),
+        selector: parts::selector(servers.names().selector()),
+        strategy: Some(DeploymentStrategy { type_: Some(kind.to_owned()), rolling_update }),
+        ..DeploymentSpec::default()
+    };
+    let metadata = servers.workload().metadata(&servers.names().component(), &servers.templates.stateful_set);
+    let mut object = Object::new(ObjectKind::Deployment, &Deployment { metadata, spec: Some(spec), status: None });
+    object.body["spec"]["template"] = template.clone();
+    object
+}

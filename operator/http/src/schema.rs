@@ -1,0 +1,244 @@
+//! One Schema: validates it, decides the calls to the registry one at a time, and builds its status.
+//!
+//! No call ever deletes a schema. Records in topics carry its id for as long as they are kept, and no manifest knows
+//! about them. See decision 0078.
+
+use ottla_connect_plan::connector::RestError;
+use ottla_connect_plan::references::References;
+use ottla_connect_plan::status::refusal;
+use ottla_connect_plan::validate::{WORKERS, process};
+use ottla_crds::{Kind, SchemaResource};
+use ottla_plan::document::Document;
+use ottla_plan::finding::{Finding, Findings, Reason};
+use ottla_plan::question::Inquiry;
+use ottla_plan::status::{condition, unready, warnings, with_conditions};
+use ottla_plan::validate::unread::report_with;
+use ottla_plan::{ObjectKey, ObjectKind, World, names, validate};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+/// The reason of a Schema that waits for its registry.
+pub const REGISTRY_NOT_READY: &str = "RegistryNotReady";
+/// The reason of a Schema that the registry has refused for anything but its compatibility, such as a missing reference.
+pub const REFUSED: &str = "SchemaRefused";
+
+/// The most characters of a refusal that a condition repeats. The registry quotes whole schemas.
+const MESSAGE_LENGTH_MAX: usize = 2000;
+
+/// A call to the registry about the subject of a [`Pass`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Call {
+    /// Reads the subject's own compatibility level.
+    ReadLevel,
+    /// Sets it to this level.
+    SetLevel(String),
+    /// Removes it.
+    RemoveLevel,
+    /// Looks up the id and version of [`Pass::body`], which changes nothing.
+    LookUp,
+    /// Registers [`Pass::body`].
+    Register,
+}
+
+/// The calls for one valid Schema.
+#[derive(Debug)]
+pub struct Pass<'a> {
+    /// The subject.
+    pub subject: String,
+    /// The schema with its type and references, as the API takes it.
+    pub body: Value,
+    /// The call to make next.
+    pub call: Call,
+    resource: &'a SchemaResource,
+    /// The level that the resource asks for.
+    wanted_level: Option<String>,
+    /// The level that the subject has from this resource.
+    level: Value,
+    has_registered: bool,
+    warnings: Vec<Finding>,
+}
+
+/// Returns the name of the SchemaRegistry of a Schema.
+pub fn registry_of(resource: &SchemaResource) -> &str {
+    resource.spec["registry"].as_str().unwrap_or_default()
+}
+
+/// Returns the ConfigMap that [`Pass::start`] needs.
+pub fn config_map_of(resource: &SchemaResource) -> Option<ObjectKey> {
+    let name = resource.spec["valueFrom"]["configMapKeyRef"]["name"].as_str();
+    name.filter(|name| names::is_valid(name)).map(|name| ObjectKind::ConfigMap.named(name))
+}
+
+/// Returns the status of a Schema whose registry does not exist.
+pub fn without_registry(resource: &SchemaResource, now: Timestamp) -> Value {
+    let message = format!(
+        "spec.registry must name a SchemaRegistry in this namespace (got {:?}); create it, or correct the name",
+        registry_of(resource)
+    );
+    with_conditions(resource, unready(true, Reason::MissingResource.name(), &message), now)
+}
+
+/// Returns the status of a Schema whose registry cannot be asked. One that is registered stays ready.
+fn unserved(resource: &SchemaResource, why: &str, now: Timestamp) -> Value {
+    let is_observed = resource.status["observedGeneration"].as_i64() == resource.metadata.generation;
+    match is_observed && condition(&resource.status, "Ready").is_some() {
+        true => resource.status.clone(),
+        false => with_conditions(resource, unready(false, REGISTRY_NOT_READY, why), now),
+    }
+}
+
+impl<'a> Pass<'a> {
+    /// Validates a Schema. `earlier` are the older Schemas of its registry, and `world` has its ConfigMap if that exists.
+    ///
+    /// # Errors
+    /// The status to write, if the resource is invalid or paused.
+    pub fn start(
+        resource: &'a SchemaResource,
+        earlier: &[&SchemaResource],
+        world: &World,
+        now: Timestamp,
+    ) -> Result<Pass<'a>, Value> {
+        if resource.annotation(names::PAUSE) == Some("true") {
+            return Err(with_conditions(
+                resource,
+                vec![json!({"type": "ReconciliationPaused", "status": "True"})],
+                now,
+            ));
+        }
+        let mut findings = Findings::default();
+        validate::check_spec(&resource.spec, Kind::Schema, WORKERS, &mut findings);
+        let body = if findings.refusals.is_empty() { read_body(resource, world, &mut findings) } else { Value::Null };
+        let (subject, wanted_level) = (subject_of(resource), level_of(resource));
+        if subject.is_empty() {
+            findings.refuse(WORKERS, &validate::field(&["spec", "subject"]), "must not be empty");
+        }
+        let rival = earlier.iter().find(|other| subject_of(other) == subject && level_of(other).is_some());
+        if let Some(rival) = rival.filter(|rival| wanted_level.is_some() && level_of(rival) != wanted_level) {
+            let message = format!(
+                "spec.compatibility: the older Schema {} sets another level on the subject {subject}; set it in only one of them",
+                rival.name()
+            );
+            findings.refuse_as(WORKERS, Reason::ResourceConflict, message);
+        }
+        if let Some(trouble) = refusal(&findings) {
+            return Err(with_conditions(resource, unready(true, trouble.reason, &trouble.message), now));
+        }
+        // The level of an earlier subject is left alone, like its schemas.
+        let is_same = resource.status["subject"].as_str().is_none_or(|last| last == subject);
+        let level = if is_same && rival.is_none() { resource.status["compatibility"].clone() } else { Value::Null };
+        let call = match wanted_level {
+            Some(_) => Call::ReadLevel,
+            None if level.is_string() => Call::RemoveLevel,
+            None => Call::LookUp,
+        };
+        let (subject, wanted_level) = (subject.to_owned(), wanted_level.map(str::to_owned));
+        Ok(Pass {
+            subject,
+            body,
+            call,
+            resource,
+            wanted_level,
+            level,
+            has_registered: false,
+            warnings: findings.warnings,
+        })
+    }
+
+    /// Takes the reply to [`Pass::call`]. Returns the status once the pass is over, and otherwise sets the next call.
+    pub fn on_reply(&mut self, reply: Result<Value, RestError>, now: Timestamp) -> Option<Value> {
+        let reply = match reply {
+            Ok(body) => Some(body),
+            Err(error) if error.is_not_found() && self.may_be_absent() => None,
+            Err(error) => return Some(self.failed(&error, now)),
+        };
+        self.call = match (&self.call, reply) {
+            (Call::ReadLevel, reply)
+                if reply.as_ref().and_then(|config| config["compatibilityLevel"].as_str())
+                    != self.wanted_level.as_deref() =>
+            {
+                Call::SetLevel(self.wanted_level.clone().unwrap_or_default())
+            }
+            (Call::ReadLevel | Call::SetLevel(_) | Call::RemoveLevel, _) => {
+                self.level = json!(self.wanted_level);
+                Call::LookUp
+            }
+            (Call::LookUp, Some(found)) => return Some(self.registered(&found, now)),
+            (Call::LookUp, None) => Call::Register,
+            // Older registries answer with the id alone.
+            (Call::Register, _) => {
+                self.has_registered = true;
+                Call::LookUp
+            }
+        };
+        None
+    }
+
+    fn may_be_absent(&self) -> bool {
+        matches!(self.call, Call::ReadLevel | Call::RemoveLevel) || (self.call == Call::LookUp && !self.has_registered)
+    }
+
+    fn registered(&self, found: &Value, now: Timestamp) -> Value {
+        let mut status = self.status(vec![json!({"type": "Ready", "status": "True"})], now);
+        (status["subject"], status["id"], status["version"]) =
+            (json!(self.subject), found["id"].clone(), found["version"].clone());
+        status
+    }
+
+    fn failed(&self, error: &RestError, now: Timestamp) -> Value {
+        let (reason, message) = match error {
+            RestError::Refused { status: 409, message } => ("IncompatibleSchema", message),
+            RestError::Refused { status: 400 | 413 | 422, message } => (REFUSED, message),
+            _ => {
+                let why = format!("SchemaRegistry {} cannot be asked: {error}", registry_of(self.resource));
+                return unserved(self.resource, &why, now);
+            }
+        };
+        let message: String = message.chars().take(MESSAGE_LENGTH_MAX).collect();
+        let message = format!("the registry has refused the schema for the subject {}: {message}", self.subject);
+        self.status(unready(true, reason, &message), now)
+    }
+
+    fn status(&self, mut conditions: Vec<Value>, now: Timestamp) -> Value {
+        conditions.extend(warnings(&self.warnings, WORKERS));
+        let mut status = with_conditions(self.resource, conditions, now);
+        status["compatibility"] = self.level.clone();
+        status.as_object_mut().expect("a status is an object").retain(|_, value| !value.is_null());
+        status
+    }
+}
+
+fn subject_of(resource: &SchemaResource) -> &str {
+    resource.spec["subject"].as_str().unwrap_or(resource.name())
+}
+
+fn level_of(resource: &SchemaResource) -> Option<&str> {
+    resource.spec["compatibility"].as_str()
+}
+
+/// Reads the text, its type and its references.
+fn read_body(resource: &SchemaResource, world: &World, findings: &mut Findings) -> Value {
+    let (document, inquiry) = (Document::new("spec", &resource.spec), Inquiry::new(world));
+    let (spec, mut references) = (document.place(), References::new(&inquiry));
+    let text = match (spec.field("schema").text(), spec.field("valueFrom").is_present()) {
+        (Some(text), false) => Some(text.to_owned()),
+        (None, true) => references.text(&process::config_map_entry(&spec, findings), "spec.valueFrom"),
+        _ => {
+            findings.refuse(WORKERS, spec.path(), "must have either schema or valueFrom");
+            None
+        }
+    };
+    references.report(findings);
+    let kind = spec.field("type").text().unwrap_or("avro").to_uppercase();
+    let named = spec.field("references").take().cloned().unwrap_or_else(|| json!([]));
+    for field in ["registry", "subject", "compatibility"] {
+        spec.field(field).take();
+    }
+    report_with(
+        &document,
+        &[("spec.valueFrom.configMapKeyRef.optional", "the ConfigMap must exist")],
+        &[],
+        WORKERS,
+        findings,
+    );
+    json!({"schema": text, "schemaType": kind, "references": named})
+}

@@ -1,0 +1,136 @@
+//! Builds the status of a bridge or a registry, and explains why a server is down.
+//!
+//! Scripts wait for `Ready` with `observedGeneration` equal to the generation, so both hold together only when nothing
+//! is left to do.
+
+use ottla_connect_plan::roll;
+use ottla_connect_plan::status::{UPDATING, fields, holding, listed, refusal};
+use ottla_connect_plan::trouble::{self, NATIVE_START_MS_MAX, Trouble, passing, stalled};
+use ottla_connect_plan::validate::WORKERS;
+use ottla_crds::ServerResource;
+use ottla_plan::finding::Findings;
+use ottla_plan::status::{condition, dated, unready, warnings};
+use ottla_plan::{ObjectKind, Plan, World, names, world};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use crate::configuration;
+use crate::model::Servers;
+
+/// The reason of a resource whose servers have never been ready.
+pub(crate) const CREATING: &str = "Creating";
+
+/// The inputs of a status.
+pub(crate) struct Report<'a> {
+    /// The resource, with its last status.
+    pub(crate) resource: &'a ServerResource,
+    /// The validated resource, unless it is refused.
+    pub(crate) servers: Option<&'a Servers>,
+    pub(crate) findings: &'a Findings,
+    pub(crate) plan: &'a Plan,
+    /// A problem that keeps the servers from being current.
+    pub(crate) obstacle: Option<Trouble>,
+    pub(crate) world: &'a World,
+    pub(crate) now: Timestamp,
+}
+
+/// Builds the status of a resource that is not paused.
+pub(crate) fn of_servers(report: &Report<'_>) -> Value {
+    let Report { resource, plan, world, .. } = *report;
+    let (old, mut status) = (&resource.status, fields(resource));
+    let is_settled = plan.actions.is_empty() && plan.waits.is_empty();
+    let is_up = |servers: &Servers| roll::pods(servers.names(), world).into_iter().any(|(_, pod)| roll::is_up(pod));
+    let keeps_serving = condition(old, "Ready").is_some() && report.servers.is_some_and(is_up);
+    let trouble = refusal(report.findings).or_else(|| report.obstacle.clone());
+    let trouble = trouble.or_else(|| (!is_settled && !keeps_serving).then(|| unfinished(old, plan)));
+    let mut conditions = match &trouble {
+        Some(trouble) => unready(trouble.is_stalled, trouble.reason, &trouble.message),
+        None => vec![json!({"type": "Ready", "status": "True"})],
+    };
+    if trouble.is_none() && !plan.waits.is_empty() {
+        conditions.push(holding(UPDATING, "WaitingForServers", &listed(&plan.waits)));
+    }
+    conditions.extend(warnings(&report.findings.warnings, WORKERS));
+    status["conditions"] = dated(conditions, old, report.now);
+    if is_settled || trouble.is_some() {
+        status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
+    }
+    let Some(servers) = report.servers else { return status };
+    status["replicas"] = json!(servers.replicas);
+    status["labelSelector"] = json!(names::selector_text(&servers.names().selector()));
+    let brokers = &servers.role.connection.bootstrap_servers;
+    if !brokers.is_empty() {
+        status["url"] = json!((0 < servers.replicas).then(|| url(servers, world)));
+        status["bootstrapServers"] = json!((!servers.is_bridge()).then_some(brokers));
+    }
+    status.as_object_mut().expect("a status is an object").retain(|_, value| !value.is_null());
+    status
+}
+
+/// Returns the address of the API. On a machine, it is that of the first server that is up.
+pub(crate) fn url(servers: &Servers, world: &World) -> String {
+    let Some(machine) = world.platform.machine() else {
+        return format!("{}://{}.{}.svc:{}", servers.scheme(), servers.service(), servers.namespace, servers.role.port);
+    };
+    let is_up = |ordinal: &i32| world.named(ObjectKind::Pod, &servers.names().pod(*ordinal)).is_some_and(roll::is_up);
+    let ordinal = (0..servers.replicas).find(is_up).unwrap_or(0);
+    let [api, _] = configuration::addresses(servers, ordinal, machine.host, &world.platform);
+    format!("{}://{api}", servers.scheme())
+}
+
+/// Returns whether a pod has ended for good.
+pub(crate) fn has_ended(pod: &Value) -> bool {
+    matches!(pod["status"]["phase"].as_str(), Some("Failed" | "Succeeded"))
+}
+
+/// Returns why the pods of a template will not become ready just by waiting.
+pub(crate) fn trouble_of_pods(servers: &Servers, template: &Value, world: &World, now: Timestamp) -> Option<Trouble> {
+    let revision = world::annotation(template, names::REVISION);
+    let mut pods = roll::pods(servers.names(), world);
+    pods.retain(|(_, pod)| {
+        world::annotation(pod, names::REVISION) == revision && !world::is_terminating(pod) && !has_ended(pod)
+    });
+    let mut down = pods.iter().filter(|(_, pod)| !world::is_ready(pod));
+    down.find_map(|(name, pod)| of_pod(servers, name, pod, now)).or_else(|| {
+        let name = servers.names().component();
+        let is_current =
+            |deployment: &&Value| world::annotation(&deployment["spec"]["template"], names::REVISION) == revision;
+        let deployment = world.named(ObjectKind::Deployment, &name).filter(is_current)?;
+        let why = condition(&deployment["status"], "ReplicaFailure")?["message"].as_str()?;
+        let is_short = pods.len() < usize::try_from(servers.replicas).unwrap_or(0);
+        is_short.then(|| passing("PodsRefused", format!("Deployment {name} cannot create its pods: {why}")))
+    })
+}
+
+fn of_pod(servers: &Servers, name: &str, pod: &Value, now: Timestamp) -> Option<Trouble> {
+    if let Some(trouble) = trouble::of_pull(name, pod) {
+        return Some(trouble);
+    }
+    let container = trouble::main_container(servers.names(), pod);
+    let Some(exit) = container.and_then(trouble::last_exit) else {
+        let is_late = world::ready_since(pod).0 + NATIVE_START_MS_MAX <= now.0;
+        let message = format!(
+            "the server of pod {name} runs but is not ready; read its log, and check that the brokers at {} run, and that tls and \
+             authentication match their listener",
+            servers.role.connection.bootstrap_servers
+        );
+        return (container?["state"]["running"].is_object() && is_late).then(|| passing("ServerUnhealthy", message));
+    };
+    if exit["reason"] == "OOMKilled" {
+        let message = format!(
+            "the server of pod {name} was killed because it ran out of memory; raise spec.resources.limits.memory"
+        );
+        return Some(stalled("OutOfMemory", message));
+    }
+    let cause = trouble::cause(exit["message"].as_str().unwrap_or_default());
+    let own = if servers.image.is_some() { ", and check that spec.image is built on Ottla's" } else { "" };
+    Some(passing("ServerFailed", format!("the server of pod {name} is down: {cause}; read its log{own}")))
+}
+
+fn unfinished(old: &Value, plan: &Plan) -> Trouble {
+    let is_new =
+        old["conditions"].is_null() || condition(old, "NotReady").is_some_and(|last| last["reason"] == CREATING);
+    let (reason, what) = if is_new { (CREATING, "deployed") } else { (UPDATING, "updated") };
+    let waits = if plan.waits.is_empty() { String::new() } else { format!(": {}", listed(&plan.waits)) };
+    passing(reason, format!("the servers are being {what}{waits}"))
+}

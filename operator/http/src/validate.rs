@@ -1,0 +1,131 @@
+//! Turns a KafkaBridge or a SchemaRegistry of any API version into the model and a list of findings. Fields that no rule
+//! has read become warnings with their paths.
+
+mod bridge;
+mod registry;
+
+use ottla_connect_plan::model::Authentication;
+use ottla_connect_plan::validate::{WORKERS, check_name, connection, process, replicas, templates, unread};
+use ottla_crds::{Kind, ServerResource};
+use ottla_plan::Settings;
+use ottla_plan::document::{Document, Place};
+use ottla_plan::finding::{Findings, Reason};
+use ottla_plan::model::Probes;
+use ottla_plan::platform::Platform;
+use ottla_plan::validate::unread::report_with;
+use ottla_plan::validate::{self as shared, template};
+
+use crate::model::{Https, Servers, management_port};
+
+const NO_PODS: &str = "the servers are processes of this machine, not pods";
+
+/// Parts of the names of images with Strimzi's bridge, including mirrored ones and Red Hat's.
+const JAVA_IMAGES: [&str; 4] = ["strimzi/", "/kafka-bridge", "amq-streams", "amq7/"];
+
+/// Why fields have no effect, in addition to the reasons for workers.
+const REASONS: [(&str, &str); 6] = [
+    ("spec.rack", "the consumers of the bridge read only from leaders, not from the nearest replica"),
+    ("spec.enableMetrics", "spec.metricsConfig takes precedence"),
+    ("spec.listener", "spec.bootstrapServers takes precedence"),
+    ("spec.tls", "the listener's own certificates are trusted; set spec.bootstrapServers to choose others"),
+    ("spec.http.tls.trustedCertificates", "only the type mtls of spec.http.authentication uses them"),
+    ("spec.template.pod.templatedVolumes", "all servers have the same volumes; use spec.template.pod.volumes"),
+];
+
+/// Why fields are unnecessary. They get a note rather than a warning.
+const INAPPLICABLE: [(&str, &str); 4] = [
+    ("spec.template.initContainer", "the pods have no init container"),
+    ("spec.jvmOptions", "the bridge has no Java virtual machine"),
+    ("spec.clientRackInitImage", "the pods have no init container"),
+    ("spec.template.clusterRoleBinding", "the servers need no rights in Kubernetes"),
+];
+
+/// Validates a resource. Returns no model if the resource is refused.
+pub(crate) fn servers(
+    resource: &ServerResource,
+    platform: &Platform,
+    settings: &Settings,
+) -> (Option<Servers>, Findings) {
+    let (kind, mut all) = (resource.kind, Findings::default());
+    let findings = &mut all;
+    shared::check_spec(&resource.spec, kind, WORKERS, findings);
+    check_name(resource, findings);
+    if !findings.refusals.is_empty() {
+        return (None, all);
+    }
+    let document = Document::new("spec", &resource.spec);
+    let (spec, has_pods) = (document.place(), platform.machine().is_none());
+    let role = match kind {
+        Kind::KafkaBridge => bridge::read(resource.name(), &spec, findings),
+        _ => registry::read(resource, &spec, platform, settings, findings),
+    };
+    if matches!(role.connection.authentication, Some(Authentication::OAuth(_))) {
+        let message = "spec.authentication.type: the servers cannot get tokens from an OAuth provider yet (got oauth); use tls, \
+                       scram-sha-512, scram-sha-256 or plain";
+        findings.refuse_as(WORKERS, Reason::NotSupported, message.to_owned());
+    }
+    let servers = Servers {
+        kind,
+        name: resource.name().to_owned(),
+        namespace: resource.namespace().to_owned(),
+        owner: shared::owner(&resource.metadata, kind),
+        inherited_labels: shared::inherited(&resource.metadata, settings),
+        replicas: replicas(&spec.field("replicas"), 1, findings),
+        image: has_pods.then(|| image(&spec.field("image"), findings)).flatten(),
+        role,
+        resources: has_pods.then(|| template::resources(&spec.field("resources").enter(), WORKERS, findings)).flatten(),
+        probes: if has_pods { template::probes(&spec, WORKERS, findings) } else { Probes::default() },
+        logging: process::logging(&spec.field("logging"), findings),
+        down_max: if has_pods { template::nodes_down_max(&spec.field("template")) } else { 1 },
+        templates: templates::read(kind, &spec, has_pods, None, findings),
+    };
+    if !findings.refusals.is_empty() {
+        return (None, all);
+    }
+    let mut reasons = [unread::REASONS, &REASONS].concat();
+    if !has_pods {
+        reasons.extend(unread::OF_PODS.into_iter().chain(["spec.http.networkPolicyPeers"]).map(|path| (path, NO_PODS)));
+    }
+    report_with(&document, &reasons, &INAPPLICABLE, WORKERS, findings);
+    (Some(servers), all)
+}
+
+fn image(place: &Place<'_>, findings: &mut Findings) -> Option<String> {
+    let image = place.text().filter(|image| !image.is_empty())?;
+    if JAVA_IMAGES.iter().any(|part| image.contains(part)) {
+        let message = format!(
+            "{} has no effect: images of Strimzi's bridge lack Ottla's programs (got {image}); the operator's image is used",
+            place.path()
+        );
+        findings.warn(WORKERS, Reason::UnsupportedFields, message);
+        return None;
+    }
+    Some(image.to_owned())
+}
+
+/// Reads `http.port`.
+fn port(kind: Kind, http: &Place<'_>, default: u16, findings: &mut Findings) -> u16 {
+    let place = http.field("port");
+    let port = place.whole().and_then(|port| u16::try_from(port).ok()).unwrap_or(default);
+    if port == management_port(kind) {
+        findings.refuse(
+            WORKERS,
+            place.path(),
+            format!("must not be {port}, the port for health and metrics; choose another"),
+        );
+    }
+    port
+}
+
+/// Reads `http.tls`, except for the CAs of callers.
+fn https(http: &Place<'_>, findings: &mut Findings) -> Option<Https> {
+    let pair = Some(http.field("tls").field("certificateAndKey")).filter(Place::is_present)?;
+    let [certificate, key] = ["certificate", "key"].map(|field| connection::entry(&pair, field, findings));
+    Some(Https { certificate, key, trusted: Vec::new() })
+}
+
+/// Refuses a login without TLS. `consent` is the setting with which the user accepts that.
+fn refuse_plaintext(http: &Place<'_>, consent: &str, findings: &mut Findings) {
+    let rule = format!("is missing: callers' credentials would be sent unencrypted; add it, or set {consent}");
+    findings.refuse(WORKERS, http.field("tls").path(), rule);
+}

@@ -1,0 +1,9 @@
+//! Tests of the plans for bridges, registries and Schemas, against a simulated namespace.
+
+#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
+
+mod golden;
+mod registries;
+mod rollouts;
+mod schemas;
+mod support;

@@ -1,0 +1,144 @@
+//! A registry whose label names its Kafka: the listener that it gets, its user, and the operator's own login.
+
+use ottla_crds::{Kafka, Kind, ServerResource};
+use ottla_plan::ObjectKind;
+use serde_json::{Value, json};
+
+use crate::support::{CERTIFICATE, Namespace, assert_state, ready, resource};
+
+/// Returns a namespace with a Kafka. Each listener is named after its type of authentication, and all but `none` use TLS.
+fn with_kafka(listeners: &[&str], has_users: bool, has_acls: bool) -> Namespace {
+    let (mut declared, mut open) = (Vec::new(), Vec::new());
+    for (kind, port) in listeners.iter().zip(9092..) {
+        let (name, has_tls) = (&kind[..3], *kind != "none");
+        let authentication = has_tls.then(|| json!({"type": kind}));
+        declared.push(
+            json!({"name": name, "port": port, "type": "internal", "tls": has_tls, "authentication": authentication}),
+        );
+        open.push(json!({"name": name, "bootstrapServers": format!("{kind}:{port}"), "certificates": [CERTIFICATE]}));
+    }
+    let (acls, users) = (has_acls.then(|| json!({"type": "simple"})), has_users.then(|| json!({})));
+    let spec =
+        json!({"kafka": {"listeners": declared, "authorization": acls}, "entityOperator": {"userOperator": users}});
+    let mut kafka = Kafka::new("streams", "c", spec);
+    kafka.status = json!({"listeners": open});
+    Namespace { kafka: Some(kafka), ..Namespace::new() }
+}
+
+/// Reconciles a registry, and acts as the user controller. Returns the properties of its servers.
+fn start(namespace: &mut Namespace, registry: &mut ServerResource) -> String {
+    namespace.reconcile(registry);
+    if let Some(mut user) = namespace.world.named(ObjectKind::KafkaUser, "my-registry").cloned() {
+        assert_state(&registry.status, "NotReady Creating", "the credentials of KafkaUser my-registry");
+        user["status"] = json!({"secret": "my-user"});
+        namespace.put(ObjectKind::KafkaUser.named("my-registry"), user);
+        namespace.reconcile(registry);
+    }
+    let config = namespace.world.named(ObjectKind::ConfigMap, "my-registry-config").unwrap_or(&Value::Null);
+    config["data"]["application.properties"].as_str().unwrap_or_default().to_owned()
+}
+
+#[test]
+fn the_listener_fits_the_cluster_and_the_login() {
+    let login = |kind: &str| json!({"http": {"authentication": {"type": kind, "allowPlaintext": true}}});
+    let own = json!({"authentication": {"type": "scram-sha-512", "username": "u", "passwordSecret": {"secretName": "my-user", "password": "password"}}});
+    for (listeners, has_users, has_acls, spec, lines) in [
+        (
+            &["none"][..],
+            false,
+            false,
+            json!({}),
+            &["kafkastore.bootstrap.servers=none:9092", "kafkastore.security.protocol=PLAINTEXT"][..],
+        ),
+        (
+            &["none", "tls"],
+            true,
+            true,
+            json!({}),
+            &["servers=tls:9093", "protocol=SSL", "kafkastore.ssl.truststore.certificates=-----BEGIN"],
+        ),
+        (&["none", "tls"], false, false, json!({}), &["servers=none:9092"]),
+        (&["none", "tls"], true, true, json!({"listener": "non"}), &["servers=none:9092"]),
+        (
+            &["tls", "scram-sha-512"],
+            true,
+            true,
+            login("basic"),
+            &["kafkastore.bootstrap.servers=scram-sha-512:9093", "username=\"my-registry\""],
+        ),
+        (
+            &["tls", "oauth"],
+            true,
+            true,
+            login("bearer"),
+            &["kafkastore.bootstrap.servers=tls:9092", "method.kafka.bootstrap.servers=oauth:9093"],
+        ),
+        (&["tls", "scram-sha-512"], false, true, own, &["servers=scram-sha-512:9093", "username=\"u\""]),
+    ] {
+        let mut registry = resource(Kind::SchemaRegistry, spec);
+        let properties = start(&mut with_kafka(listeners, has_users, has_acls), &mut registry);
+        assert!(lines.iter().all(|line| properties.contains(line)), "{lines:?}\n{properties}{}", registry.status);
+    }
+}
+
+#[test]
+fn the_status_names_what_the_cluster_lacks() {
+    let basic = json!({"http": {"authentication": {"type": "basic", "allowPlaintext": true}}});
+    for (mut namespace, spec, part) in [
+        (Namespace::new(), json!({}), "the Kafka c, which does not exist"),
+        (with_kafka(&["none", "tls"], false, true), json!({}), "spec.entityOperator.userOperator"),
+        (with_kafka(&["tls"], true, true), basic, "authentication of type scram-sha-512"),
+        (with_kafka(&["tls"], true, true), json!({"listener": "other"}), "choose one of tls"),
+    ] {
+        let mut registry = resource(Kind::SchemaRegistry, spec);
+        assert_eq!(namespace.reconcile(&mut registry).plan.actions, []);
+        assert_state(&registry.status, "NotReady MissingKubernetesResource", part);
+    }
+}
+
+#[test]
+fn the_user_has_only_the_rights_of_a_registry_and_goes_when_no_pod_needs_it() {
+    let (mut namespace, mut registry) =
+        (with_kafka(&["tls"], true, true), resource(Kind::SchemaRegistry, json!({"topic": "t"})));
+    start(&mut namespace, &mut registry);
+    namespace.start_pod("first", ready());
+    let user = namespace.get(ObjectKind::KafkaUser, "my-registry");
+    let acls = user["spec"]["authorization"]["acls"].as_array().unwrap();
+    assert_eq!(
+        Vec::from_iter(acls.iter().map(|acl| &acl["resource"]["name"])),
+        ["t", "schema-registry-t", "schema-registry-t-t"]
+    );
+    assert_eq!(user["metadata"]["labels"]["strimzi.io/cluster"], "c");
+
+    registry.spec["bootstrapServers"] = json!("elsewhere:9092");
+    let has_user = |namespace: &mut Namespace, registry: &mut ServerResource| {
+        (0..2).for_each(|_| drop(namespace.reconcile(registry)));
+        namespace.world.named(ObjectKind::KafkaUser, "my-registry").is_some()
+    };
+    assert!(has_user(&mut namespace, &mut registry));
+    namespace.start_pod("first", ready());
+    assert!(!has_user(&mut namespace, &mut registry));
+}
+
+#[test]
+fn a_kafka_user_of_somebody_else_is_not_taken_over() {
+    let (mut namespace, mut registry) = (with_kafka(&["tls"], true, true), resource(Kind::SchemaRegistry, json!({})));
+    namespace.put(ObjectKind::KafkaUser.named("my-registry"), json!({"status": {"secret": "my-user"}}));
+    assert_eq!(namespace.reconcile(&mut registry).plan.actions, []);
+    assert_state(&registry.status, "NotReady ForeignObject", "KafkaUser my-registry");
+}
+
+#[test]
+fn the_operators_token_is_generated_once_and_is_only_in_the_secret() {
+    let spec = json!({"http": {"authentication": {"type": "basic", "allowPlaintext": true}}});
+    let (mut namespace, mut registry) =
+        (with_kafka(&["scram-sha-512"], true, true), resource(Kind::SchemaRegistry, spec));
+    start(&mut namespace, &mut registry);
+    assert_eq!(namespace.plan(&registry).api, None);
+    namespace.start_pod("first", ready());
+    let planned = namespace.reconcile(&mut registry);
+    assert!(planned.plan.is_settled());
+    let token = planned.api.as_ref().unwrap().token.clone().unwrap();
+    assert_eq!(namespace.plan(&registry).api, planned.api);
+    assert!(!format!("{planned:?}{}", planned.plan).contains(&token));
+}

@@ -1,0 +1,160 @@
+//! Changes to a running bridge: what restarts it, what it reports meanwhile, and what leaves it alone.
+
+use std::collections::BTreeMap;
+
+use ottla_crds::{Kind, ServerResource};
+use ottla_plan::platform::{LOOPBACK, Machine, Platform};
+use ottla_plan::{Action, ObjectKind};
+use serde_json::{Value, json};
+
+use crate::support::{CERTIFICATE, Namespace, assert_state, ready, resource};
+
+fn bridge() -> ServerResource {
+    let login =
+        json!({"type": "plain", "username": "u", "passwordSecret": {"secretName": "my-user", "password": "password"}});
+    let tls = json!({"certificateAndKey": {"secretName": "server", "certificate": "tls.crt", "key": "tls.key"}});
+    resource(
+        Kind::KafkaBridge,
+        json!({"bootstrapServers": "kafka:9092", "authentication": login, "http": {"tls": tls}}),
+    )
+}
+
+fn running() -> (Namespace, ServerResource) {
+    let (mut namespace, mut bridge) = (Namespace::new(), bridge());
+    namespace.reconcile(&mut bridge);
+    assert_state(&bridge.status, "NotReady Creating", "my-bridge-*");
+    namespace.start_pod("first", ready());
+    assert!(namespace.reconcile(&mut bridge).plan.is_settled());
+    assert_state(&bridge.status, "Ready", "");
+    (namespace, bridge)
+}
+
+fn changed(namespace: &mut Namespace, bridge: &mut ServerResource) -> Vec<ObjectKind> {
+    namespace.reconcile(bridge).plan.actions.iter().map(|action| action.target().kind).collect()
+}
+
+#[test]
+fn the_status_has_strimzis_fields_and_no_url_without_replicas() {
+    let (mut namespace, mut bridge) = running();
+    let selector = "strimzi.io/cluster=my,strimzi.io/kind=KafkaBridge,strimzi.io/name=my-bridge";
+    assert_eq!(bridge.status["url"], "https://my-bridge-service.streams.svc:8080");
+    assert_eq!((&bridge.status["replicas"], &bridge.status["labelSelector"]), (&json!(1), &json!(selector)));
+    bridge.spec["replicas"] = json!(0);
+    namespace.reconcile(&mut bridge);
+    namespace.world.remove(&ObjectKind::Pod.named("first"));
+    namespace.reconcile(&mut bridge);
+    assert_state(&bridge.status, "Ready", "");
+    assert_eq!((bridge.status.get("url"), &bridge.status["replicas"]), (None, &json!(0)));
+}
+
+#[test]
+fn a_changed_password_restarts_the_servers_but_a_renewed_certificate_or_a_log_level_does_not() {
+    let (mut namespace, mut bridge) = running();
+    namespace.secret("server", &[("tls.crt", CERTIFICATE), ("tls.key", "renewed")]);
+    assert_eq!(changed(&mut namespace, &mut bridge), [ObjectKind::Secret]);
+    bridge.spec["logging"] = json!({"type": "inline", "loggers": {"rootLogger.level": "DEBUG"}});
+    assert_eq!(changed(&mut namespace, &mut bridge), [ObjectKind::ConfigMap]);
+    namespace.secret("my-user", &[("password", "second")]);
+    assert_eq!(changed(&mut namespace, &mut bridge), [ObjectKind::Secret, ObjectKind::Deployment]);
+}
+
+#[test]
+fn a_generation_is_observed_only_once_its_pods_have_replaced_the_others() {
+    let (mut namespace, mut bridge) = running();
+    (bridge.spec["producer"], bridge.metadata.generation) = (json!({"enabled": false}), Some(2));
+    namespace.reconcile(&mut bridge);
+    namespace.start_pod("second", ready());
+    namespace.reconcile(&mut bridge);
+    assert_state(&bridge.status, "Ready", "");
+    assert_eq!(
+        (&bridge.status["conditions"][1]["type"], &bridge.status["observedGeneration"]),
+        (&json!("Updating"), &json!(1))
+    );
+    // An evicted pod stays in the API server.
+    let mut evicted = namespace.get(ObjectKind::Pod, "first");
+    evicted["status"] = json!({"phase": "Failed"});
+    namespace.put(ObjectKind::Pod.named("first"), evicted);
+    assert!(namespace.reconcile(&mut bridge).plan.is_settled());
+    assert_eq!(bridge.status["observedGeneration"], 2);
+}
+
+#[test]
+fn the_status_says_why_a_new_pod_is_down() {
+    let of = |state: Value| json!({"containerStatuses": [{"name": "my-bridge", "state": state}]});
+    for (state, reason, part) in [
+        (json!({"waiting": {"reason": "ErrImagePull", "message": "not found"}}), "ImagePullFailed", "not found"),
+        (json!({"terminated": {"reason": "OOMKilled"}}), "OutOfMemory", "spec.resources.limits.memory"),
+        (
+            json!({"terminated": {"exitCode": 1, "message": "starting\nERROR bad key\n"}}),
+            "ServerFailed",
+            ": ERROR bad key;",
+        ),
+        (json!({"running": {}}), "ServerUnhealthy", "the brokers at kafka:9092"),
+    ] {
+        let (mut namespace, mut bridge) = running();
+        namespace.start_pod("second", of(state));
+        namespace.reconcile(&mut bridge);
+        assert_state(&bridge.status, &format!("NotReady {reason}"), part);
+    }
+}
+
+#[test]
+fn a_refused_or_paused_resource_changes_nothing() {
+    let oauth = json!({"type": "oauth", "accessToken": {"secretName": "my-user", "key": "password"}});
+    for (fields, reason, part) in [
+        (json!({"http": {"port": 8081}}), "InvalidResourceException", "spec.http.port must not be 8081"),
+        (json!({"producer": {"config": {"acks": 7}}}), "InvalidResourceException", "kafka.producer.acks"),
+        (
+            json!({"http": {}, "config": {"bridge.http.authentication": "basic"}}),
+            "InvalidResourceException",
+            "spec.http.tls is missing",
+        ),
+        (
+            json!({"tls": {"trustedCertificates": [{"secretName": "absent", "certificate": "a"}]}}),
+            "MissingKubernetesResource",
+            "Secret absent",
+        ),
+        (json!({"authentication": oauth}), "NotSupported", "spec.authentication.type"),
+    ] {
+        let (mut namespace, mut bridge) = running();
+        bridge.spec.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+        assert_eq!(changed(&mut namespace, &mut bridge), []);
+        assert_state(&bridge.status, &format!("NotReady {reason}"), part);
+    }
+    let (mut namespace, mut bridge) = running();
+    bridge.spec["replicas"] = json!(5);
+    bridge.metadata.annotations =
+        Some(BTreeMap::from([("strimzi.io/pause-reconciliation".to_owned(), "true".to_owned())]));
+    assert_eq!(changed(&mut namespace, &mut bridge), []);
+    assert_state(&bridge.status, "ReconciliationPaused", "");
+}
+
+#[test]
+fn the_deployment_of_another_operator_is_not_taken_over() {
+    let (mut namespace, mut bridge) = (Namespace::new(), bridge());
+    let labels = json!({"app.kubernetes.io/managed-by": "strimzi-cluster-operator"});
+    namespace.put(ObjectKind::Deployment.named("my-bridge"), json!({"metadata": {"labels": labels}}));
+    assert_eq!(changed(&mut namespace, &mut bridge), []);
+    assert_state(&bridge.status, "NotReady ForeignObject", "Deployment my-bridge");
+}
+
+#[test]
+fn on_a_machine_servers_know_their_peers_and_restart_one_at_a_time() {
+    let (mut namespace, mut bridge) = (Namespace::new(), bridge());
+    namespace.world.platform =
+        Platform::Machine(Machine { host: LOOPBACK, folder: "/state".to_owned(), ports: BTreeMap::new() });
+    bridge.spec["replicas"] = json!(2);
+    let processes = namespace.reconcile(&mut bridge).processes.unwrap();
+    let file = String::from_utf8(processes[1].files["application.properties"].0.clone()).unwrap();
+    for line in ["bridge.peers=127.0.0.1:20000,127.0.0.1:20002", "http.host=127.0.0.1", "http.port=20002"] {
+        assert!(file.lines().any(|present| present == line), "{line}:\n{file}");
+    }
+    processes.iter().for_each(|process| namespace.start_pod(&process.pod, ready()));
+    assert!(namespace.reconcile(&mut bridge).plan.is_settled());
+    bridge.spec["producer"] = json!({"enabled": false});
+    namespace.reconcile(&mut bridge);
+    assert!(
+        matches!(&namespace.reconcile(&mut bridge).plan.actions[..], [Action::RestartPod { pod, .. }] if pod == "my-bridge-0")
+    );
+    assert_eq!(changed(&mut namespace, &mut bridge), []);
+}

@@ -1,0 +1,191 @@
+//! The controller of KafkaBridge, SchemaRegistry and Schema resources. Each kind is optional.
+//!
+//! The pods of a resource and the Schemas of a registry are separate items of one [`crate::queue`], so a registry that
+//! hangs does not delay the change that repairs it. The pass over the pods leaves the registry's address for [`schemas`].
+
+mod schemas;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::{self, BoxStream, FuturesUnordered};
+use kube::api::Api;
+use ottla_crds::{Kafka, Kind, ServerResource};
+use ottla_http_plan::{Inputs, RegistryApi, ServersPlan, kafka_of, plan_servers};
+use ottla_plan::World;
+use ottla_plan::question::ROUNDS_MAX;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use crate::apply::apply;
+use crate::compact::CompactAny;
+use crate::context::{Context, now};
+use crate::error::{Attempt, Error};
+use crate::owner::{Owner, Reference};
+use crate::queue::{Item, Part, Queue, STOP_MAX};
+use crate::resources::{self, Change, Resources};
+use crate::watched::{self, Caches};
+use crate::{kafka, observe, report};
+
+/// The kinds of this controller.
+const KINDS: [Kind; 3] = [Kind::KafkaBridge, Kind::SchemaRegistry, Kind::Schema];
+
+/// The state of the controller. No borrow is held across an await.
+struct Servers<'a> {
+    context: &'a Context,
+    caches: Caches,
+    /// The metrics read them too.
+    resources: Arc<Mutex<Resources>>,
+    queue: RefCell<Queue>,
+    /// The result of the last pass over each registry: its API, unless it cannot be asked.
+    apis: RefCell<BTreeMap<Reference, Option<RegistryApi>>>,
+}
+
+/// Reconciles the resources in the namespaces of `caches` until `stop` completes. `woken` yields the resources whose
+/// objects have changed.
+pub(crate) async fn run(
+    context: &Context,
+    caches: Caches,
+    mut woken: BoxStream<'static, Reference>,
+    stop: impl Future<Output = ()>,
+) {
+    let sources = resources::sources(&KINDS, &caches);
+    let watch =
+        |source: &resources::Source| source.clone().watch(context, caches[&source.namespace].failures().clone());
+    let mut news = stream::select_all(sources.iter().map(watch));
+    let resources = Arc::new(Mutex::new(Resources::new(&sources)));
+    resources::count(context, &resources, &KINDS);
+    let servers = Servers { context, caches, resources, queue: RefCell::default(), apis: RefCell::default() };
+    let (mut stop, mut passes) = (std::pin::pin!(stop), FuturesUnordered::new());
+    loop {
+        while let Some(item) = servers.start_next() {
+            passes.push(servers.pass(item));
+        }
+        let next = servers.queue.borrow().next();
+        tokio::select! {
+            () = &mut stop => break,
+            Some((source, news)) = news.next() => {
+                let changes = servers.resources().on_news(&source, news);
+                changes.iter().for_each(|change| servers.on_change(change));
+            }
+            Some(owner) = woken.next() => servers.wake(&owner, Part::Workers),
+            Some(()) = passes.next() => {}
+            () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {}
+        }
+    }
+    let _ = timeout(STOP_MAX, passes.collect::<()>()).await;
+}
+
+impl Servers<'_> {
+    fn on_change(&self, Change { id, versions }: &Change) {
+        if let Some(latest) = versions.last() {
+            self.context.metrics.on_watched(id.kind, &latest.0);
+        }
+        match id.kind {
+            Kind::Schema => versions.iter().for_each(|version| self.wake(&schemas::registry_of(version), Part::Api)),
+            _ => self.wake(id, Part::Workers),
+        }
+    }
+
+    fn start_next(&self) -> Option<Item> {
+        self.queue.borrow_mut().start(Instant::now())
+    }
+
+    /// Runs one item, and queues it again if it asks for that or fails.
+    async fn pass(&self, item: Item) {
+        let (context, id) = (self.context, &item.cluster);
+        let again = match item.part {
+            Part::Workers => context.timed(id.kind, &id.namespace, &id.name, Box::pin(self.reconcile(id))).await,
+            // One pass covers all Schemas of a registry, so it is counted under the registry's name.
+            _ => context.timed(Kind::Schema, &id.namespace, &id.name, Box::pin(self.reconcile_schemas(id))).await,
+        };
+        let again_at = again.unwrap_or_else(Some).map(|delay| Instant::now() + delay);
+        self.queue.borrow_mut().finish(item, again_at);
+    }
+
+    /// Reconciles the objects and the status of a resource. Returns the time until the next pass, or `None` if the
+    /// resource is gone.
+    async fn reconcile(&self, id: &Reference) -> Result<Option<Duration>, Error> {
+        let watched = watched::of_namespace(&self.caches, &id.namespace);
+        let Some((resource, world, mut plan)) = self.plan(id).await? else {
+            watched.forget(id);
+            if self.apis.borrow_mut().remove(id).is_some() {
+                self.wake(id, Part::Api);
+            }
+            return Ok(None);
+        };
+        if id.kind == Kind::SchemaRegistry
+            && self.apis.borrow_mut().insert(id.clone(), plan.api.clone()).as_ref() != Some(&plan.api)
+        {
+            self.wake(id, Part::Api);
+        }
+        let applied = apply(self.context, Owner::from(&resource), &plan.plan, &world).await;
+        plan.conclude(&resource, &applied.progress, now());
+        report::status(&self.context.client, Owner::from(&resource), &plan.plan.status).await?;
+        if let Some(error) = applied.error {
+            return Err(error);
+        }
+        watched.expect(id, &plan.plan, &world);
+        Ok(Some(kafka::requeue_delay(self.context, &plan.plan)))
+    }
+
+    /// Plans from the caches, and again from fresh reads if that plan would write anything, as [`crate::kafka`] does.
+    /// Returns `None` if the resource is gone or being deleted, or the selector excludes it.
+    async fn plan(&self, id: &Reference) -> Result<Option<(ServerResource, World, ServersPlan)>, Error> {
+        let (client, watched) = (&self.context.client, watched::of_namespace(&self.caches, &id.namespace));
+        let alive = |found: &CompactAny| {
+            Some(found.workers(id.kind)).filter(|resource| resource.metadata.deletion_timestamp.is_none())
+        };
+        let cached = self.resources().get(id);
+        let Some(resource) = cached.as_deref().and_then(alive) else { return Ok(None) };
+        if let Some(mut world) = watched.world(id)
+            && let Ok(plan) = self.answered_plan(&resource, &mut world).await
+            && plan.plan.actions.is_empty()
+            && plan.plan.status == resource.status
+        {
+            return Ok(Some((resource, world, plan)));
+        }
+        watched.read(id);
+        let Some(resource) = observe::any(client, id).await?.as_ref().and_then(alive) else { return Ok(None) };
+        let planned = async {
+            let mut world = observe::world(client, Owner::from(&resource)).await?;
+            Ok((self.answered_plan(&resource, &mut world).await?, world))
+        };
+        match planned.await {
+            Ok((plan, world)) => Ok(Some((resource, world, plan))),
+            Err(error) => {
+                report::denied(client, Owner::from(&resource), &error).await?;
+                Err(error)
+            }
+        }
+    }
+
+    /// Plans and answers questions until none is open.
+    async fn answered_plan(&self, resource: &ServerResource, world: &mut World) -> Result<ServersPlan, Error> {
+        let (context, password) = (self.context, ottla_pki::random_password);
+        let kafkas: Api<Kafka> = Api::namespaced(context.client.clone(), resource.namespace());
+        let kafka = match kafka_of(resource) {
+            Some(name) => kafkas.get_opt(name).await.attempt(|| format!("read Kafka {name}"))?,
+            None => None,
+        };
+        for _ in 0..ROUNDS_MAX {
+            let (kafka, settings) = (kafka.as_ref(), &context.settings.plan);
+            let plan = plan_servers(&Inputs { resource, kafka, world, settings, now: now(), password });
+            if plan.plan.questions.is_empty() {
+                return Ok(plan);
+            }
+            observe::answer(&context.client, &context.keys, resource.into(), plan.plan.questions, world).await?;
+        }
+        Err(Error::Questions(ROUNDS_MAX))
+    }
+
+    fn wake(&self, id: &Reference, part: Part) {
+        self.queue.borrow_mut().schedule(Item { cluster: id.clone(), part }, Instant::now());
+    }
+
+    fn resources(&self) -> MutexGuard<'_, Resources> {
+        self.resources.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
