@@ -98,7 +98,7 @@ impl Target {
             bail!("nothing runs in {}: `ottla up -f FILE` starts it again", state.display());
         }
         if view.kafkas.is_empty() {
-            bail!("only Connect workers run in {}, and no Kafka", state.display());
+            bail!("only workers or servers run in {}, and no Kafka", state.display());
         }
         let is_of_topic = |kafka: &&Kafka| {
             let mut topics = view.topics.iter().filter(|one| topic_name(one) == topic);
@@ -207,6 +207,8 @@ pub(crate) fn warnings(view: &View) -> Vec<String> {
         .chain(of_users)
         .chain(view.accesses.iter().flat_map(warnings_of))
         .chain(of_connect)
+        .chain(view.servers.iter().flat_map(warnings_of))
+        .chain(view.schemas.iter().flat_map(warnings_of))
         .collect()
 }
 

@@ -34,13 +34,18 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     documents.extend(view.rebalances.iter().map(|rebalance| json!(rebalance)));
     documents.extend(view.workers.iter().map(|workers| json!(workers)));
     documents.extend(view.connectors.iter().map(|connector| json!(connector)));
-    documents.extend(folder::objects(state)?);
+    documents.extend(view.servers.iter().map(|servers| json!(servers)));
+    documents.extend(view.schemas.iter().map(|schema| json!(schema)));
+    // The users that plans have applied are in the view, with their statuses.
+    documents.extend(folder::objects(state)?.into_iter().filter(|object| object["kind"] != "KafkaUser"));
     let is_selected = |document: &Value| {
         let kind = document["kind"].as_str().unwrap_or_default().to_lowercase();
         let is_of_kind = arguments.kind.as_ref().is_none_or(|asked| {
             let asked = asked.to_lowercase();
             let mut singulars = ["", "s", "es"].into_iter().filter_map(|ending| asked.strip_suffix(ending));
-            singulars.any(|singular| kind == singular || kind == format!("kafka{singular}"))
+            let is_registry =
+                kind == "schemaregistry" && ["registry", "registries", "schemaregistries"].contains(&&*asked);
+            is_registry || singulars.any(|singular| kind == singular || kind == format!("kafka{singular}"))
         });
         is_of_kind && arguments.name.as_ref().is_none_or(|name| document["metadata"]["name"] == name.as_str())
     };

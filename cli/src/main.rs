@@ -2,7 +2,8 @@
 //! any Kafka cluster.
 //!
 //! This file parses the command line; each command has its own module. `ottla-local` supervises the clusters, and each
-//! node is this same executable, run as `ottla broker`. Each Connect worker is started as `ottla connect`.
+//! node is this same executable, run as `ottla broker`. Workers and HTTP servers are started as `ottla connect`,
+//! `ottla bridge` and `ottla registry`.
 
 mod balance;
 mod clusters;
@@ -75,7 +76,7 @@ enum Command {
     Status(status::Arguments),
     /// Say why a consumer group is behind.
     Why(why::Arguments),
-    /// Show the log output of a node or a Connect worker.
+    /// Show the log output of a node, a Connect worker or an HTTP server.
     Logs(logs::Arguments),
     /// Print resources and planned objects as YAML.
     Get(get::Arguments),
@@ -120,6 +121,10 @@ enum Command {
     },
     /// Run a single broker from a server.properties file, like `ottla-broker`.
     Broker(Box<Broker>),
+    /// Run an HTTP bridge from a properties file, like `ottla-bridge`.
+    Bridge(ottla_bridge::Arguments),
+    /// Run a schema registry from a properties file, like `ottla-registry`.
+    Registry(ottla_registry::Arguments),
     /// Run a Connect worker or prepare its files, like `ottla-connect`.
     #[command(hide = true)]
     Connect(Box<ottla_connect::Arguments>),
@@ -176,6 +181,8 @@ fn main() -> ExitCode {
             Ok(())
         }
         Command::Broker(options) => return ottla_server::program::run(&options),
+        Command::Bridge(arguments) => return ottla_bridge::run(arguments),
+        Command::Registry(arguments) => return ottla_registry::run(arguments),
         Command::Connect(arguments) => return ottla_connect::run(*arguments),
     };
     let Err(error) = done else { return ExitCode::SUCCESS };

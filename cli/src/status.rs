@@ -129,6 +129,7 @@ fn text(view: &View, is_running: bool) -> String {
         });
         parts.push(table(["REBALANCE", "STATE", "MESSAGE"], rebalances));
     }
+    parts.extend(server_tables(view, is_running));
     parts.extend(problem_reports(view, is_running));
     parts.join("\n\n")
 }
@@ -154,6 +155,22 @@ fn connect_tables(view: &View, is_running: bool) -> Vec<String> {
     workers.into_iter().chain(connectors).collect()
 }
 
+/// Returns the tables of the bridges and registries, and of the Schemas.
+fn server_tables(view: &View, is_running: bool) -> Vec<String> {
+    let of_run = |word: String| if is_running { word } else { "Stopped".to_owned() };
+    let text = |value: &Value| ottla_plan::document::plain_text(value).unwrap_or_default();
+    let servers = view.servers.iter().map(|one| {
+        [one.name().to_owned(), one.kind.name().to_owned(), of_run(readiness(one).0), text(&one.status["url"])]
+    });
+    let schemas = view.schemas.iter().map(|one| {
+        let [subject, version, id] = ["subject", "version", "id"].map(|field| text(&one.status[field]));
+        [one.name().to_owned(), subject, version, id, of_run(readiness(one).0)]
+    });
+    let servers = (!view.servers.is_empty()).then(|| table(["SERVERS", "KIND", "STATUS", "URL"], servers));
+    let schemas = (!view.schemas.is_empty()).then(|| table(["SCHEMA", "SUBJECT", "VERSION", "ID", "STATUS"], schemas));
+    servers.into_iter().chain(schemas).collect()
+}
+
 /// Returns the errors and the warnings, as one paragraph each. The errors of a Kafka are part of its advice.
 fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
     let mut problem_reports = Vec::new();
@@ -163,10 +180,15 @@ fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
         let of_nodes = view.nodes.iter().filter_map(|node| Some((node.name.as_str(), node.trouble.clone()?)));
         let of_users = view.users.iter().filter_map(|user| Some((user.name(), readiness(user).1?)));
         let of_accesses = view.accesses.iter().filter_map(|access| Some((access.name(), readiness(access).1?)));
-        let of_workers = view.workers.iter().filter_map(|workers| Some((workers.name(), readiness(workers).1?)));
+        let of_schemas = view.schemas.iter().filter_map(|one| Some((one.name(), readiness(one).1?)));
+        let of_workers = view
+            .workers
+            .iter()
+            .chain(&view.servers)
+            .filter_map(|workers| Some((workers.name(), readiness(workers).1?)));
         let of_connectors = view.connectors.iter().filter_map(|one| Some((one.name(), readiness(one).1?)));
         let all = of_pools.chain(of_topics).chain(of_users).chain(of_accesses);
-        let all = all.chain(of_workers).chain(of_connectors).chain(of_nodes);
+        let all = all.chain(of_workers).chain(of_connectors).chain(of_schemas).chain(of_nodes);
         problem_reports = all.map(|(name, trouble)| format!("{name}: {trouble}")).collect();
     }
     problem_reports.extend(view.complaints.iter().cloned());

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use ottla_crds::WorkerResource;
 use ottla_local::folder::LOG;
 use ottla_local::{Folder, Options, Program, View};
 use tokio::signal::unix::{SignalKind, signal};
@@ -26,8 +27,8 @@ const FAILING_MIN: Duration = Duration::from_secs(2);
 /// How long there may be no output before the pending steps are reported.
 const SILENCE: Duration = Duration::from_secs(10);
 
-/// The state of a connector that waits for its workers, which report their own problems.
-const WORKERS_NOT_READY: &str = "WorkersNotReady";
+/// The states of connectors and Schemas that wait for their workers or registry, which report their own problems.
+const WAITING: [&str; 2] = ["WorkersNotReady", "RegistryNotReady"];
 
 /// Options of `ottla up`.
 #[derive(Debug, Args)]
@@ -155,7 +156,7 @@ fn detach(state: &Path) -> Result<()> {
             && view.process == child.id()
         {
             reporter.report(&view);
-            if reporter.is_over && !(is_ready(&view) && is_connect_ready(&view)) {
+            if reporter.is_over && !(is_ready(&view) && are_clients_ready(&view)) {
                 bail!("not everything is ready; it runs on, and `ottla down` ends it");
             }
         }
@@ -215,28 +216,28 @@ impl Reporter {
         // Topics and users are served once their cluster is ready.
         let mut served = view.topics.iter().map(readiness).chain(view.users.iter().map(readiness));
         let is_served = !is_ready(view) || served.all(|(word, _)| word != "Pending");
-        if words.iter().all(|word| is_settled(word)) && is_served && (!is_ready(view) || self.is_connect_settled(view))
+        if words.iter().all(|word| is_settled(word)) && is_served && (!is_ready(view) || self.are_clients_settled(view))
         {
             self.is_over = true;
             return self.conclude(view, seconds);
         }
         if SILENCE < self.last_output.elapsed() {
-            let of_connect = view.workers.iter().map(readiness).chain(view.connectors.iter().map(readiness));
-            let of_connect = of_connect.filter(|(word, _)| word != WORKERS_NOT_READY).map(|(_, why)| why);
-            let awaited: Vec<String> = awaited.into_iter().chain(of_connect).flatten().collect();
+            let of_clients = hosts(view).map(readiness).chain(hosted(view).map(|(_, state)| state));
+            let of_clients = of_clients.filter(|(word, _)| !WAITING.contains(&word.as_str())).map(|(_, why)| why);
+            let awaited: Vec<String> = awaited.into_iter().chain(of_clients).flatten().collect();
             self.last_output = Instant::now();
             print_error(&format!("  … {}", awaited.join("; ")));
         }
     }
 
-    /// Returns whether all workers and connectors have become ready or failed.
-    fn is_connect_settled(&self, view: &View) -> bool {
+    /// Returns whether all workers, servers, connectors and Schemas have become ready or failed.
+    fn are_clients_settled(&self, view: &View) -> bool {
         let is_failing = |name: &String| self.failing_since.get(name).is_some_and(|(_, is_reported)| *is_reported);
-        let are_ready = view.workers.iter().all(|workers| readiness(workers).0 == "Ready");
-        let are_workers_settled = view.workers.iter().all(|workers| is_settled(&readiness(workers).0));
-        let are_connectors_settled = view.connectors.iter().all(|connector| is_settled(&readiness(connector).0));
-        view.nodes.iter().any(|node| node.roles == ["worker"] && is_failing(&node.name))
-            || (are_workers_settled && (!are_ready || are_connectors_settled))
+        let are_ready = hosts(view).all(|host| readiness(host).0 == "Ready");
+        let are_hosts_settled = hosts(view).all(|host| is_settled(&readiness(host).0));
+        let are_hosted_settled = hosted(view).all(|(_, (word, _))| is_settled(&word));
+        view.nodes.iter().any(|node| (node.roles == ["worker"] || node.roles == ["server"]) && is_failing(&node.name))
+            || (are_hosts_settled && (!are_ready || are_hosted_settled))
     }
 
     /// Reports the failures and warnings that result from edits to the manifests.
@@ -261,7 +262,7 @@ impl Reporter {
             print_line(&format!("{} is ready after {seconds:.1} s", kafka.name()));
             addresses(kafka).iter().for_each(|address| print_line(&format!("  {address}")));
         }
-        for workers in view.workers.iter().filter(|workers| readiness(*workers).0 == "Ready") {
+        for workers in hosts(view).filter(|workers| readiness(*workers).0 == "Ready") {
             print_line(&format!("{} is ready after {seconds:.1} s", workers.name()));
             workers.status["url"].as_str().into_iter().for_each(|url| print_line(&format!("  {url}")));
         }
@@ -285,16 +286,26 @@ impl Reporter {
 
 /// Returns whether a state is final rather than transitional.
 fn is_settled(word: &str) -> bool {
-    !["Pending", "Creating", "Updating", WORKERS_NOT_READY].contains(&word)
+    !["Pending", "Creating", "Updating"].contains(&word) && !WAITING.contains(&word)
 }
 
 fn is_ready(view: &View) -> bool {
     view.kafkas.iter().all(|kafka| readiness(kafka).0 == "Ready")
 }
 
-fn is_connect_ready(view: &View) -> bool {
-    let mut states = view.workers.iter().map(readiness).chain(view.connectors.iter().map(readiness));
-    states.all(|(word, _)| word == "Ready")
+fn are_clients_ready(view: &View) -> bool {
+    hosts(view).map(readiness).chain(hosted(view).map(|(_, state)| state)).all(|(word, _)| word == "Ready")
+}
+
+/// Returns the resources that run workers or servers.
+fn hosts(view: &View) -> impl Iterator<Item = &WorkerResource> {
+    view.workers.iter().chain(&view.servers)
+}
+
+/// Returns the names and states of the connectors and Schemas.
+fn hosted(view: &View) -> impl Iterator<Item = (&str, (String, Option<String>))> {
+    let connectors = view.connectors.iter().map(|connector| (connector.name(), readiness(connector)));
+    connectors.chain(view.schemas.iter().map(|schema| (schema.name(), readiness(schema))))
 }
 
 fn activity_line(node: &str, activity: &str) -> String {
@@ -310,9 +321,8 @@ fn failures(view: &View) -> Vec<String> {
     let are_sources_ready = is_ready(view) && view.users.iter().all(|user| readiness(user).0 == "Ready");
     let of_accesses =
         view.accesses.iter().filter(|_| are_sources_ready).map(|access| (access.name(), readiness(access)));
-    let of_workers = view.workers.iter().map(|workers| (workers.name(), readiness(workers)));
-    let of_connectors = view.connectors.iter().map(|connector| (connector.name(), readiness(connector)));
-    let all = of_kafkas.chain(of_topics).chain(of_users).chain(of_accesses).chain(of_workers).chain(of_connectors);
+    let of_hosts = hosts(view).map(|host| (host.name(), readiness(host)));
+    let all = of_kafkas.chain(of_topics).chain(of_users).chain(of_accesses).chain(of_hosts).chain(hosted(view));
     let unready = all.filter(|(_, (word, _))| is_settled(word));
     let unready = unready.filter_map(|(name, (word, why))| Some(format!("{name} is not ready ({word}): {}", why?)));
     unready.chain(view.complaints.iter().cloned()).collect()

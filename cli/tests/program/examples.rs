@@ -7,7 +7,7 @@ use crate::shell::Shell;
 /// Ordered so that each command finds what the earlier ones created.
 const COMMANDS: &str = "topics produce consume status why groups configs quotas transactions reassign balance log-dirs quorum features perf completion";
 /// These are tested in `tests/local` and in the server's tests.
-const OF_LOCAL_CLUSTERS: &str = "up logs get down broker help";
+const OF_LOCAL_CLUSTERS: &str = "up logs get down broker bridge registry help";
 
 fn run_examples(shell: &Shell, command: &str) {
     let help = shell.run(&format!("ottla {command} --help"));

@@ -1,4 +1,4 @@
-//! Translates what only has a meaning on Kubernetes in the specs of workers and connectors, so that the same manifests
+//! Translates what only has a meaning on Kubernetes in the specs of workers, connectors and servers, so that the same manifests
 //! run here: the Services of the local Kafka clusters become their ports, and mounted Secrets and ConfigMaps become
 //! folders. The manifests and `ottla get` keep the original.
 
@@ -51,6 +51,18 @@ impl Localizer<'_> {
         Localized { resource, mounts, awaited }
     }
 
+    pub(crate) fn servers(&self, original: &WorkerResource) -> Localized<WorkerResource> {
+        let (mut resource, mut awaited) = (original.clone(), None);
+        replace_texts(&mut resource.spec, &mut |text| self.with_addresses(text, original.namespace(), &mut awaited));
+        Localized { resource, mounts: BTreeMap::new(), awaited }
+    }
+
+    /// Returns the name of a local cluster, if it has never been ready.
+    pub(crate) fn unready(&self, home: &str, name: &str) -> Option<String> {
+        let kafka = self.kafkas.iter().find(|kafka| kafka.namespace() == home && kafka.name() == name)?;
+        (!kafka.status["operatorLastSuccessfulVersion"].is_string()).then(|| name.to_owned())
+    }
+
     pub(crate) fn connector(&self, original: &KafkaConnector, connect: &WorkerResource) -> Localized<KafkaConnector> {
         let mut resource = original.clone();
         let (mounts, awaited) = self.translate(&mut resource.spec, original.namespace(), &Sources::of(connect));
@@ -86,9 +98,7 @@ impl Localizer<'_> {
             let mut brokers = Vec::new();
             if let Some((kafka, port)) = self.service(word, home) {
                 brokers = self.brokers(kafka, port);
-                if !kafka.status["operatorLastSuccessfulVersion"].is_string() {
-                    *awaited = Some(kafka.name().to_owned());
-                }
+                *awaited = self.unready(kafka.namespace(), kafka.name()).or(awaited.take());
             }
             match brokers.is_empty() {
                 true => replaced += piece,

@@ -7,7 +7,8 @@ use std::time::SystemTime;
 
 use ottla_crds::manifest::{DEFAULT_NAMESPACE, documents};
 use ottla_crds::{
-    Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, Kind, WorkerResource,
+    Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, Kind, SchemaResource,
+    ServerResource, WorkerResource,
 };
 use ottla_plan::{Object, ObjectKind, names};
 use serde_json::Value;
@@ -21,7 +22,7 @@ pub struct Manifests {
     pub pools: Vec<KafkaNodePool>,
     /// Their topics.
     pub topics: Vec<KafkaTopic>,
-    /// Their users.
+    /// Their users. The supervisor adds those of registries.
     pub users: Vec<KafkaUser>,
     /// The KafkaAccess resources.
     pub accesses: Vec<KafkaAccess>,
@@ -31,6 +32,10 @@ pub struct Manifests {
     pub workers: Vec<WorkerResource>,
     /// The KafkaConnectors.
     pub connectors: Vec<KafkaConnector>,
+    /// The bridges and registries.
+    pub servers: Vec<ServerResource>,
+    /// The Schemas.
+    pub schemas: Vec<SchemaResource>,
     /// Secrets and ConfigMaps, with their namespaces.
     pub objects: Vec<(String, Object)>,
     /// A message for each resource whose kind is ignored without Kubernetes.
@@ -96,7 +101,9 @@ pub enum ManifestError {
         resource: String,
     },
     /// There is nothing to run.
-    #[error("there is no Kafka resource in {paths}, and no KafkaConnect or KafkaMirrorMaker2")]
+    #[error(
+        "there is no Kafka resource in {paths}, and no KafkaConnect, KafkaMirrorMaker2, KafkaBridge or SchemaRegistry"
+    )]
     Empty {
         /// The files and folders.
         paths: String,
@@ -146,7 +153,7 @@ pub fn read(paths: &[PathBuf]) -> Result<Manifests, ManifestError> {
             manifests.take(&kind, &resource, document).map_err(|error| invalid(error.to_string()))?;
         }
     }
-    if manifests.kafkas.is_empty() && manifests.workers.is_empty() {
+    if manifests.kafkas.is_empty() && manifests.workers.is_empty() && manifests.servers.is_empty() {
         let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
         return Err(ManifestError::Empty { paths: paths.join(", ") });
     }
@@ -170,6 +177,8 @@ impl Manifests {
             _ if Kind::WORKERS.iter().any(|one| one.name() == kind) => {
                 self.workers.push(serde_json::from_value(document)?);
             }
+            "KafkaBridge" | "SchemaRegistry" => self.servers.push(serde_json::from_value(document)?),
+            "Schema" => self.schemas.push(serde_json::from_value(document)?),
             "Namespace" => {}
             _ => self.unserved.push(format!("{resource}: ignored, because this kind needs Kubernetes")),
         }

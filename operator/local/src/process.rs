@@ -1,4 +1,4 @@
-//! Runs a node or a Connect worker as a process: writes its files, prepares it, starts it, probes it, and restarts it
+//! Runs a node, a Connect worker or an HTTP server as a process: writes its files, prepares it, starts it, probes it, and restarts it
 //! until it is stopped.
 //!
 //! A node stops when its standard input closes, so it never outlives this program, even if this program is killed.
@@ -87,10 +87,10 @@ impl Recipe {
             },
             Recipe::Worker(worker) => Probes {
                 address: worker.address.clone(),
-                readiness_path: "/health",
+                readiness_path: if worker.is_server() { "/ready" } else { "/health" },
                 readiness_timeout: Duration::from_secs(WORKER_LIVENESS.timeout_s),
                 while_starting: WHILE_WORKER_STARTS,
-                liveness_path: "/health",
+                liveness_path: if worker.is_server() { "/healthy" } else { "/health" },
                 liveness: WORKER_LIVENESS,
             },
         }
@@ -184,7 +184,7 @@ impl Process {
         self.recipe.borrow().probes().address
     }
 
-    /// Returns whether the process is a Connect worker.
+    /// Returns whether the process is a Connect worker or an HTTP server.
     pub(crate) fn is_worker(&self) -> bool {
         matches!(*self.recipe.borrow(), Recipe::Worker(_))
     }

@@ -1,11 +1,12 @@
 //! The main loop of `ottla up`: carries out the operator's plans, with this program in place of Kubernetes.
 //!
-//! A pass plans each Kafka resource and each resource with Connect workers, carries out the plan, and starts or stops
+//! A pass plans each Kafka resource and each resource with workers or servers, carries out the plan, and starts or stops
 //! processes accordingly. The next pass begins when a process or a file changes, or at the time that a plan requested.
 //! Between passes, the results of the connectors' jobs are recorded.
 
 mod connectors;
 mod nodes;
+mod servers;
 mod view;
 mod workers;
 
@@ -102,6 +103,7 @@ struct Supervisor {
     balancers: Balancers,
     groups: BTreeMap<Key, Group>,
     jobs: Jobs,
+    schemas_due: servers::SchemasDue,
     changed: Arc<Notify>,
     /// Why the current files cannot be used.
     complaint: Option<String>,
@@ -131,6 +133,7 @@ pub async fn run(folder: Folder, options: Options, stop: impl Future<Output = ()
         balancers: Balancers::default(),
         groups: BTreeMap::new(),
         jobs: Jobs::default(),
+        schemas_due: BTreeMap::new(),
         changed: Arc::new(Notify::new()),
         complaint: None,
         failures: Vec::new(),
@@ -185,6 +188,11 @@ impl Supervisor {
         manifests.accesses.iter_mut().try_for_each(|access| self.state.identify(access))?;
         manifests.workers.iter_mut().try_for_each(|workers| self.state.identify(workers))?;
         manifests.connectors.iter_mut().try_for_each(|connector| self.state.identify(connector))?;
+        manifests.servers.iter_mut().try_for_each(|servers| self.state.identify(servers))?;
+        manifests.schemas.iter_mut().try_for_each(|schema| self.state.identify(schema))?;
+        servers::add_generated_users(&mut manifests, &mut self.state)?;
+        servers::forget_removed_schemas(&manifests, &mut self.state);
+        self.schemas_due.clear();
         self.state.import(&manifests.objects)?;
         self.balancers.take(&mut manifests, &mut self.state)?;
         topics::report_unserved(&mut manifests.topics, &manifests.kafkas, &mut self.state);
@@ -283,6 +291,7 @@ impl Supervisor {
         }
         self.stop_removed_clusters();
         next = next.min(self.pass_workers(&mut failures).await);
+        next = next.min(self.pass_servers(&mut failures).await);
         let path = self.folder.path();
         failures.extend(bindings::pass(&mut self.manifests, &mut self.state, path).map_err(refused(path)).err());
         failures.extend(self.folder.save(&self.state).err().map(LocalError::from));

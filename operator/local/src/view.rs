@@ -2,7 +2,8 @@
 //! no keys.
 
 use ottla_crds::{
-    Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, WorkerResource,
+    Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, SchemaResource,
+    ServerResource, WorkerResource,
 };
 use serde::{Deserialize, Serialize};
 
@@ -32,13 +33,19 @@ pub struct View {
     /// The KafkaConnectors.
     #[serde(default)]
     pub connectors: Vec<KafkaConnector>,
-    /// The nodes of all clusters, and the workers.
+    /// The bridges and registries.
+    #[serde(default)]
+    pub servers: Vec<ServerResource>,
+    /// The Schemas.
+    #[serde(default)]
+    pub schemas: Vec<SchemaResource>,
+    /// The nodes of all clusters, the workers and the servers.
     pub nodes: Vec<Node>,
     /// Problems that belong to no resource's status, such as an unreadable file.
     pub complaints: Vec<String>,
 }
 
-/// A node or a Connect worker that runs as a process.
+/// A node, a Connect worker or an HTTP server that runs as a process.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Node {
     /// The namespace of its cluster.
@@ -47,7 +54,7 @@ pub struct Node {
     pub cluster: String,
     /// The name that its pod would have.
     pub name: String,
-    /// `controller`, `broker` or both; or `worker`.
+    /// `controller`, `broker` or both; or `worker` or `server`.
     pub roles: Vec<String>,
     /// Whether it is ready.
     pub is_ready: bool,

@@ -84,7 +84,8 @@ impl NodeRunner {
     }
 
     fn worker_command(&self, worker: &WantedWorker, log: &Path) -> io::Result<Command> {
-        let mut command = self.command(&self.program.worker_arguments, log)?;
+        // The arguments of a server start with its subcommand.
+        let mut command = self.command(if worker.is_server() { &[] } else { &self.program.worker_arguments }, log)?;
         command.envs(&worker.environment).env("OTTLA_TERMINATION_LOG", self.folder.join(TERMINATION_LOG));
         Ok(command)
     }

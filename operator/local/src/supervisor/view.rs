@@ -20,7 +20,9 @@ impl Supervisor {
             let body = node.objects.get(&ObjectKind::Pod.named(name))?;
             let roles = [("controller", names::CONTROLLER_ROLE), ("broker", names::BROKER_ROLE)];
             let roles = roles.into_iter().filter(|(_, label)| world::label(&body, label) == Some("true"));
-            let roles = roles.map(|(role, _)| role).chain(process.is_worker().then_some("worker"));
+            let roles = roles
+                .map(|(role, _)| role)
+                .chain(node.workers.get(name).map(|one| if one.is_server() { "server" } else { "worker" }));
             let node_state = process.node_state();
             Some(Node {
                 namespace: namespace.clone(),
@@ -48,6 +50,8 @@ impl Supervisor {
             rebalances: self.manifests.rebalances.clone(),
             workers: self.manifests.workers.clone(),
             connectors: self.manifests.connectors.clone(),
+            servers: self.manifests.servers.clone(),
+            schemas: self.manifests.schemas.clone(),
             nodes: self.processes.iter().filter_map(of_process).collect(),
             complaints: self.complaint.iter().chain(&self.failures).chain(&self.manifests.unserved).cloned().collect(),
         }

@@ -10,7 +10,7 @@ use ottla_crds::{Kind, WorkerResource};
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::status::{dated, unready};
 use ottla_plan::{ObjectKind, Question, world};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::nodes::{refused, terminate};
 use super::{IDLE, LocalError, Supervisor, requeue_delay};
@@ -55,10 +55,7 @@ impl Supervisor {
     ) -> Result<Duration, LocalError> {
         let resource = &localized.resource;
         if let Some(kafka) = &localized.awaited {
-            let conditions = unready(false, "Creating", &format!("waiting for Kafka {kafka} to be ready"));
-            let planned = &mut self.groups.entry(key_of(resource)).or_default().planned;
-            *planned = if resource.status.is_object() { resource.status.clone() } else { json!({}) };
-            planned["conditions"] = dated(conditions, &resource.status, now());
+            self.groups.entry(key_of(resource)).or_default().planned = awaiting(resource, kafka);
             self.report_workers(place);
             // Workers from before the change keep running.
             return self.settle_workers(resource, None).map(|()| IDLE);
@@ -101,7 +98,11 @@ impl Supervisor {
     }
 
     /// Adopts the plan's set of workers if it has one, and keeps the workers of a resource running.
-    fn settle_workers(&mut self, resource: &WorkerResource, wanted: Option<&[WantedWorker]>) -> Result<(), LocalError> {
+    pub(super) fn settle_workers(
+        &mut self,
+        resource: &WorkerResource,
+        wanted: Option<&[WantedWorker]>,
+    ) -> Result<(), LocalError> {
         let home = resource.namespace();
         let namespace = self.state.namespaces.entry(home.to_owned()).or_default();
         let is_own = |worker: &&WantedWorker| worker.kind == resource.kind.name() && worker.resource == resource.name();
@@ -132,17 +133,17 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Stops the workers of resources that are no longer in the manifests, and deletes their objects. Their connectors
-    /// and offsets stay in Kafka.
+    /// Stops the workers or servers of resources that are no longer in the manifests, and deletes their objects. Their connectors,
+    /// offsets and schemas stay in Kafka.
     fn stop_removed_workers(&mut self) {
         self.groups.retain(|key, _| self.manifests.workers.iter().any(|resource| key_of(resource) == *key));
-        for kind in Kind::WORKERS {
+        for kind in Kind::WORKERS.into_iter().chain(Kind::SERVERS) {
             for (home, name) in self.state.known(kind.name()) {
-                if self.manifests.workers.iter().any(|resource| key_of(resource) == (kind, home.clone(), name.clone()))
-                {
+                let mut present = self.manifests.workers.iter().chain(&self.manifests.servers);
+                if present.any(|resource| key_of(resource) == (kind, home.clone(), name.clone())) {
                     continue;
                 }
-                tracing::info!("{} {home}/{name} was removed from the manifests; stopping its workers", kind.name());
+                tracing::info!("{} {home}/{name} was removed from the manifests; stopping its processes", kind.name());
                 self.state.forget(kind.name(), &home, &name);
                 let Some(namespace) = self.state.namespaces.get_mut(&home) else { continue };
                 let own =
@@ -158,4 +159,12 @@ impl Supervisor {
             }
         }
     }
+}
+
+/// Returns the status of a resource whose Kafka has never been ready.
+pub(super) fn awaiting(resource: &WorkerResource, kafka: &str) -> Value {
+    let conditions = unready(false, "Creating", &format!("waiting for Kafka {kafka} to be ready"));
+    let mut status = if resource.status.is_object() { resource.status.clone() } else { json!({}) };
+    status["conditions"] = dated(conditions, &resource.status, now());
+    status
 }
