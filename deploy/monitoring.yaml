@@ -18,9 +18,16 @@ spec:
     matchLabels:
       app.kubernetes.io/managed-by: ottla-operator
     matchExpressions:
-      - {key: strimzi.io/kind, operator: In, values: [Kafka, KafkaConnect, KafkaMirrorMaker2]}
+      - {key: strimzi.io/kind, operator: In, values: [Kafka, KafkaConnect, KafkaMirrorMaker2, KafkaBridge, SchemaRegistry]}
   podMetricsEndpoints:
     - port: tcp-prometheus
+      path: /metrics
+      relabelings:
+        - {action: labelmap, regex: __meta_kubernetes_pod_label_(strimzi_io_.+)}
+        - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: kubernetes_pod_name}
+        - {action: replace, sourceLabels: [__meta_kubernetes_pod_node_name], targetLabel: node_name}
+        - {action: replace, sourceLabels: [__meta_kubernetes_pod_host_ip], targetLabel: node_ip}
+    - port: rest-api-mgmt
       path: /metrics
       relabelings:
         - {action: labelmap, regex: __meta_kubernetes_pod_label_(strimzi_io_.+)}
@@ -71,7 +78,7 @@ spec:
       - alert: OttlaPodDown
         annotations:
           summary: Pod {{ $labels.namespace }}/{{ $labels.pod }} does not answer Prometheus.
-        expr: max by (namespace, strimzi_io_cluster, pod) (up{strimzi_io_kind=~"Kafka|KafkaConnect|KafkaMirrorMaker2"})
+        expr: max by (namespace, strimzi_io_cluster, pod) (up{strimzi_io_kind=~"Kafka|KafkaConnect|KafkaMirrorMaker2|KafkaBridge|SchemaRegistry"})
           == 0
         for: 5m
         labels:

@@ -163,6 +163,29 @@ rules:
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [get, create, patch, delete]
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkabridges]
+    verbs: [get, list, watch]
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkabridges/status]
+    verbs: [patch]
+  - apiGroups: [ottla.io]
+    resources: [schemaregistries]
+    verbs: [get, list, watch]
+  - apiGroups: [ottla.io]
+    resources: [schemas]
+    verbs: [list, watch]
+  - apiGroups: [ottla.io]
+    resources: [schemaregistries/status, schemas/status]
+    verbs: [patch]
+  # The user that a registry connects as.
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkausers]
+    verbs: [create, patch, delete]
+  # The servers of bridges and registries. A Deployment is read by name, and deleted with its resource.
+  - apiGroups: [apps]
+    resources: [deployments]
+    verbs: [get, create, patch]
   # Topics are not deleted with their KafkaTopics when the whole namespace is being deleted.
   - apiGroups: [""]
     resources: [namespaces]
@@ -343,6 +366,8 @@ spec:
               value: localhost/ottla/connect:0.1.0
             - name: OTTLA_MIRROR_IMAGE
               value: localhost/ottla/mirror:0.1.0
+            - name: OTTLA_HTTP_IMAGE
+              value: localhost/ottla/http:0.1.0
             - name: STRIMZI_IMAGE_PULL_POLICY
               value: IfNotPresent
             - name: STRIMZI_LOG_LEVEL

@@ -6,6 +6,7 @@ selectors:
   "@nodes": namespace="$namespace",strimzi_io_kind="Kafka",strimzi_io_cluster="$cluster",pod=~"$pod"
   "@groups": namespace="$namespace",strimzi_io_cluster="$cluster",consumergroup=~"$group"
   "@workers": namespace="$namespace",strimzi_io_kind=~"KafkaConnect|KafkaMirrorMaker2",strimzi_io_cluster="$workers"
+  "@bridge": namespace="$namespace",strimzi_io_kind="KafkaBridge",strimzi_io_cluster="$bridge"
   # The operator's series about one cluster.
   "@managed": resource_namespace="$namespace",cluster="$cluster"
   "@operator": namespace="$operator",pod=~"ottla-cluster-operator-.+"
@@ -32,6 +33,9 @@ reporterNames:
   kafka_producer_outgoing_byte_total: kafka_producer_producer_metrics_outgoing_byte
   kafka_consumer_incoming_byte_total: kafka_consumer_consumer_metrics_incoming_byte
   kafka_consumer_fetch_manager_records_lag: kafka_consumer_consumer_fetch_manager_metrics_records_lag
+  strimzi_bridge_kafka_producer_record_send_total: kafka_producer_producer_topic_metrics_record_send
+  strimzi_bridge_kafka_producer_request_latency_avg: kafka_producer_producer_metrics_request_latency_avg
+  strimzi_bridge_kafka_consumer_records_consumed_total: kafka_consumer_consumer_fetch_manager_metrics_records_consumed
 
 variables:
   namespace: {name: namespace, series: 'up{strimzi_io_kind="Kafka"}', label: namespace}
@@ -44,6 +48,8 @@ variables:
     name: workers
     series: up{namespace="$namespace",strimzi_io_kind=~"KafkaConnect|KafkaMirrorMaker2"}
     label: strimzi_io_cluster
+  bridgeNamespace: {name: namespace, series: 'up{strimzi_io_kind="KafkaBridge"}', label: namespace}
+  bridge: {name: bridge, series: 'up{namespace="$namespace",strimzi_io_kind="KafkaBridge"}', label: strimzi_io_cluster}
   operator: {name: operator, series: 'up{pod=~"ottla-cluster-operator-.+"}', label: namespace}
 
 dashboards:
@@ -427,3 +433,59 @@ dashboards:
             unit: ms
             queries:
               "{{group}}": topk(20, max by (group) (kafka_connect_mirror_mirrorcheckpointconnector_checkpoint_latency_ms{@workers}))
+
+  - name: bridge
+    title: HTTP bridge
+    variables: [bridgeNamespace, bridge]
+    rows:
+      - kind: stat
+        panels:
+          - title: Servers
+            redBelow: 1
+            queries: {servers: "sum(max by (pod) (up{@bridge}))"}
+          - title: Connections
+            queries: {connections: "sum(strimzi_bridge_http_server_active_connections{@bridge})"}
+          - title: Consumers
+            queries: {consumers: "sum(ottla_bridge_consumers{@bridge})"}
+          - title: Failed records
+            help: In the last hour. Callers that send asynchronously do not learn of them.
+            redFrom: 1
+            queries: {records: "sum(increase(ottla_bridge_records_failed_total{@bridge}[1h]))"}
+      - title: HTTP
+        panels:
+          - title: Requests
+            unit: reqps
+            queries:
+              "{{method}} {{path}}": sum by (method, path) (rate(strimzi_bridge_http_server_requests_total{@bridge}[$__rate_interval]))
+          - title: Responses by status
+            unit: reqps
+            queries: {"{{code}}": "sum by (code) (rate(strimzi_bridge_http_server_requests_total{@bridge}[$__rate_interval]))"}
+          - title: Requests in progress
+            help: Including streams of events.
+            queries: {"{{pod}}": "sum by (pod) (strimzi_bridge_http_server_active_requests{@bridge})"}
+          - title: Traffic
+            unit: Bps
+            queries:
+              received: sum(rate(strimzi_bridge_http_server_bytes_read_total{@bridge}[$__rate_interval]))
+              sent: sum(rate(strimzi_bridge_http_server_bytes_written_total{@bridge}[$__rate_interval]))
+      - title: Kafka
+        panels:
+          - title: Records produced
+            unit: rps
+            queries:
+              "{{topic}}": topk(20, sum by (topic) (rate(strimzi_bridge_kafka_producer_record_send_total{@bridge}[$__rate_interval])))
+          - title: Records consumed
+            unit: rps
+            queries:
+              "{{topic}}": topk(20, sum by (topic) (rate(strimzi_bridge_kafka_consumer_records_consumed_total{@bridge}[$__rate_interval])))
+          - title: Produce latency
+            unit: ms
+            queries: {"{{pod}}": "max by (pod) (strimzi_bridge_kafka_producer_request_latency_avg{@bridge})"}
+      - title: Processes
+        panels:
+          - title: CPU
+            help: In cores.
+            queries: {"{{pod}}": "rate(process_cpu_seconds_total{@bridge}[$__rate_interval])"}
+          - title: Memory
+            unit: bytes
+            queries: {"{{pod}}": "process_resident_memory_bytes{@bridge}"}

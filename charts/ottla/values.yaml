@@ -54,6 +54,15 @@ kafkaMirrorMaker2:
     tag: ""
     digest: ""
 
+# The image of bridges and schema registries.
+kafkaBridge:
+  image:
+    registry: ""
+    repository: ""
+    name: http
+    tag: ""
+    digest: ""
+
 # error, warn, info, debug or trace, and optionally levels of single loggers: info,kube_client=debug.
 logLevel: info
 # A log4j2.properties whose levels and JSON layout override that. A change takes effect without a restart.
@@ -84,6 +93,10 @@ rbac:
   kafkaAccess: true
   # Lets the operator serve KafkaConnect, KafkaConnector, KafkaMirrorMaker2 and their older forms.
   kafkaConnect: true
+  # Lets the operator serve KafkaBridge resources.
+  kafkaBridge: true
+  # Lets the operator serve SchemaRegistry and Schema resources, and create the KafkaUser of each registry.
+  schemaRegistry: true
   # A ClusterRole to read nodes and volumes: for racks, for listeners of type nodeport, and to recognize lost local volumes.
   readNodes: true
   # A ClusterRole to read four CRDs. Without it, deleting the KafkaTopic CRD may delete topics.
@@ -151,7 +164,7 @@ operatorNetworkPolicy:
   enabled: false
   metricsFrom: []
   # Complete NetworkPolicy rules: `ingress` replaces `metricsFrom`, and `egress` limits outgoing connections.
-  # The operator connects to DNS, the API server, port 9091 of brokers, and port 8083 of Connect and MirrorMaker workers.
+  # The operator connects to DNS, the API server, port 9091 of brokers, port 8083 of workers, and the port of schema registries.
   ingress: []
   egress: []
 
@@ -160,7 +173,7 @@ metricsService:
   enabled: false
   annotations: {}
 
-# PodMonitors for brokers, workers and the operator. `auto` creates them if the Prometheus Operator's CRD exists.
+# PodMonitors for brokers, workers, bridges, registries and the operator. `auto` creates them if the Prometheus Operator's CRD exists.
 # Turn them off if you have your own: pods that are scraped twice count twice in dashboards.
 podMonitors:
   enabled: auto

@@ -18,7 +18,7 @@ use serde_json::Value;
 use crate::{place, program, progress};
 
 /// The packages of the images. Selecting all gives their dependencies one set of features, so that those are compiled once.
-const IN_IMAGES: [&str; 3] = ["ottla-server", "ottla-operator", "ottla-connect"];
+const IN_IMAGES: [&str; 5] = ["ottla-server", "ottla-operator", "ottla-connect", "ottla-bridge", "ottla-registry"];
 
 /// A Linux platform to build for, whose standard library is installed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -121,7 +121,11 @@ pub fn connect_to_measure() -> Result<PathBuf> {
     named_or_built("OTTLA_CONNECT", "ottla-connect", "ottla-connect")
 }
 
-fn named_or_built(variable: &str, package: &str, binary: &str) -> Result<PathBuf> {
+/// Returns the program that a variable names, or else builds it for release.
+///
+/// # Errors
+/// When the file is missing, or the build fails.
+pub fn named_or_built(variable: &str, package: &str, binary: &str) -> Result<PathBuf> {
     match std::env::var_os(variable) {
         Some(path) => std::fs::canonicalize(&path).with_context(|| format!("find {variable}={}", path.display())),
         None => release_binary(package, binary),
@@ -140,14 +144,28 @@ pub fn release(package: &str, binary: &str, target: &Target) -> Result<Binary> {
 
 /// Builds `binary` of `package` statically, in `directories`.
 pub fn release_in(directories: &Directories, package: &str, binary: &str, target: &Target) -> Result<Binary> {
-    let flags = rustc_flags(&std::env::var("RUSTFLAGS").unwrap_or_default(), directories, &Toolchain::current()?);
     let packages: &[&str] = if IN_IMAGES.contains(&package) { &IN_IMAGES } else { &[package] };
-    let step = progress::step(format!("build {binary}"));
+    let messages = build(directories, packages, &[binary], target)?;
+    read_messages(&messages, binary, &target.triple).with_context(|| format!("cargo built no {binary}"))
+}
+
+/// Builds several binaries of the images in one call, so that no core is idle while one of them is linked. [`release`]
+/// then finds each up to date.
+pub fn release_together(binaries: &[&str], target: &Target) -> Result<()> {
+    build(&Directories::current()?, &IN_IMAGES, binaries, target).map(drop)
+}
+
+/// Runs cargo, and returns its messages.
+fn build(directories: &Directories, packages: &[&str], binaries: &[&str], target: &Target) -> Result<String> {
+    let flags = rustc_flags(&std::env::var("RUSTFLAGS").unwrap_or_default(), directories, &Toolchain::current()?);
+    let what = format!("build {}", binaries.join(", "));
+    let step = progress::step(what.clone());
     // With `--target`, the flags do not apply to macros and build scripts, which cannot be linked statically. Artifacts
     // are reported as JSON, and compiler errors as text.
     let messages = program::feed(
         Command::new("cargo")
-            .args(["build", "--release", "--locked", "--bin", binary])
+            .args(["build", "--release", "--locked"])
+            .args(binaries.iter().flat_map(|binary| ["--bin", binary]))
             .args(packages.iter().flat_map(|package| ["--package", package]))
             .args(["--target", &target.triple, "--message-format", "json-render-diagnostics"])
             // Unlike RUSTFLAGS, this variable allows spaces in paths.
@@ -157,10 +175,9 @@ pub fn release_in(directories: &Directories, package: &str, binary: &str, target
             .current_dir(&directories.checkout),
         "",
     )
-    .with_context(|| format!("build {binary}"))?;
-    let built = read_messages(&messages, binary, &target.triple).with_context(|| format!("cargo built no {binary}"))?;
+    .context(what)?;
     step.done();
-    Ok(built)
+    Ok(messages)
 }
 
 /// Returns the user's `flags`, followed by those for static linking and for replacing this machine's paths.

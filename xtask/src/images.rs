@@ -1,4 +1,4 @@
-//! `cargo xtask images`: builds our images with buildah. Each holds a static binary and its SBOM on an empty base, and
+//! `cargo xtask images`: builds our images with buildah. Each holds static binaries and their SBOM on an empty base, and
 //! `connect` also the file system of [`java`]. Any other builder produces the same from the contexts that `--prepare`
 //! writes (see images/README.md).
 //!
@@ -11,6 +11,7 @@ mod debian;
 mod java;
 mod postgres;
 
+use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -93,26 +94,32 @@ enum Name {
     Connect,
     /// The native mirror.
     Mirror,
+    /// The HTTP bridge and the schema registry.
+    Http,
 }
 
 /// The inputs of an image.
 struct Recipe {
     /// The folder in `images/`, and the image's name.
     name: &'static str,
-    package: &'static str,
-    binary: &'static str,
+    /// The packages and their binaries.
+    programs: &'static [(&'static str, &'static str)],
     /// The key of the image's settings in the chart's values.
     values: &'static str,
 }
 
-const BROKER: Recipe =
-    Recipe { name: "broker", package: "ottla-server", binary: "ottla-broker", values: "kafka.image" };
+const BROKER: Recipe = Recipe { name: "broker", programs: &[("ottla-server", "ottla-broker")], values: "kafka.image" };
 const OPERATOR: Recipe =
-    Recipe { name: "operator", package: "ottla-operator", binary: "ottla-operator", values: "image" };
+    Recipe { name: "operator", programs: &[("ottla-operator", "ottla-operator")], values: "image" };
 const CONNECT: Recipe =
-    Recipe { name: "connect", package: "ottla-connect", binary: "ottla-connect", values: "kafkaConnect.image" };
+    Recipe { name: "connect", programs: &[("ottla-connect", "ottla-connect")], values: "kafkaConnect.image" };
 const MIRROR: Recipe =
-    Recipe { name: "mirror", package: "ottla-connect", binary: "ottla-connect", values: "kafkaMirrorMaker2.image" };
+    Recipe { name: "mirror", programs: &[("ottla-connect", "ottla-connect")], values: "kafkaMirrorMaker2.image" };
+const HTTP: Recipe = Recipe {
+    name: "http",
+    programs: &[("ottla-bridge", "ottla-bridge"), ("ottla-registry", "ottla-registry")],
+    values: "kafkaBridge.image",
+};
 
 /// An image in an archive.
 #[derive(Debug, Clone)]
@@ -123,8 +130,8 @@ pub struct Image {
     pub tag: String,
     /// The OCI archive that holds it.
     pub archive: PathBuf,
-    /// The program in it.
-    pub binary: Binary,
+    /// The programs in it.
+    pub binaries: Vec<Binary>,
     /// Its other contents, as components of an SBOM.
     pub components: Vec<Value>,
     /// The key of its settings in the chart's values.
@@ -177,26 +184,30 @@ impl Repository {
 /// Builds the requested images.
 pub fn run(arguments: &Arguments) -> Result<()> {
     let host = Target::host()?;
-    let all = [Name::Broker, Name::Operator, Name::Connect, Name::Mirror];
+    let all = [Name::Broker, Name::Operator, Name::Connect, Name::Mirror, Name::Http];
     let tag = arguments.tag.as_deref().unwrap_or(VERSION);
-    for name in if arguments.images.is_empty() { &all[..] } else { &arguments.images } {
-        let recipe = match name {
-            Name::Broker => &BROKER,
-            Name::Operator => &OPERATOR,
-            Name::Connect => &CONNECT,
-            Name::Mirror => &MIRROR,
-        };
+    let recipe = |name: &Name| match name {
+        Name::Broker => &BROKER,
+        Name::Operator => &OPERATOR,
+        Name::Connect => &CONNECT,
+        Name::Mirror => &MIRROR,
+        Name::Http => &HTTP,
+    };
+    let names = if arguments.images.is_empty() { &all[..] } else { &arguments.images };
+    let recipes: Vec<&Recipe> = names.iter().map(recipe).collect();
+    build_together(&recipes, &host)?;
+    for recipe in recipes {
         if arguments.prepare {
-            let binary = build::release(recipe.package, recipe.binary, &host)?;
-            println!("{}", prepare(recipe, &binary, root(recipe, &binary)?.as_ref(), &host)?.display());
+            let binaries = binaries(recipe, &host)?;
+            println!("{}", prepare(recipe, &binaries, root(recipe, &binaries)?.as_ref(), &host)?.display());
             continue;
         }
         let image = image(recipe, &host)?;
         println!(
-            "{}  {:.1} MiB, its program {:.1} MiB  {}",
+            "{}  {:.1} MiB, its programs {:.1} MiB  {}",
             image.reference(),
             mebibytes(&image.archive)?,
-            mebibytes(&image.binary.path)?,
+            image.binaries.iter().map(|binary| mebibytes(&binary.path)).sum::<Result<f64>>()?,
             image.archive.display()
         );
         if let Some(to) = &arguments.push {
@@ -236,7 +247,9 @@ pub fn connect() -> Result<Image> {
 /// Returns all images for `target`, and builds them if they changed. `connect` is made of this machine's packages, so
 /// it is left out for other targets.
 pub fn all(target: &Target) -> Result<Vec<Image>> {
-    let mut images = vec![image(&BROKER, target)?, image(&OPERATOR, target)?, image(&MIRROR, target)?];
+    let recipes = [&BROKER, &OPERATOR, &MIRROR, &HTTP];
+    build_together(&recipes, target)?;
+    let mut images = recipes.into_iter().map(|recipe| image(recipe, target)).collect::<Result<Vec<_>>>()?;
     if *target == Target::host()? {
         images.push(connect()?);
     } else {
@@ -245,18 +258,27 @@ pub fn all(target: &Target) -> Result<Vec<Image>> {
     Ok(images)
 }
 
+fn build_together(recipes: &[&Recipe], target: &Target) -> Result<()> {
+    let names: BTreeSet<&str> = recipes.iter().flat_map(|recipe| recipe.programs).map(|(_, binary)| *binary).collect();
+    build::release_together(&Vec::from_iter(names), target)
+}
+
+fn binaries(recipe: &Recipe, target: &Target) -> Result<Vec<Binary>> {
+    recipe.programs.iter().map(|(package, binary)| build::release(package, binary, target)).collect()
+}
+
 fn image(recipe: &Recipe, target: &Target) -> Result<Image> {
-    let binary = build::release(recipe.package, recipe.binary, target)?;
-    let root = root(recipe, &binary)?;
-    let tag = format!("{VERSION}-{}", digest(recipe, &binary, root.as_ref())?);
+    let binaries = binaries(recipe, target)?;
+    let root = root(recipe, &binaries)?;
+    let tag = format!("{VERSION}-{}", digest(recipe, &binaries, root.as_ref())?);
     let directory = place::target().join("images");
     let archive = directory.join(format!("{}-{tag}.tar", recipe.name));
     let components = root.iter().flat_map(|root| root.components.clone()).collect();
-    let image = Image { name: recipe.name.to_owned(), tag, archive, binary, components, values: recipe.values };
+    let image = Image { name: recipe.name.to_owned(), tag, archive, binaries, components, values: recipe.values };
     if !image.archive.exists() {
         packages::ensure(packages::IMAGES)?;
         let step = progress::step(format!("image {}", recipe.name));
-        let context = prepare(recipe, &image.binary, root.as_ref(), target)?;
+        let context = prepare(recipe, &image.binaries, root.as_ref(), target)?;
         remove_older(&directory, recipe.name)?;
         build_archive(&context, &image.reference(), &image.archive, target)?;
         step.done();
@@ -265,28 +287,32 @@ fn image(recipe: &Recipe, target: &Target) -> Result<Image> {
 }
 
 /// Returns the file system below the binary, if the image has one.
-fn root(recipe: &Recipe, binary: &Binary) -> Result<Option<Root>> {
-    (recipe.name == CONNECT.name).then(|| java::root(&binary.path)).transpose()
+fn root(recipe: &Recipe, binaries: &[Binary]) -> Result<Option<Root>> {
+    (recipe.name == CONNECT.name).then(|| java::root(&binaries[0].path)).transpose()
 }
 
-/// Writes the build context of `recipe`: a folder with the static binary, its SBOM, its Dockerfile and its `root`.
-fn prepare(recipe: &Recipe, binary: &Binary, root: Option<&Root>, target: &Target) -> Result<PathBuf> {
+/// Writes the build context of `recipe`: a folder with the static binaries, their SBOM, its Dockerfile and its `root`.
+fn prepare(recipe: &Recipe, binaries: &[Binary], root: Option<&Root>, target: &Target) -> Result<PathBuf> {
     let context = place::target().join("images").join(recipe.name);
     fs::create_dir_all(&context).with_context(|| format!("make {}", context.display()))?;
-    for (from, to) in [(&binary.path, context.join(recipe.binary)), (&dockerfile(recipe), context.join("Dockerfile"))] {
-        fs::copy(from, &to).with_context(|| format!("copy {} to {}", from.display(), to.display()))?;
+    let names = recipe.programs.iter().map(|(_, binary)| *binary);
+    let programs = binaries.iter().map(|binary| binary.path.clone()).zip(names.clone());
+    for (from, name) in programs.chain([(dockerfile(recipe), "Dockerfile")]) {
+        let to = context.join(name);
+        fs::copy(&from, &to).with_context(|| format!("copy {} to {}", from.display(), to.display()))?;
     }
     let mut system = sbom::system(target)?;
-    let mut modes = vec![(recipe.binary, 0o755), (SBOM, 0o644)];
+    let mut modes: Vec<_> = names.map(|name| (name, 0o755)).chain([(SBOM, 0o644)]).collect();
+    let crates: BTreeSet<String> = binaries.iter().flat_map(|binary| binary.crates.clone()).collect();
     if let Some(root) = root {
         program::run(Command::new("rm").args(["--recursive", "--force"]).arg(context.join("root")))?;
         program::run(Command::new("cp").arg("--archive").arg(&root.folder).arg(context.join("root")))?;
         system.extend(root.components.iter().cloned());
-        fs::write(context.join(NOTICES), notices::render(sbom::metadata()?, &binary.crates, &system)?)
+        fs::write(context.join(NOTICES), notices::render(sbom::metadata()?, &crates, &system)?)
             .with_context(|| format!("write {NOTICES} to {}", context.display()))?;
         modes.push((NOTICES, 0o644));
     }
-    let listed = sbom::render(sbom::metadata()?, &binary.crates, &system)?;
+    let listed = sbom::render(sbom::metadata()?, &crates, &system)?;
     fs::write(context.join(SBOM), listed).with_context(|| format!("write {SBOM} to {}", context.display()))?;
     // The image keeps these permissions, which would otherwise depend on the umask.
     for (name, mode) in modes {
@@ -301,10 +327,12 @@ fn dockerfile(recipe: &Recipe) -> PathBuf {
 }
 
 /// Returns a twelve-character digest of the image's inputs.
-fn digest(recipe: &Recipe, binary: &Binary, root: Option<&Root>) -> Result<String> {
+fn digest(recipe: &Recipe, binaries: &[Binary], root: Option<&Root>) -> Result<String> {
     // The SBOM is represented by its sources, because rendering it needs `cargo metadata`, which is slow.
     let sbom = ["Cargo.lock", "xtask/src/dist/sbom.rs"].map(|file| place::checkout().join(file));
-    let lines = program::output(Command::new("sha256sum").arg(&binary.path).arg(dockerfile(recipe)).args(sbom))?;
+    let lines = program::output(
+        Command::new("sha256sum").args(binaries.iter().map(|binary| &binary.path)).arg(dockerfile(recipe)).args(sbom),
+    )?;
     // Each line also has the file's path, which must not affect the digest.
     let sums: String = lines.lines().filter_map(|line| line.split_whitespace().next()).collect();
     let sum = program::feed(&mut Command::new("sha256sum"), &(sums + root.map_or("", |root| &root.inputs)))?;

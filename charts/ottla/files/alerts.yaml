@@ -6,7 +6,7 @@ groups:
   - name: ottla-clusters
     rules:
       - alert: OttlaPodDown
-        expr: max by (namespace, strimzi_io_cluster, pod) (up{strimzi_io_kind=~"Kafka|KafkaConnect|KafkaMirrorMaker2"}) == 0
+        expr: max by (namespace, strimzi_io_cluster, pod) (up{strimzi_io_kind=~"Kafka|KafkaConnect|KafkaMirrorMaker2|KafkaBridge|SchemaRegistry"}) == 0
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "Pod {{ $labels.namespace }}/{{ $labels.pod }} does not answer Prometheus."}

@@ -43,7 +43,7 @@ chart may name Strimzi's images: its repository stands for ours, with a tag and 
 {{- end }}
 {{- end }}
 {{- $name := $image.name | default "kafka" }}
-{{- $name = ternary (index . 2) $name (eq $name "kafka") }}
+{{- $name = ternary (index . 2) $name (has $name (list "kafka" "kafka-bridge")) }}
 {{- list $registry $repository $name | compact | join "/" }}
 {{- if $digest }}@{{ $digest }}{{ else }}:{{ $tag }}{{ end }}
 {{- end }}

@@ -104,6 +104,8 @@ spec:
               value: {{ include "ottla.image" (list . (.Values.kafkaConnect).image "connect") }}
             - name: OTTLA_MIRROR_IMAGE
               value: {{ include "ottla.image" (list . (.Values.kafkaMirrorMaker2).image "mirror") }}
+            - name: OTTLA_HTTP_IMAGE
+              value: {{ include "ottla.image" (list . (.Values.kafkaBridge).image "http") }}
             - name: STRIMZI_IMAGE_PULL_POLICY
               value: {{ .Values.image.imagePullPolicy }}
             {{- with include "ottla.pullSecrets" . }}

@@ -18,9 +18,14 @@ spec:
     matchLabels:
       app.kubernetes.io/managed-by: ottla-operator
     matchExpressions:
-      - {key: strimzi.io/kind, operator: In, values: [Kafka, KafkaConnect, KafkaMirrorMaker2]}
+      - {key: strimzi.io/kind, operator: In, values: [Kafka, KafkaConnect, KafkaMirrorMaker2, KafkaBridge, SchemaRegistry]}
   podMetricsEndpoints:
     - port: tcp-prometheus
+      {{- if $values.defaultNames }}
+      params: {names: [default]}
+      {{- end }}
+      {{- include "ottla.endpoint" $values | nindent 6 }}
+    - port: rest-api-mgmt
       {{- if $values.defaultNames }}
       params: {names: [default]}
       {{- end }}

@@ -47,6 +47,35 @@ rules:
     resources: [jobs]
     verbs: [get, create, patch, delete]
   {{- end }}
+  {{- if dig "kafkaBridge" true .Values.rbac }}
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkabridges]
+    verbs: [get, list, watch]
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkabridges/status]
+    verbs: [patch]
+  {{- end }}
+  {{- if dig "schemaRegistry" true .Values.rbac }}
+  - apiGroups: [ottla.io]
+    resources: [schemaregistries]
+    verbs: [get, list, watch]
+  - apiGroups: [ottla.io]
+    resources: [schemas]
+    verbs: [list, watch]
+  - apiGroups: [ottla.io]
+    resources: [schemaregistries/status, schemas/status]
+    verbs: [patch]
+  # The user that a registry connects as.
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkausers]
+    verbs: [create, patch, delete]
+  {{- end }}
+  {{- if or (dig "kafkaBridge" true .Values.rbac) (dig "schemaRegistry" true .Values.rbac) }}
+  # The servers of bridges and registries. A Deployment is read by name, and deleted with its resource.
+  - apiGroups: [apps]
+    resources: [deployments]
+    verbs: [get, create, patch]
+  {{- end }}
   # Topics are not deleted with their KafkaTopics when the whole namespace is being deleted.
   - apiGroups: [""]
     resources: [namespaces]
@@ -168,13 +197,16 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [kafka.strimzi.io]
-    resources: [kafkas, kafkanodepools, kafkatopics, kafkausers, kafkarebalances]
+    resources: [kafkas, kafkanodepools, kafkatopics, kafkausers, kafkarebalances, kafkabridges]
     verbs: [get, list, watch]
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkaconnects, kafkaconnects2is, kafkamirrormaker2s, kafkamirrormakers, kafkaconnectors]
     verbs: [get, list, watch]
   - apiGroups: [access.strimzi.io]
     resources: [kafkaaccesses]
+    verbs: [get, list, watch]
+  - apiGroups: [ottla.io]
+    resources: [schemaregistries, schemas]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -201,8 +233,13 @@ rules:
       - kafkamirrormakers/scale
       - kafkaconnectors
       - kafkaconnectors/scale
+      - kafkabridges
+      - kafkabridges/scale
     verbs: [create, patch, update, delete, deletecollection]
   - apiGroups: [access.strimzi.io]
     resources: [kafkaaccesses]
+    verbs: [create, patch, update, delete, deletecollection]
+  - apiGroups: [ottla.io]
+    resources: [schemaregistries, schemaregistries/scale, schemas]
     verbs: [create, patch, update, delete, deletecollection]
 {{- end }}

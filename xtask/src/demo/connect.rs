@@ -36,7 +36,7 @@ pub fn run() -> Result<String> {
     cluster.install(&images::Repository::local(), &ours)?;
     step.done();
     let wanted = &declared(&cluster, "kafka-connect.yaml", "KafkaConnect")?["spec"]["build"]["plugins"];
-    let mirror = plugins::Mirror::start(&ours[2].binary.path, wanted)?;
+    let mirror = plugins::Mirror::start(&ours[2].binaries[0].path, wanted)?;
 
     create(&cluster, &mirror)?;
     let began = Instant::now();

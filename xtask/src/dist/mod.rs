@@ -89,7 +89,7 @@ impl Release {
         let mut crates = ottla.crates;
         for image in images {
             self.add_image(&image, target)?;
-            crates.extend(image.binary.crates);
+            crates.extend(image.binaries.into_iter().flat_map(|binary| binary.crates));
             system.extend(image.components);
         }
         let description =
