@@ -55,6 +55,10 @@ pub struct Load {
     pub bytes_out: f64,
     /// Appends, and fetch responses with records.
     pub requests: f64,
+    /// The time that `bytes_in` covers. It approaches the length of the window.
+    pub seconds: f64,
+    /// The time that `bytes_out` and `requests` cover.
+    pub role_seconds: f64,
 }
 
 impl Load {
@@ -68,11 +72,14 @@ impl Load {
 impl ReplicaLoad {
     /// Reads the averages of a response. Returns `None` if one is missing or is not a rate.
     fn read(loads: &Array<'_, DescribeLogDirsLoad>) -> Option<ReplicaLoad> {
-        let window = |seconds: i32| {
-            let DescribeLogDirsLoad { bytes_in, bytes_out, requests, .. } =
-                loads.iter().find(|load| load.window_seconds == seconds)?;
+        let window = |length: i32| {
+            let DescribeLogDirsLoad { bytes_in, bytes_out, requests, covered_ms, role_covered_ms, .. } =
+                loads.iter().find(|load| load.window_seconds == length)?;
             let is_valid = [bytes_in, bytes_out, requests].iter().all(|rate| rate.is_finite() && 0.0 <= *rate);
-            is_valid.then_some(Load { bytes_in, bytes_out, requests })
+            // Earlier brokers do not tell the times.
+            let [seconds, role_seconds] =
+                [covered_ms, role_covered_ms].map(|ms| if ms < 0 { length.into() } else { f64::from(ms) / 1e3 });
+            is_valid.then_some(Load { bytes_in, bytes_out, requests, seconds, role_seconds })
         };
         Some(ReplicaLoad { recent: window(300)?, hourly: window(3600)? })
     }

@@ -17,6 +17,7 @@
 //! # }
 //! ```
 
+mod loads;
 mod observation;
 mod world;
 

@@ -87,11 +87,13 @@ fn answer(
 }
 
 fn encode_loads(loads: [Load; 2]) -> Array<'static, DescribeLogDirsLoad> {
-    let encode = |(Load { bytes_in, bytes_out, requests }, window): (Load, Duration)| DescribeLogDirsLoad {
+    let encode = |(load, window): (Load, Duration)| DescribeLogDirsLoad {
         window_seconds: i32::try_from(window.as_secs()).unwrap_or(i32::MAX),
-        bytes_in,
-        bytes_out,
-        requests,
+        bytes_in: load.bytes_in,
+        bytes_out: load.bytes_out,
+        requests: load.requests,
+        covered_ms: (load.seconds * 1e3) as i32,
+        role_covered_ms: (load.role_seconds * 1e3) as i32,
     };
     loads.into_iter().zip(WINDOWS).map(encode).collect()
 }

@@ -23,6 +23,10 @@ pub struct Load {
     pub bytes_out: f64,
     /// Appends, and fetch responses with records.
     pub requests: f64,
+    /// The time that `bytes_in` covers. It approaches the length of the window.
+    pub seconds: f64,
+    /// The time that `bytes_out` and `requests` cover. They start over when the leadership is gained or lost.
+    pub role_seconds: f64,
 }
 
 /// What a replica does for its partition.
@@ -89,7 +93,7 @@ impl LoadMeter {
             history.add(duty, now, counts);
             let load = |averages: [Average; 3]| {
                 let [bytes_in, bytes_out, requests] = averages.map(|one| one.sum / one.seconds.max(SECONDS_MIN));
-                Load { bytes_in, bytes_out, requests }
+                Load { bytes_in, bytes_out, requests, seconds: averages[0].seconds, role_seconds: averages[1].seconds }
             };
             (0.0 < history.averages[0][0].seconds).then(|| history.averages.map(load))
         })
@@ -147,6 +151,14 @@ mod tests {
     fn the_short_window_forgets_sooner() {
         let loads = measure(&[(36_000, Duty::Leader, 100, 0), (900, Duty::Leader, 0, 0)]);
         assert_eq!(loads, Some([(5, 0), (78, 0)]));
+    }
+
+    #[test]
+    fn an_average_tells_the_time_that_it_covers() {
+        let meter = LoadMeter::new(Duty::Follower, Instant::default());
+        meter.sample(Duty::Follower, Instant::from_millis(60_000));
+        let [_, hourly] = meter.sample(Duty::Leader, Instant::from_millis(65_000)).unwrap();
+        assert_eq!((hourly.seconds.round(), hourly.role_seconds), (65.0, 5.0));
     }
 
     #[test]

@@ -6,10 +6,11 @@ use ottla_balance::{
     Broker, BrokerState, Directory, DirectoryState, FutureReplica, Load, Partition, Replica, ReplicaState, Space, World,
 };
 use ottla_client::Topic;
-use ottla_client::admin::directories::{self, LogDirectory};
+use ottla_client::admin::directories::LogDirectory;
 use ottla_client::admin::members::{self, PartitionName, Reassignment};
 use ottla_vocabulary::{NodeId, PartitionIndex, TopicName, TopicPartition};
 
+use super::loads::{Measured, Report, estimate};
 use super::throttle::Settings;
 
 /// The key of a topic's minimum ISR.
@@ -39,14 +40,16 @@ impl Responses {
                 continue;
             };
             let in_sync_min = settings.get(IN_SYNC_MIN).and_then(|text| text.parse().ok()).unwrap_or(1);
-            for (number, found) in (0..).zip(&topic.partitions) {
+            let measured = |(number, found)| self.measured(&(topic.name.clone(), number), found);
+            let loads = estimate(&(0..).zip(&topic.partitions).map(measured).collect::<Vec<_>>());
+            for ((number, found), load) in (0..).zip(&topic.partitions).zip(loads) {
                 let key = (topic.name.clone(), number);
                 partitions.push(Partition {
                     name: TopicPartition::new(name.clone(), PartitionIndex(number)),
                     replicas: self.replicas(&key, found),
                     leader: Some(found.leader).filter(|leader| *leader != NodeId::NONE),
                     in_sync_min,
-                    load: if has_loads { self.load(&key, found) } else { Load::default() },
+                    load: if has_loads { load } else { Load::default() },
                 });
             }
         }
@@ -103,31 +106,14 @@ impl Responses {
         moving.map_or(&found.replicas, |one| &one.replicas).iter().map(replica).collect()
     }
 
-    /// Returns a partition's load. It is the mean of the short and the long average, so that a plan follows a lasting
-    /// change within minutes and does not chase a burst.
-    fn load(&self, key: &PartitionName, found: &ottla_client::Partition) -> Load {
-        let (mut load, mut inbound) = (Load::default(), Vec::new());
-        for broker in &found.replicas {
-            let Some(averages) = self.directories_of(*broker).iter().find_map(|one| one.loads.get(key)) else {
-                continue;
-            };
-            let mean = |of: fn(&directories::Load) -> f64| ((of(&averages.recent) + of(&averages.hourly)) / 2.0) as u64;
-            inbound.push(mean(|one| one.bytes_in));
-            // Consumers may also read from followers.
-            load.bytes_out = load.bytes_out.saturating_add(mean(|one| one.bytes_out));
-            let cpu_micros = mean(|one| one.cpu_cores() * 1e6);
-            if *broker == found.leader {
-                load.leader_cpu_micros = cpu_micros;
-            } else {
-                load.follower_cpu_micros = load.follower_cpu_micros.max(cpu_micros);
-            }
-        }
-        // A replica that has just started knows only a pause or a burst, and one that is out of sync only the past.
-        inbound.sort_unstable();
-        load.bytes_in = inbound.get(inbound.len() / 2).copied().unwrap_or(0);
-        // A new leader has not measured its requests yet.
-        load.leader_cpu_micros = load.leader_cpu_micros.max(load.follower_cpu_micros);
-        load
+    fn measured(&self, key: &PartitionName, found: &ottla_client::Partition) -> Measured {
+        let report = |broker: &NodeId| {
+            let load = *self.directories_of(*broker).iter().find_map(|one| one.loads.get(key))?;
+            Some(Report { is_leader: *broker == found.leader, is_in_sync: found.in_sync.contains(broker), load })
+        };
+        let directories = found.replicas.iter().flat_map(|broker| self.directories_of(*broker));
+        let bytes = directories.filter_map(|one| one.replicas.get(key).copied()).max().unwrap_or(0);
+        Measured { bytes, reports: found.replicas.iter().filter_map(report).collect() }
     }
 
     fn directories_of(&self, broker: NodeId) -> &[LogDirectory] {
@@ -154,7 +140,7 @@ fn directory(found: &LogDirectory) -> Directory {
 
 #[cfg(test)]
 mod tests {
-    use ottla_client::admin::directories::ReplicaLoad;
+    use ottla_client::admin::directories::{self, ReplicaLoad};
     use ottla_vocabulary::{LeaderEpoch, TopicId, Uuid};
 
     use super::*;
@@ -169,7 +155,7 @@ mod tests {
 
     /// Returns a directory of an Ottla broker that has the partition.
     fn holding(bytes: u64, bytes_in: f64, bytes_out: f64) -> LogDirectory {
-        let recent = directories::Load { bytes_in, bytes_out, requests: 0.0 };
+        let recent = directories::Load { bytes_in, bytes_out, ..Default::default() };
         let loads = [(key(), ReplicaLoad { recent, hourly: directories::Load::default() })].into();
         LogDirectory { replicas: [(key(), bytes)].into(), loads, ..empty() }
     }
@@ -210,16 +196,9 @@ mod tests {
     fn loads_count_only_if_all_brokers_measure_them() {
         let mut responses = responses(vec![vec![holding(1, 100.0, 600.0)], vec![holding(1, 200.0, 20.0)]]);
         let load = responses.world().partitions[0].load;
-        assert_eq!((load.bytes_in, load.bytes_out), (100, 310));
+        assert_eq!((load.bytes_in, load.bytes_out), (50, 310));
         responses.directories.insert(NodeId(3), vec![LogDirectory::default()]);
         assert_eq!(responses.world().partitions[0].load, Load::default());
-    }
-
-    #[test]
-    fn one_replica_that_has_seen_only_a_burst_does_not_set_the_load() {
-        let mut responses = responses([200.0, 9000.0, 200.0].map(|rate| vec![holding(1, rate, 0.0)]).into());
-        responses.topics[0].partitions[0].replicas = nodes(&[1, 2, 3]);
-        assert_eq!(responses.world().partitions[0].load.bytes_in, 100);
     }
 
     #[test]

@@ -225,7 +225,7 @@ impl<'a> Element<'a> for DescribeLogDirsPartition<'a> {
 }
 
 /// Of [`DescribeLogDirsResponse`], in versions 2+.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct DescribeLogDirsLoad {
     /// Versions 2+.
     pub window_seconds: i32,
@@ -235,17 +235,36 @@ pub struct DescribeLogDirsLoad {
     pub bytes_out: f64,
     /// Versions 2+.
     pub requests: f64,
+    /// Versions 2+, tag 0 in 2+, default -1, ignorable.
+    pub covered_ms: i32,
+    /// Versions 2+, tag 1 in 2+, default -1, ignorable.
+    pub role_covered_ms: i32,
+}
+
+impl Default for DescribeLogDirsLoad {
+    fn default() -> Self {
+        Self { window_seconds: 0, bytes_in: 0.0, bytes_out: 0.0, requests: 0.0, covered_ms: -1, role_covered_ms: -1 }
+    }
 }
 
 impl<'a> Element<'a> for DescribeLogDirsLoad {
     fn decode(reader: &mut Reader<'a>, _form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             window_seconds: reader.int32()?,
             bytes_in: reader.float64()?,
             bytes_out: reader.float64()?,
             requests: reader.float64()?,
+            covered_ms: -1,
+            role_covered_ms: -1,
         };
-        reader.skip_tags()?;
+        reader.tags(|tag, reader| {
+            match tag {
+                0 => value.covered_ms = reader.int32()?,
+                1 => value.role_covered_ms = reader.int32()?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(value)
     }
 
@@ -254,7 +273,19 @@ impl<'a> Element<'a> for DescribeLogDirsLoad {
         writer.float64(self.bytes_in);
         writer.float64(self.bytes_out);
         writer.float64(self.requests);
-        writer.unsigned_varint(0);
+        let mut tags = writer.tags();
+        if self.covered_ms != -1 {
+            tags.field(0, |writer| {
+                writer.int32(self.covered_ms);
+                Ok(())
+            })?;
+        }
+        if self.role_covered_ms != -1 {
+            tags.field(1, |writer| {
+                writer.int32(self.role_covered_ms);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 
