@@ -10,6 +10,8 @@ use ottla_config::PrincipalRules;
 use ottla_config::broker::tls::{
     ClientAuth, KEYSTORE_FINGERPRINT, Store, TRUSTSTORE_FINGERPRINTS, TlsConfig, TlsVersion,
 };
+use ottla_keystores::distinguished_name;
+use ottla_keystores::store::{self, Identity};
 use parking_lot::Mutex;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{Resumption, WebPkiServerVerifier, verify_server_cert_signed_by_trust_anchor};
@@ -23,8 +25,6 @@ use rustls::{
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
-use super::name::distinguished_name;
-use super::store::{self, Identity};
 use crate::host;
 
 /// The TLS of one listener.

@@ -4,21 +4,15 @@
 //! nodes. Deliberately not here: validating the configuration (`ottla_config`), accepting a connection (`security`) and
 //! connecting to other nodes (`peers`).
 //!
-//! Reading order: [`Stores`] holds all listeners, and `listener` is one of them. `store` reads a store in the format of
-//! `pem`, `pkcs12` or `jks`, using `der` and `encryption`. `name` formats a distinguished name as Kafka does, and
-//! `explain` turns TLS errors into advice.
+//! Reading order: [`Stores`] holds all listeners, and `listener` is one of them. `explain` turns TLS errors into advice.
+//! The stores themselves are read by `ottla_keystores`.
 
-mod der;
-mod encryption;
 mod explain;
-mod jks;
 mod listener;
-mod name;
 mod node_ids;
-mod pem;
-mod pkcs12;
 mod services;
-mod store;
+#[cfg(test)]
+mod store_tests;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -35,7 +29,7 @@ use tokio::time::MissedTickBehavior;
 
 pub(crate) use explain::{explain, is_departure};
 pub(crate) use listener::{ActiveTls, Tls};
-pub use name::distinguished_name;
+pub use ottla_keystores::distinguished_name;
 pub(crate) use node_ids::node_ids;
 pub(crate) use services::for_service;
 

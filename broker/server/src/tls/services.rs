@@ -5,11 +5,11 @@ use std::sync::{Arc, LazyLock};
 use anyhow::{Context, Result};
 use ottla_config::broker::service::HttpConfig;
 use ottla_config::broker::tls::Store;
+use ottla_keystores::store;
 use rustls::client::WebPkiServerVerifier;
 use rustls::{ClientConfig, RootCertStore};
 
 use super::listener::AnyHost;
-use super::store;
 
 /// The system's root CAs, or Mozilla's if it has none, as in our image.
 static PUBLIC: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {

@@ -6,6 +6,8 @@
 use std::fmt::Write;
 
 use x509_parser::asn1_rs::{Tag, ToDer};
+use x509_parser::certificate::X509Certificate;
+use x509_parser::prelude::FromDer;
 use x509_parser::x509::{AttributeTypeAndValue, X509Name};
 
 /// The attributes that have a keyword. Others are written as object identifiers.
@@ -20,6 +22,11 @@ const KEYWORDS: &[(&str, &str)] = &[
     ("0.9.2342.19200300.100.1.25", "DC"),
     ("0.9.2342.19200300.100.1.1", "UID"),
 ];
+
+/// Returns the subject of a certificate in DER, or `None` if it is malformed.
+pub fn subject(certificate: &[u8]) -> Option<String> {
+    Some(distinguished_name(X509Certificate::from_der(certificate).ok()?.1.subject()))
+}
 
 /// Writes a name, its last component first.
 pub fn distinguished_name(name: &X509Name<'_>) -> String {
@@ -83,8 +90,6 @@ fn hexadecimal(attribute: &AttributeTypeAndValue<'_>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use x509_parser::prelude::FromDer;
-
     use super::*;
 
     #[test]

@@ -1,8 +1,5 @@
 //! Key stores and trust stores, whatever their format: reads the bytes, chooses the format, and checks the contents.
 
-#[cfg(test)]
-mod tests;
-
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use aws_lc_rs::digest::{SHA256, digest};
 use ottla_config::broker::tls::Store;
@@ -17,14 +14,16 @@ use super::name::distinguished_name;
 use super::{jks, pem, pkcs12};
 
 /// The error for a store whose checksum does not match. Neither format can tell the two causes apart.
-pub(super) const WRONG_STORE_PASSWORD: &str = "the password of the store is wrong, or the file is damaged";
+pub const WRONG_STORE_PASSWORD: &str = "the password of the store is wrong, or the file is damaged";
 /// The error for a private key that cannot be decrypted.
-pub(super) const WRONG_KEY_PASSWORD: &str = "its private key cannot be decrypted; check ssl.key.password";
+pub const WRONG_KEY_PASSWORD: &str = "its private key cannot be decrypted; check ssl.key.password";
 
 /// A private key and its certificate chain, the key's own certificate first.
-pub(super) struct Identity {
-    pub(super) chain: Vec<CertificateDer<'static>>,
-    pub(super) key: PrivateKeyDer<'static>,
+pub struct Identity {
+    /// The certificates.
+    pub chain: Vec<CertificateDer<'static>>,
+    /// The private key.
+    pub key: PrivateKeyDer<'static>,
 }
 
 /// The format of a store, with the store's password.
@@ -35,7 +34,7 @@ enum Format<'a> {
 }
 
 /// Reads the current contents of a store.
-pub(super) fn bytes(store: &Store) -> Result<Vec<u8>> {
+pub fn bytes(store: &Store) -> Result<Vec<u8>> {
     match store {
         Store::File(path) | Store::Binary { path, .. } => {
             // Reading a pipe or a device might never end.
@@ -47,7 +46,7 @@ pub(super) fn bytes(store: &Store) -> Result<Vec<u8>> {
 }
 
 /// Names a store in messages; `kind` is `keystore` or `truststore`.
-pub(super) fn name(kind: &str, store: &Option<Store>) -> String {
+pub fn name(kind: &str, store: &Option<Store>) -> String {
     match store {
         Some(Store::File(path) | Store::Binary { path, .. }) => format!("ssl.{kind}.location={path}"),
         _ => format!("the inline PEM of ssl.{kind}"),
@@ -56,7 +55,7 @@ pub(super) fn name(kind: &str, store: &Option<Store>) -> String {
 
 impl Identity {
     /// Reads the contents of a key store.
-    pub(super) fn read(store: &Store, bytes: &[u8], key_password: Option<&Secret>) -> Result<Identity> {
+    pub fn read(store: &Store, bytes: &[u8], key_password: Option<&Secret>) -> Result<Identity> {
         let of_key = key_password.map(Secret::reveal);
         match format("keystore", store, bytes)? {
             Format::Pem => pem::identity(bytes, of_key),
@@ -83,7 +82,7 @@ pub(super) fn only_key<Key>(mut keys: Vec<Key>) -> Result<Key> {
 }
 
 /// Reads the contents of a trust store.
-pub(super) fn trusted(store: &Store, bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>> {
+pub fn trusted(store: &Store, bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>> {
     let trusted = match format("truststore", store, bytes)? {
         Format::Pem => pem::trusted(bytes)?,
         Format::Pkcs12(password) => pkcs12::read(bytes, password)?.trusted(),
@@ -94,7 +93,7 @@ pub(super) fn trusted(store: &Store, bytes: &[u8]) -> Result<Vec<CertificateDer<
 }
 
 /// Builds a root store, checking that every trusted certificate is a CA.
-pub(super) fn authorities(trusted: Vec<CertificateDer<'static>>) -> Result<RootCertStore> {
+pub fn authorities(trusted: Vec<CertificateDer<'static>>) -> Result<RootCertStore> {
     let mut authorities = RootCertStore::empty();
     for (place, certificate) in (1..).zip(trusted) {
         check_authority(&certificate, place)?;
@@ -104,7 +103,7 @@ pub(super) fn authorities(trusted: Vec<CertificateDer<'static>>) -> Result<RootC
 }
 
 /// Returns the SHA-256 fingerprints of certificates as OpenSSL and keytool print them, separated by commas.
-pub(super) fn fingerprints(certificates: &[CertificateDer<'_>]) -> String {
+pub fn fingerprints(certificates: &[CertificateDer<'_>]) -> String {
     let fingerprint = |certificate: &CertificateDer<'_>| {
         digest(&SHA256, certificate).as_ref().iter().map(|byte| format!("{byte:02X}")).collect::<Vec<_>>().join(":")
     };

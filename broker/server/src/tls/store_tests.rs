@@ -2,10 +2,13 @@
 
 use std::process::Command;
 
+use anyhow::Result;
+use ottla_config::broker::tls::Store;
+use ottla_config::value::Secret;
 use ottla_config::{BrokerConfig, Properties};
+use ottla_keystores::store::{Identity, WRONG_KEY_PASSWORD, WRONG_STORE_PASSWORD};
 use tempfile::TempDir;
 
-use super::*;
 use crate::tls::Stores;
 use crate::tls::tests::Authority;
 
