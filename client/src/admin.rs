@@ -10,6 +10,7 @@ pub mod acls;
 pub mod brokers;
 pub mod configs;
 pub mod credentials;
+pub mod delegation;
 pub mod directories;
 mod elections;
 pub mod features;
@@ -46,6 +47,8 @@ pub struct Settings {
     pub tls: Option<Tls>,
     /// The SASL credentials, if the listener requires them.
     pub login: Option<Login>,
+    /// Whether the SCRAM credentials in `login` are the id and password of a delegation token.
+    pub is_token_login: bool,
     /// The counters of all connections with these settings.
     pub traffic: std::sync::Arc<crate::traffic::Traffic>,
 }
@@ -59,6 +62,7 @@ impl Default for Settings {
             answer_bytes_max: 100 * 1024 * 1024,
             tls: None,
             login: None,
+            is_token_login: false,
             traffic: std::sync::Arc::default(),
         }
     }

@@ -48,6 +48,7 @@ pub struct Socket {
     answer_bytes_max: usize,
     answer: Vec<u8>,
     login: Option<Login>,
+    is_token_login: bool,
     /// When the login has to be renewed.
     renew_at: Option<Instant>,
     /// The certificates that the broker presented, in DER.
@@ -78,6 +79,7 @@ impl Socket {
             answer_bytes_max,
             answer,
             login,
+            is_token_login: settings.is_token_login,
             renew_at,
             certificates,
             counted,
@@ -103,6 +105,9 @@ impl Socket {
         let drawn = rustix::rand::getrandom(&mut random, rustix::rand::GetRandomFlags::empty());
         drawn.map_err(|error| ClientError::Unreachable { address: address.clone(), error: error.into() })?;
         let (mut frame, mut pending) = PendingLogin::begin(&login, &mut self.exchange, random).map_err(refused)?;
+        if self.is_token_login {
+            pending = pending.with_token();
+        }
         loop {
             self.round("SaslAuthenticateRequest", &frame, self.timeout).await?;
             match pending.next(&mut self.exchange, &self.answer).map_err(refused)? {
@@ -149,7 +154,9 @@ impl Socket {
     ) -> Result<Asked, ClientError> {
         self.renew_login().await?;
         let (frame, asked) = self.frame(bounds, request)?;
+        let sent = Instant::now();
         self.round(Request::NAME, &frame, bounds.timeout).await?;
+        self.counted.on_answered(Request::KEY, sent.elapsed());
         asked.body(&self.answer).map_err(|error| self.garbled(Request::NAME, error))?;
         Ok(asked)
     }

@@ -14,6 +14,9 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+/// A certificate chain and its private key.
+pub type Identity = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
+
 /// The authorities that a client trusts, and the certificate that it presents.
 #[derive(Clone)]
 pub struct Tls(Arc<ClientConfig>);
@@ -48,40 +51,27 @@ impl Tls {
         for certificate in certificates(authorities, "authorities")? {
             roots.add(certificate)?;
         }
-        Tls::trusting(roots, identity)
+        Tls::trusting(roots, identity.map(read_identity).transpose()?)
     }
 
-    /// Like [`Tls::new`] for a system's list of public authorities, of which unusable ones are skipped.
+    /// Like [`Tls::new`] for inputs in DER. Unusable authorities are skipped, because a system's list may have some.
     ///
     /// # Errors
     /// If no authority is usable, or the identity is not.
-    pub fn with_public_authorities(
-        authorities: Vec<CertificateDer<'_>>,
-        identity: Option<&[u8]>,
-    ) -> Result<Tls, TlsError> {
+    pub fn from_der(authorities: Vec<CertificateDer<'_>>, identity: Option<Identity>) -> Result<Tls, TlsError> {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(authorities);
         Tls::trusting(roots, identity)
     }
 
-    fn trusting(roots: RootCertStore, identity: Option<&[u8]>) -> Result<Tls, TlsError> {
+    fn trusting(roots: RootCertStore, identity: Option<Identity>) -> Result<Tls, TlsError> {
         if roots.is_empty() {
             return Err(TlsError::NoAuthority);
         }
         let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
         let builder = builder.with_safe_default_protocol_versions()?.with_root_certificates(roots);
         let mut config = match identity {
-            Some(text) => {
-                let chain = certificates(text, "client's certificates")?;
-                if chain.is_empty() {
-                    return Err(TlsError::Incomplete("certificate"));
-                }
-                let key = PrivateKeyDer::from_pem_slice(text).map_err(|error| match error {
-                    pem::Error::NoItemsFound => TlsError::Incomplete("private key"),
-                    _ => TlsError::Pem { part: "client's certificates" },
-                })?;
-                builder.with_client_auth_cert(chain, key)?
-            }
+            Some((chain, key)) => builder.with_client_auth_cert(chain, key)?,
             None => builder.with_no_client_auth(),
         };
         // Without resumption, every connection verifies the broker's certificate.
@@ -96,6 +86,18 @@ impl Tls {
         let host = ServerName::try_from(host).map_err(std::io::Error::other)?;
         TlsConnector::from(Arc::clone(&self.0)).connect(host, stream).await
     }
+}
+
+fn read_identity(text: &[u8]) -> Result<Identity, TlsError> {
+    let chain = certificates(text, "client's certificates")?;
+    if chain.is_empty() {
+        return Err(TlsError::Incomplete("certificate"));
+    }
+    let key = PrivateKeyDer::from_pem_slice(text).map_err(|error| match error {
+        pem::Error::NoItemsFound => TlsError::Incomplete("private key"),
+        _ => TlsError::Pem { part: "client's certificates" },
+    })?;
+    Ok((chain, key))
 }
 
 fn certificates(text: &[u8], part: &'static str) -> Result<Vec<CertificateDer<'static>>, TlsError> {

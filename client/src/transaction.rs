@@ -11,6 +11,7 @@
 //!
 //! Deliberately not here: two-phase commit (KIP-939).
 
+mod exclusive;
 mod requests;
 
 use std::collections::BTreeSet;
@@ -30,6 +31,7 @@ use crate::producer::delivery::Delivery;
 use crate::producer::partitioner::Partitioner;
 use crate::producer::{Identity, ProducerSettings, Written, choose_partitions};
 use crate::record::NewRecord;
+pub use exclusive::ExclusiveProducer;
 use requests::Requests;
 
 /// The last version of InitProducerId without two-phase commit.

@@ -18,7 +18,7 @@ use ottla_mirroring::{Settings, client};
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot, watch};
 
-pub use endpoint::Endpoint;
+pub use endpoint::{Endpoint, read_endpoint};
 pub use report::{ClientKind, Report, Sample};
 
 /// Everything that a worker gives a task.
@@ -110,7 +110,7 @@ impl Context {
     fn endpoint(&self, role: Role) -> Result<Endpoint, SettingError> {
         let policy = &self.settings.policy;
         let client_id = format!("ottla-mirror-{}-{}", policy.source, policy.target);
-        let endpoint = Endpoint::new(&client::config(role, &self.config, &self.worker), &client_id);
+        let endpoint = read_endpoint(&client::config(role, &self.config, &self.worker), &client_id);
         let mut endpoint =
             endpoint.map_err(|error| SettingError::new(format!("{}{}", role.prefix(), error.key), error.message))?;
         endpoint.settings.traffic = self.report.traffic(match role {

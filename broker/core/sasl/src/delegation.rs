@@ -32,7 +32,7 @@ impl TokenKey {
 
     /// Returns the SCRAM password of a token.
     pub fn password(&self, id: &str) -> Secret {
-        Secret::new(STANDARD.encode(self.hmac(id)))
+        token_password(&self.hmac(id))
     }
 
     /// Derives the credential that a login with a token is checked against. Costs about as much as a TLS handshake.
@@ -44,6 +44,11 @@ impl TokenKey {
     pub fn decoy(&self, mechanism: ScramMechanism, id: &str) -> Credential {
         Credential { salt: salt(mechanism, id), ..Credential::decoy(mechanism, &self.hmac(id), id) }
     }
+}
+
+/// Returns the SCRAM password of the token with this HMAC.
+pub fn token_password(hmac: &[u8]) -> Secret {
+    Secret::new(STANDARD.encode(hmac))
 }
 
 /// Returns a token's salt. Anybody can request it, so it must not depend on the key: that would allow offline guessing

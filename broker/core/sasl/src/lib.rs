@@ -38,7 +38,7 @@ pub mod scram;
 
 pub use argument::NewUser;
 pub use credential::{Credential, ITERATIONS_MAX, ITERATIONS_MIN, salted_password};
-pub use delegation::TokenKey;
+pub use delegation::{TokenKey, token_password};
 pub use error::SaslError;
 pub use login::{LoginError, Next, PendingLogin};
 pub use random_text::random_text;

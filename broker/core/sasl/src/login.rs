@@ -68,6 +68,7 @@ pub enum Next {
 #[derive(Debug)]
 pub struct PendingLogin {
     login: Login,
+    is_token: bool,
     random: [u8; 17],
     asked: Asked,
     state: State,
@@ -102,7 +103,13 @@ impl PendingLogin {
         let version = version.ok_or(LoginError::Unserved(SaslHandshakeRequest::NAME))?;
         let request = SaslHandshakeRequest { mechanism: login.mechanism.name().into() };
         let (frame, asked) = exchange.frame(&request, version)?;
-        Ok((frame, PendingLogin { login: login.clone(), random, asked, state: State::Handshake }))
+        Ok((frame, PendingLogin { login: login.clone(), is_token: false, random, asked, state: State::Handshake }))
+    }
+
+    /// Declares the SCRAM credentials to be those of a delegation token. Call this before the first response.
+    #[must_use]
+    pub fn with_token(self) -> PendingLogin {
+        PendingLogin { is_token: true, ..self }
     }
 
     /// Handles the response to the last frame.
@@ -110,13 +117,14 @@ impl PendingLogin {
     /// # Errors
     /// If the login failed. The connection is then unusable.
     pub fn next(self, exchange: &mut Exchange, answer: &[u8]) -> Result<Next, LoginError> {
-        let PendingLogin { login, random, asked, state } = self;
+        let PendingLogin { login, is_token, random, asked, state } = self;
         let (message, state) = if let State::Handshake = state {
             check_handshake(&login, &asked.read(answer)?)?;
             match login.mechanism {
                 SaslMechanism::Plain => (plain::message(&login), State::Plain),
                 SaslMechanism::Scram(scram) => {
-                    let (message, begun) = client::begin(scram, &login, &random_text(random));
+                    let begin = if is_token { client::begin_with_token } else { client::begin };
+                    let (message, begun) = begin(scram, &login, &random_text(random));
                     (message, State::Begun(begun))
                 }
                 SaslMechanism::OAuthBearer => (bearer::message(&login.password), State::Bearer),
@@ -147,7 +155,7 @@ impl PendingLogin {
         let version = exchange.version::<SaslAuthenticateRequest<'_>>(i16::MAX);
         let version = version.ok_or(LoginError::Unserved(SaslAuthenticateRequest::NAME))?;
         let (frame, asked) = exchange.frame(&SaslAuthenticateRequest { auth_bytes: message.into() }, version)?;
-        Ok(Next::Send(frame, PendingLogin { login, random, asked, state }))
+        Ok(Next::Send(frame, PendingLogin { login, is_token, random, asked, state }))
     }
 }
 
