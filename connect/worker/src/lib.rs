@@ -7,9 +7,8 @@
 //! other threads, where a busy task cannot delay a heartbeat.
 //!
 //! Reading order: `properties`, `startup`, `internal_topic`, `worker`, `membership`, `supervisor`, `job`, `status`; then
-//! `http`, `rest`, `logging` and `metrics`.
+//! `rest`, `logging` and `metrics`.
 
-mod http;
 mod internal_topic;
 mod job;
 mod logging;

@@ -6,21 +6,21 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use anyhow::{Context, Result};
-use hyper::StatusCode;
 use ottla_coordination::Job;
 use ottla_coordination::settings::Listener;
 use ottla_coordination::statuses::State;
+use ottla_http::{Request, StatusCode, Stop};
 use ottla_metrics::table::Process;
 use ottla_metrics::{AllowList, Page, Rules, Spelling};
 use ottla_mirror::{ClientKind, Report};
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
+use crate::VERSION;
 use crate::job::Activity;
 use crate::properties::WorkerProperties;
-use crate::rest::Api;
+use crate::rest::{self, Api};
 use crate::worker::Worker;
-use crate::{VERSION, http};
 
 /// The variables with which Strimzi enables the JMX exporter.
 const SWITCHES: [&str; 2] = ["KAFKA_CONNECT_JMX_EXPORTER_ENABLED", "KAFKA_CONNECT_METRICS_ENABLED"];
@@ -42,18 +42,18 @@ pub(crate) fn listen(api: &Arc<Api>, properties: &WorkerProperties, background: 
         None if is_reporter || is_exporter => Listener { port: PORT, ..properties.settings.listeners[0].clone() },
         None => return Ok(()),
     };
-    let socket = http::bind(&listener).context("serve metrics")?;
+    let socket = ottla_http::bind(listener.host.as_deref(), listener.port).context("serve metrics")?;
     let spelling = spelling(properties, is_reporter, is_exporter);
     let spelling = spelling.inspect_err(|why| tracing::warn!("{why}; the metrics have their default names"));
     let page = Arc::new(Mutex::new(Page::new(Process::Worker, spelling.unwrap_or_default())));
     let (api, client_id) = (Arc::clone(api), properties.endpoint.settings.client_id.clone());
-    background.spawn(http::serve(socket, move |request| {
+    background.spawn(rest::server().serve(socket, Stop::default(), move |request: Request| {
         let (api, page, client_id) = (Arc::clone(&api), Arc::clone(&page), client_id.clone());
-        let wants_default = request.uri().query() == Some("names=default");
-        let is_found = request.uri().path() == "/metrics";
+        let wants_default = request.uri.query() == Some("names=default");
+        let is_found = request.uri.path() == "/metrics";
         async move {
             if !is_found {
-                return http::response(StatusCode::NOT_FOUND, TEXT, "not found; try /metrics\n".to_owned());
+                return ottla_http::response(StatusCode::NOT_FOUND, TEXT, "not found; try /metrics\n".to_owned());
             }
             // The rules can take seconds for many new series, and this thread also sends the heartbeats.
             let text = tokio::task::spawn_blocking(move || {
@@ -64,8 +64,8 @@ pub(crate) fn listen(api: &Arc<Api>, properties: &WorkerProperties, background: 
                 })
             });
             match text.await {
-                Ok(Some(text)) => http::response(StatusCode::OK, TEXT, text),
-                _ => http::response(StatusCode::SERVICE_UNAVAILABLE, TEXT, "starting\n".to_owned()),
+                Ok(Some(text)) => ottla_http::response(StatusCode::OK, TEXT, text),
+                _ => ottla_http::response(StatusCode::SERVICE_UNAVAILABLE, TEXT, "starting\n".to_owned()),
             }
         }
     }));

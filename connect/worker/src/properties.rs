@@ -1,18 +1,16 @@
 //! Loads the worker's properties file, and resolves placeholders in it and in the settings of connectors.
 
-use std::io::Read;
 use std::path::Path;
 
-use anyhow::{Context, Result, anyhow, bail};
-use ottla_config::providers::{Providers, Source, is_declaration};
+use anyhow::{Result, anyhow, bail};
+use ottla_config::providers::{Providers, is_declaration};
 use ottla_config::{ConfigErrors, Properties};
 use ottla_coordination::Config;
 use ottla_coordination::settings::WorkerSettings;
-use ottla_mirror::Endpoint;
+use ottla_http::program;
+use ottla_mirror::{Endpoint, read_endpoint};
 use ottla_mirroring::worker::{UNKNOWN, unsupported};
 
-/// The largest file that a placeholder may stand for, which is also the limit of a Kubernetes Secret.
-const FILE_BYTES_MAX: u64 = 1024 * 1024;
 /// The settings that a connector inherits from its worker.
 const CONVERTERS: [&str; 3] = ["key.converter", "value.converter", "header.converter"];
 
@@ -31,9 +29,7 @@ pub(crate) struct WorkerProperties {
 impl WorkerProperties {
     /// Reads and checks the file.
     pub(crate) fn load(path: &Path) -> Result<WorkerProperties> {
-        let text = std::fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
-        let file = Properties::parse(&text).with_context(|| format!("parse {}", path.display()))?;
-        let file = Providers::read(&file)?.resolve(&file, read)?;
+        let file = program::load(path)?;
         // `Providers` has refused the foreign providers that are used. Converters are checked with each connector.
         for (key, value) in file.iter().filter(|(key, _)| !is_declaration(key) && !CONVERTERS.contains(key)) {
             match unsupported(key, value) {
@@ -45,7 +41,7 @@ impl WorkerProperties {
         let settings = WorkerSettings::read(&file).map_err(|why| anyhow!(why))?;
         let all = to_config(&file);
         let client_id = all.get("client.id").cloned().unwrap_or_else(|| format!("connect-{}", settings.group_id));
-        let endpoint = Endpoint::new(&all, &client_id).map_err(|why| anyhow!("{why}"))?;
+        let endpoint = read_endpoint(&all, &client_id).map_err(|why| anyhow!("{why}"))?;
         Ok(WorkerProperties { all, settings, endpoint, path: path.to_owned() })
     }
 
@@ -60,7 +56,7 @@ impl WorkerProperties {
         }
         let resolving = tokio::task::spawn_blocking(move || {
             let providers = Providers::read(&file).map_err(|error| ConfigErrors(vec![error]))?;
-            providers.resolve(&file, read)
+            providers.resolve(&file, program::read_source)
         });
         let mut resolved = to_config(&resolving.await.expect("resolving does not panic")?);
         resolved.retain(|key, _| !is_declaration(key));
@@ -70,26 +66,4 @@ impl WorkerProperties {
 
 fn to_config(file: &Properties) -> Config {
     file.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
-}
-
-fn read(source: Source<'_>) -> Result<String, String> {
-    match source {
-        Source::Variable(name) => {
-            std::env::var(name).map_err(|_secret| "the variable is not set or not UTF-8".to_owned())
-        }
-        Source::File(path) => read_file(&path),
-        Source::Property(path, key) => {
-            let mut properties = Properties::parse(&read_file(path)?).map_err(|why| why.to_string())?;
-            properties.remove(key).ok_or_else(|| "the file does not have this key".to_owned())
-        }
-    }
-}
-
-fn read_file(path: &Path) -> Result<String, String> {
-    let mut text = String::new();
-    match std::fs::File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text)) {
-        Ok(bytes) if bytes as u64 <= FILE_BYTES_MAX => Ok(text),
-        Ok(_) => Err(format!("{} is larger than {FILE_BYTES_MAX} bytes", path.display())),
-        Err(why) => Err(format!("read {}: {why}", path.display())),
-    }
 }

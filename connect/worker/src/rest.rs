@@ -15,25 +15,27 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::Result;
-use hyper::body::Incoming;
-use hyper::{Request, StatusCode};
 use ottla_coordination::Job;
 use ottla_coordination::configs::{TargetState, write_log_level};
 use ottla_coordination::settings::WorkerSettings;
+use ottla_http::{Limits, Request, Response, Server, StatusCode, Stop};
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-use crate::http::{self, Response};
 use crate::logging::{Levels, parse_level};
 use crate::worker::Worker;
 use call::{Answer, Call, Refusal, empty, json_response, ok};
 
 /// The time limit for a request, as in Apache's worker.
 const REQUEST_TIME_MAX: Duration = Duration::from_secs(90);
-/// The number of changes in progress, each with its body in memory. Further ones wait; reads never do.
+/// The number of changes in progress. Further ones wait; reads never do.
 const CHANGES_MAX: usize = 16;
+/// Only the operator, probes and people call a worker.
+const CONNECTIONS_MAX: usize = 256;
+/// Settings that are larger do not fit into a record, with the brokers' default limit.
+const BODY_BYTES_MAX: usize = 1024 * 1024;
 
 /// The state behind the API. It exists before the worker does, so that `/health` can tell what the worker waits for.
 #[derive(Debug)]
@@ -71,10 +73,10 @@ impl Api {
 pub(crate) fn listen(api: &Arc<Api>, settings: &WorkerSettings, background: &mut JoinSet<()>) -> Result<String> {
     let mut port = settings.advertised_port;
     for listener in &settings.listeners {
-        let socket = http::bind(listener)?;
+        let socket = ottla_http::bind(listener.host.as_deref(), listener.port)?;
         port.get_or_insert(socket.local_addr()?.port());
         let api = Arc::clone(api);
-        background.spawn(http::serve(socket, move |request| respond(Arc::clone(&api), request)));
+        background.spawn(server().serve(socket, Stop::default(), move |request| respond(Arc::clone(&api), request)));
     }
     let listening = settings.listeners[0].host.clone().filter(|host| !["0.0.0.0", "[::]"].contains(&host.as_str()));
     let host = settings.advertised_host.clone().or(listening);
@@ -83,12 +85,23 @@ pub(crate) fn listen(api: &Arc<Api>, settings: &WorkerSettings, background: &mut
     Ok(if host.parse::<std::net::Ipv6Addr>().is_ok() { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
 }
 
-async fn respond(api: Arc<Api>, request: Request<Incoming>) -> Response {
+/// Returns the settings of a listener.
+pub(crate) fn server() -> Server {
+    let limits = Limits {
+        connections_max: CONNECTIONS_MAX,
+        body_bytes_max: BODY_BYTES_MAX,
+        buffered_bytes_max: CHANGES_MAX * BODY_BYTES_MAX,
+        ..Limits::default()
+    };
+    Server { limits, ..Server::default() }
+}
+
+async fn respond(api: Arc<Api>, request: Request) -> Response {
     let timed_out = || Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, "Request timed out");
-    let is_change = !request.method().is_safe();
+    let is_change = !request.method.is_safe();
     let changes = Arc::clone(&api.changes);
     let handling = async move {
-        let routing = Box::pin(async { route(&api, &Call::read(request).await?).await });
+        let routing = Box::pin(async { route(&api, &Call::new(request)?).await });
         tokio::time::timeout(REQUEST_TIME_MAX, routing).await.unwrap_or_else(|_| Err(timed_out()))
     };
     let answer = if !is_change {

@@ -1,30 +1,20 @@
 //! A REST request with its body, and the responses and errors in the format of Apache's worker.
 
-use std::time::Duration;
-
-use bytes::Bytes;
-use http_body_util::{BodyExt, LengthLimitError, Limited};
-use hyper::body::Incoming;
-use hyper::header::CONTENT_TYPE;
-use hyper::{Method, Request, StatusCode, Uri};
-use percent_encoding::percent_decode_str;
+use ottla_http::header::CONTENT_TYPE;
+use ottla_http::{Bytes, Method, Request, Response, StatusCode};
 use serde_json::{Value, json};
 
-use crate::http::{self, Response};
 use crate::worker::NotLeader;
 
-/// Settings that are larger do not fit into a record, with the brokers' default limit.
-const BODY_BYTES_MAX: usize = 1024 * 1024;
-/// The time limit for a body. Meanwhile the request holds one of the few places for changes.
-const BODY_TIME_MAX: Duration = Duration::from_secs(10);
 /// The media type of all bodies.
-pub(super) const JSON: &str = "application/json";
+const JSON: &str = "application/json";
 
 /// A request that has been received completely.
 #[derive(Debug)]
 pub(super) struct Call {
     pub(super) method: Method,
-    pub(super) uri: Uri,
+    /// The request as it is forwarded.
+    pub(super) request: Request,
     /// The decoded segments of the path.
     pub(super) path: Vec<String>,
     pub(super) body: Bytes,
@@ -42,19 +32,15 @@ pub(super) struct Refusal {
 pub(super) type Answer = Result<Response, Refusal>;
 
 impl Call {
-    /// Receives a request. The body of a GET is ignored.
-    pub(super) async fn read(request: Request<Incoming>) -> Result<Call, Refusal> {
-        let (head, body) = request.into_parts();
-        let body = if head.method.is_safe() { Bytes::new() } else { read_body(body).await? };
+    /// Checks a request's media type. The body of a GET is ignored.
+    pub(super) fn new(request: Request) -> Result<Call, Refusal> {
+        let body = if request.method.is_safe() { Bytes::new() } else { request.body.clone() };
         // A web page can send a form to any address, but not JSON.
         let is_json = |media_type: &[u8]| media_type.to_ascii_lowercase().starts_with(JSON.as_bytes());
-        if !body.is_empty() && head.headers.get(CONTENT_TYPE).is_some_and(|value| !is_json(value.as_bytes())) {
+        if !body.is_empty() && request.headers.get(CONTENT_TYPE).is_some_and(|value| !is_json(value.as_bytes())) {
             return Err(Refusal::plain(StatusCode::UNSUPPORTED_MEDIA_TYPE));
         }
-        let segments = head.uri.path().split('/').filter(|segment| !segment.is_empty());
-        let path = segments.map(|segment| percent_decode_str(segment).decode_utf8_lossy().into_owned()).collect();
-        let query = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes()).into_owned().collect();
-        Ok(Call { method: head.method, uri: head.uri, path, body, query })
+        Ok(Call { method: request.method.clone(), path: request.segments(), body, query: request.query(), request })
     }
 
     /// Returns the values of a query parameter.
@@ -109,7 +95,7 @@ impl From<anyhow::Error> for Refusal {
 }
 
 pub(super) fn json_response(status: StatusCode, body: &Value) -> Response {
-    http::response(status, JSON, body.to_string())
+    ottla_http::response(status, JSON, body.to_string())
 }
 
 pub(super) fn ok(body: &Value) -> Answer {
@@ -117,19 +103,5 @@ pub(super) fn ok(body: &Value) -> Answer {
 }
 
 pub(super) fn empty(status: StatusCode) -> Answer {
-    let mut response = Response::default();
-    *response.status_mut() = status;
-    Ok(response)
-}
-
-async fn read_body(body: Incoming) -> Result<Bytes, Refusal> {
-    match tokio::time::timeout(BODY_TIME_MAX, Limited::new(body, BODY_BYTES_MAX).collect()).await {
-        Ok(Ok(body)) => Ok(body.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(Refusal::new(
-            StatusCode::PAYLOAD_TOO_LARGE,
-            format!("The body must have at most {BODY_BYTES_MAX} bytes"),
-        )),
-        Ok(Err(error)) => Err(Refusal::bad_request(format!("The body cannot be read: {error}"))),
-        Err(_) => Err(Refusal::plain(StatusCode::REQUEST_TIMEOUT)),
-    }
+    Ok(ottla_http::empty(status))
 }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use hyper::StatusCode;
-use hyper::header::LOCATION;
 use ottla_coordination::configs::{TargetState, delete_connector, write_connector, write_target_state};
 use ottla_coordination::{Config, Job};
+use ottla_http::StatusCode;
+use ottla_http::header::LOCATION;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value, json};
 

@@ -3,20 +3,16 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use http_body_util::Full;
-use hyper::header::{CONTENT_TYPE, HOST};
-use hyper::{Request, StatusCode};
 use ottla_coordination::Job;
-use tokio::net::TcpStream;
+use ottla_http::{ForwardError, Origin, Peers, Response, StatusCode, Uri};
 
-use super::call::{Call, JSON, Refusal};
-use crate::http::{self, Response};
+use super::call::{Call, Refusal};
 use crate::worker::{Group, NotLeader, Worker};
 
 /// How long a request waits for a rebalance to name an owner, before the client is told to retry.
 const OWNER_WAIT_MAX: Duration = Duration::from_secs(10);
-/// The time limit for connecting to the owner, and for catching up with its change.
-const STEP_MAX: Duration = Duration::from_secs(5);
+/// The time limit for catching up with the owner's change.
+const CATCH_UP_MAX: Duration = Duration::from_secs(5);
 
 /// Returns the owner's response, or `None` if this worker must handle the request itself.
 pub(super) async fn unless_owned(worker: &Worker, job: &Job, call: &Call) -> Result<Option<Response>, Refusal> {
@@ -43,25 +39,24 @@ pub(super) async fn unless_owned(worker: &Worker, job: &Job, call: &Call) -> Res
     let response = send(&address, call).await?;
     if response.status().is_success() {
         // Lets the client read its own change here. The change itself has succeeded either way.
-        let _ = tokio::time::timeout(STEP_MAX, worker.configs.read_to_end()).await;
+        let _ = tokio::time::timeout(CATCH_UP_MAX, worker.configs.read_to_end()).await;
     }
     Ok(Some(response))
 }
 
 async fn send(address: &str, call: &Call) -> Result<Response, Refusal> {
-    let stream =
-        tokio::time::timeout(STEP_MAX, TcpStream::connect(address)).await.unwrap_or_else(|late| Err(late.into()));
-    // Nothing has been sent, and the group replaces a dead worker within seconds. So the client should retry.
-    let stream = stream.map_err(|error| {
-        let remedy = "if this lasts, check that worker's rest.advertised.host.name";
-        Refusal::new(
-            StatusCode::CONFLICT,
-            format!("Cannot forward the request to the worker {address}: {error}; {remedy}"),
-        )
-    })?;
-    let target = format!("{}?forward=false&{}", call.uri.path(), call.uri.query().unwrap_or_default());
-    let request = Request::builder().method(&call.method).uri(target).header(HOST, address).header(CONTENT_TYPE, JSON);
     let failed = || format!("IO Error trying to forward REST request to {address}");
-    let request = request.body(Full::new(call.body.clone())).with_context(failed)?;
-    Ok(http::exchange(stream, request).await.with_context(failed)?)
+    let owner = Origin::parse(&format!("http://{address}")).with_context(failed)?;
+    let mut request = call.request.clone();
+    let target = format!("{}?forward=false&{}", request.uri.path(), request.uri.query().unwrap_or_default());
+    request.uri = target.parse::<Uri>().with_context(failed)?;
+    match Peers::default().forward(&owner, request, super::REQUEST_TIME_MAX).await {
+        // Nothing has been sent, and the group replaces a dead worker within seconds. So the client should retry.
+        Err(ForwardError::Unreachable(_, why)) => {
+            let remedy = "if this lasts, check that worker's rest.advertised.host.name";
+            let message = format!("Cannot forward the request to the worker {address}: {why}; {remedy}");
+            Err(Refusal::new(StatusCode::CONFLICT, message))
+        }
+        forwarded => Ok(forwarded.with_context(failed)?),
+    }
 }

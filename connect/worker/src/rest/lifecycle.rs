@@ -2,10 +2,10 @@
 //! topics that a connector has written.
 
 use anyhow::Context;
-use hyper::StatusCode;
 use ottla_coordination::Job;
 use ottla_coordination::configs::{Restart, TargetState, write_restart, write_target_state, write_tasks};
 use ottla_coordination::statuses::{State, Status};
+use ottla_http::StatusCode;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 

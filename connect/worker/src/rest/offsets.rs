@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
-use hyper::StatusCode;
 use ottla_coordination::Entry;
 use ottla_coordination::configs::TargetState;
 use ottla_coordination::offsets::write_offset;
+use ottla_http::StatusCode;
 use ottla_mirroring::Kind;
 use serde_json::{Value, json};
 use tokio::sync::MutexGuard;

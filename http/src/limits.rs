@@ -1,0 +1,49 @@
+//! The limits of a server. Together they bound its memory and the time that a client can hold any part of it.
+
+use std::time::Duration;
+
+/// The limits of one listener.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// At this number a new connection replaces those that have waited longest for their clients. If it had to wait
+    /// instead, idle connections could lock everybody out.
+    pub connections_max: usize,
+    /// The size of a request line with its headers.
+    pub head_bytes_max: usize,
+    /// The size of a request's body.
+    pub body_bytes_max: usize,
+    /// The memory of all handshakes, requests and responses in progress. Beyond it, slow clients are disconnected, and
+    /// if that does not help, new requests get 503.
+    pub buffered_bytes_max: usize,
+    /// How long a connection may be open without a request.
+    pub idle_time_max: Duration,
+    /// The time for a TLS handshake, and for the headers of a request from their first byte.
+    pub head_time_max: Duration,
+    /// The time for the body of a request.
+    pub body_time_max: Duration,
+    /// How long a client may accept nothing of a response.
+    pub write_stall_max: Duration,
+    /// How long requests in progress may take once the server stops.
+    pub stop_time_max: Duration,
+}
+
+impl Default for Limits {
+    fn default() -> Limits {
+        Limits {
+            // About 20 MiB if all are idle and plaintext.
+            connections_max: 16_384,
+            // Twice the default of Jetty and Vert.x, because access tokens can be large.
+            head_bytes_max: 16 * 1024,
+            // A record or a schema of 1 MiB, with room for base64 or JSON escapes.
+            body_bytes_max: 4 * 1024 * 1024,
+            buffered_bytes_max: 64 * 1024 * 1024,
+            // Longer than load balancers keep connections, so that they never send a request into a closing one.
+            idle_time_max: Duration::from_secs(11 * 60),
+            head_time_max: Duration::from_secs(10),
+            body_time_max: Duration::from_secs(30),
+            write_stall_max: Duration::from_secs(30),
+            // A third of Kubernetes' default grace period.
+            stop_time_max: Duration::from_secs(10),
+        }
+    }
+}
