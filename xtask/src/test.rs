@@ -36,6 +36,7 @@ const SLOW: &[&str] = &[
     "ottla-client",
     "ottla-connect",
     "ottla-plugins",
+    "ottla-registry",
     "ottla-test-clients",
     "ottla-test-cluster",
     "ottla-test-connect",
@@ -161,6 +162,7 @@ fn check_and_install(report: &Report) -> Result<Running> {
         Jars::Streams.class_path().map(drop),
         Jars::ConnectTestPlugins.class_path().map(drop),
         Jars::Mirror.class_path().map(drop),
+        Jars::Formats.class_path().map(drop),
         Jars::Debezium.class_path().map(drop),
     ];
     for error in installed.into_iter().filter_map(Result::err) {

@@ -1,0 +1,177 @@
+//! Replays the topic continuously, and shares the resulting state.
+//!
+//! A quick read borrows the state under a read lock. A slow one takes a snapshot, and replay then continues on a copy. So
+//! neither a long comparison nor a large record makes a read by id wait.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ottla_client::backoff::Backoff;
+use ottla_client::{ClientError, Consumer, ConsumerSettings, Edge, Isolation, Offsets, Record};
+use ottla_http::Endpoint;
+use ottla_schema_log::{Skipped, State};
+use parking_lot::{RwLock, RwLockReadGuard};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::JoinSet;
+
+/// The buffer of a fetch counts against the memory of an idle registry. A larger batch is still read.
+const FETCH_BYTES_MAX: usize = 512 * 1024;
+/// How long a lookup of the log's end is retried. Replay pauses meanwhile.
+const RETRY_TIME_MAX: Duration = Duration::from_secs(5);
+/// The number of callers that can queue for the end of the log. Further callers wait for a place.
+const QUERIES_MAX: usize = 256;
+/// The most bytes that are replayed under the write lock, which takes a fraction of a millisecond.
+const LOCKED_BYTES_MAX: usize = 32 * 1024;
+
+type EndQuery = oneshot::Sender<Result<i64, String>>;
+
+/// The state after a number of records.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Snapshot {
+    pub(crate) state: State,
+    /// The offset of the next record.
+    pub(crate) position: i64,
+    /// The number of records that had no effect.
+    pub(crate) skipped: u64,
+}
+
+/// The topic and its replayed state.
+#[derive(Debug)]
+pub(crate) struct Log {
+    current: Arc<RwLock<Arc<Snapshot>>>,
+    position: watch::Receiver<i64>,
+    end_queries: mpsc::Sender<EndQuery>,
+    _reader: JoinSet<()>,
+}
+
+impl Log {
+    /// Reads the topic to its end, and keeps following it.
+    pub(crate) async fn open(endpoint: &Endpoint, topic: &str) -> Result<Log, ClientError> {
+        let settings = ConsumerSettings {
+            connection: endpoint.settings.clone(),
+            // No registry writes transactions, but a tool that has copied the topic may have.
+            isolation: Isolation::ReadCommitted,
+            fetch_bytes_max: FETCH_BYTES_MAX,
+            retry_timeout: RETRY_TIME_MAX,
+            ..ConsumerSettings::default()
+        };
+        let mut consumer = Consumer::read_topic(&endpoint.bootstrap, settings, topic, Edge::Beginning).await?;
+        let ends = consumer.end_offsets().await?;
+        let mut snapshot = Snapshot { position: only(consumer.positions()), ..Snapshot::default() };
+        while !consumer.has_reached(&ends) {
+            let records = consumer.next().await?;
+            snapshot.replay(&records, only(consumer.positions()));
+        }
+        let (reached, position) = watch::channel(snapshot.position);
+        let (end_queries, queries) = mpsc::channel(QUERIES_MAX);
+        let current = Arc::new(RwLock::new(Arc::new(snapshot)));
+        let mut reader = JoinSet::new();
+        reader.spawn(Box::pin(follow(consumer, Arc::clone(&current), reached, queries)));
+        Ok(Log { current, position, end_queries, _reader: reader })
+    }
+
+    /// Borrows the state, which may lag behind the topic. Replay waits meanwhile, and so do all other reads.
+    pub(crate) fn borrow(&self) -> RwLockReadGuard<'_, Arc<Snapshot>> {
+        self.current.read()
+    }
+
+    /// Returns the state for any length of time.
+    pub(crate) fn snapshot(&self) -> Arc<Snapshot> {
+        Arc::clone(&self.current.read())
+    }
+
+    /// Waits until the state includes every record that was acknowledged before this call. The caller bounds the wait.
+    pub(crate) async fn read_to_end(&self) -> Result<(), String> {
+        const STOPPED: &str = "the reader has stopped";
+        let (reply, end) = oneshot::channel();
+        self.end_queries.send(reply).await.map_err(|_| STOPPED)?;
+        self.reach(end.await.map_err(|_| STOPPED)??).await;
+        Ok(())
+    }
+
+    /// Waits until the state includes all records before this offset. The caller bounds the wait.
+    pub(crate) async fn reach(&self, end: i64) {
+        // The reader lives as long as this log.
+        let _ = self.position.clone().wait_for(|position| end <= *position).await;
+    }
+}
+
+impl Snapshot {
+    fn replay(&mut self, records: &[Record], position: i64) {
+        for record in records {
+            let key = record.key.as_deref().unwrap_or_default();
+            if let Err(Skipped(why)) = self.state.replay(key, record.value.as_deref()) {
+                self.skipped += 1;
+                tracing::warn!(topic = &*record.topic, offset = record.offset.0, "skipped a record: {why}");
+            }
+        }
+        if position < self.position {
+            // Forgetting them would assign their ids again, while records with these ids may exist.
+            tracing::error!(
+                offset = position,
+                "the topic has lost schemas, which this replica serves until it restarts"
+            );
+        }
+        self.position = position;
+    }
+}
+
+async fn follow(
+    mut consumer: Consumer,
+    current: Arc<RwLock<Arc<Snapshot>>>,
+    reached: watch::Sender<i64>,
+    mut queries: mpsc::Receiver<EndQuery>,
+) {
+    let mut backoff = Backoff::new();
+    loop {
+        tokio::select! {
+            records = consumer.next() => match records {
+                Ok(records) => {
+                    let position = only(consumer.positions());
+                    if !replay_in_place(&current, &records, position) {
+                        replay_on_copy(&current, records, position).await;
+                    }
+                    reached.send_replace(position);
+                }
+                Err(error) => {
+                    tracing::warn!("{error}");
+                    backoff.wait().await;
+                }
+            },
+            Some(first) = queries.recv() => {
+                // One lookup serves all callers that asked before it was sent.
+                let waiting: Vec<EndQuery> = (0..queries.len()).filter_map(|_| queries.try_recv().ok()).chain([first]).collect();
+                let end = consumer.end_offsets().await.map(|ends| only(&ends)).map_err(|error| error.to_string());
+                // A caller that has timed out is gone.
+                waiting.into_iter().for_each(|reply| drop(reply.send(end.clone())));
+            }
+        }
+    }
+}
+
+/// Replays records if they are small and nobody has a snapshot. Returns whether it did.
+fn replay_in_place(current: &RwLock<Arc<Snapshot>>, records: &[Record], position: i64) -> bool {
+    let bytes = records.iter().flat_map(|record| [&record.key, &record.value]).flatten().map(Vec::len);
+    bytes.sum::<usize>() <= LOCKED_BYTES_MAX
+        && Arc::get_mut(&mut current.write()).map(|snapshot| snapshot.replay(records, position)).is_some()
+}
+
+/// Copies the state's index, which shares the schemas' texts, and replays records on the copy.
+async fn replay_on_copy(current: &Arc<RwLock<Arc<Snapshot>>>, records: Vec<Record>, position: i64) {
+    let current = Arc::clone(current);
+    let replaying = tokio::task::spawn_blocking(move || {
+        let previous = Arc::clone(&current.read());
+        let mut next = Snapshot::clone(&previous);
+        next.replay(&records, position);
+        // `previous` is freed after the lock is released.
+        *current.write() = Arc::new(next);
+    });
+    if let Err(error) = replaying.await {
+        assert!(error.is_cancelled(), "replay does not panic: {error}");
+    }
+}
+
+/// Returns the offset of the topic's only partition.
+fn only(offsets: &Offsets) -> i64 {
+    offsets.values().next().map_or(0, |offset| offset.0)
+}

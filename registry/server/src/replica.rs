@@ -1,0 +1,221 @@
+//! A replica that has read the log: it decides calls, and carries out changes while it leads.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use anyhow::bail;
+use ottla_client::backoff::Backoff;
+use ottla_http::Bytes;
+use ottla_http::login::Session;
+use ottla_registry_api::{Call, Code, Outcome, Registry, Response, Rights, Settings};
+use ottla_schema_log::Entry;
+use tokio::sync::{Mutex, Semaphore, watch};
+use tokio::time::timeout;
+
+use crate::config::Config;
+use crate::group::Leader;
+use crate::log::{Log, Snapshot};
+use crate::permissions::Permissions;
+use crate::topic::{self, Obstacle};
+use crate::writer::{WriteError, Writer};
+
+/// The number of calls that parse or compare at the same time. Each may take a second and many times its body in memory.
+const SLOW_CALLS_MAX: usize = 4;
+/// How often one decision may ask for the permissions on further topics.
+const QUESTIONS_MAX: usize = 8;
+
+/// A started replica.
+#[derive(Debug)]
+pub(crate) struct Replica {
+    pub(crate) log: Log,
+    /// `None` while the group is choosing, or has no eligible member.
+    pub(crate) leader: watch::Sender<Option<Leader>>,
+    pub(crate) changes: AtomicU64,
+    pub(crate) failed_changes: AtomicU64,
+    settings: Arc<Settings>,
+    timeout: Duration,
+    /// Held from the last decision about a change until the change has been replayed.
+    writer: Mutex<Writer>,
+    slow_calls: Arc<Semaphore>,
+    all_rights: Arc<Rights>,
+}
+
+/// A call with its body and its caller.
+#[derive(Clone, Debug)]
+pub(crate) struct Job {
+    pub(crate) call: Call,
+    pub(crate) body: Bytes,
+    pub(crate) session: Arc<Session<Permissions>>,
+}
+
+/// The answer to a job.
+#[derive(Debug)]
+pub(crate) struct Decision {
+    /// The entries that must be written before the response is sent.
+    pub(crate) entries: Vec<Entry>,
+    pub(crate) response: Response,
+    /// The position of the state on which the decision rests.
+    position: i64,
+}
+
+impl Replica {
+    /// Prepares the topic and reads it. Meanwhile `waiting_for` tells why that takes long.
+    pub(crate) async fn start(config: &Config, waiting_for: &parking_lot::Mutex<String>) -> anyhow::Result<Replica> {
+        let Config { endpoint, topic, .. } = config;
+        let (mut backoff, mut reported) = (Backoff::new(), String::new());
+        let (cluster_id, log) = loop {
+            let why = match topic::prepare(endpoint, topic).await {
+                Ok(cluster_id) => {
+                    *waiting_for.lock() = format!("reading the topic {}", topic.name);
+                    match Log::open(endpoint, &topic.name).await {
+                        Ok(log) => break (cluster_id, log),
+                        Err(error) => format!("kafkastore.topic: {error}"),
+                    }
+                }
+                Err(Obstacle::Temporary(why)) => why,
+                Err(Obstacle::Permanent(why)) => bail!(why),
+            };
+            if why != reported {
+                tracing::warn!("{why}");
+                reported.clone_from(&why);
+            }
+            *waiting_for.lock() = why;
+            backoff.wait().await;
+        };
+        tracing::info!(topic = topic.name, "read {} schemas", log.borrow().state.index().id_count());
+        Ok(Replica {
+            log,
+            leader: watch::Sender::new(None),
+            changes: AtomicU64::new(0),
+            failed_changes: AtomicU64::new(0),
+            settings: Arc::new(Settings { cluster_id, ..config.api.clone() }),
+            timeout: config.timeout,
+            writer: Mutex::new(Writer::new(config)),
+            slow_calls: Arc::new(Semaphore::new(SLOW_CALLS_MAX)),
+            all_rights: Arc::new(Rights::ALL),
+        })
+    }
+
+    /// Decides a job on the current state, and asks the brokers for the permissions that this needs.
+    pub(crate) async fn decide(&self, job: &Job) -> Result<Decision, Response> {
+        let (permissions, unknown) = (&job.session.clients, |why: String| Response::error(Code::Store, &why));
+        let mut rights = match job.session.is_own {
+            true => Arc::clone(&self.all_rights),
+            false => permissions.current().await.map_err(unknown)?,
+        };
+        for _ in 0..QUESTIONS_MAX {
+            match self.decide_with(job, &rights).await? {
+                (Outcome::Respond(response), position) => {
+                    return Ok(Decision { entries: Vec::new(), response, position });
+                }
+                (Outcome::Write { entries, response }, position) => {
+                    return Ok(Decision { entries, response, position });
+                }
+                (Outcome::Ask(topics), _) => {
+                    rights = permissions.with_topics(&rights, &topics).await.map_err(unknown)?;
+                }
+            }
+        }
+        Err(unknown("The subjects of this request kept changing while its permissions were checked".to_owned()))
+    }
+
+    /// Waits until the state includes every change that has been acknowledged anywhere.
+    pub(crate) async fn catch_up(&self, wait_max: Duration) -> Result<(), Response> {
+        match timeout(wait_max, self.log.read_to_end()).await {
+            Ok(read) => {
+                read.map_err(|why| Response::error(Code::Store, &format!("Cannot read the latest schemas: {why}")))
+            }
+            Err(_) => Err(self.late("Reading the latest schemas")),
+        }
+    }
+
+    /// Reads to the end of the log, and decides again if that has changed the state.
+    pub(crate) async fn confirm(&self, job: &Job, decision: Decision) -> Result<Decision, Response> {
+        self.catch_up(self.timeout).await?;
+        let is_current = self.log.borrow().position == decision.position;
+        if is_current { Ok(decision) } else { self.decide(job).await }
+    }
+
+    /// Carries out a change as the leader. It may be cancelled at any point, because the next change then fences the write.
+    pub(crate) async fn change(&self, job: &Job, decision: Decision) -> Result<Response, Response> {
+        let changed = timeout(self.timeout, Box::pin(self.write(job, decision))).await;
+        changed.unwrap_or_else(|_| Err(self.late("The change"))).inspect_err(|failure| {
+            self.failed_changes.fetch_add(1, Relaxed);
+            tracing::warn!("a change has failed: {}", String::from_utf8_lossy(&failure.body));
+        })
+    }
+
+    /// Waits until the group has a leader that `is_usable` accepts.
+    pub(crate) async fn find_leader(&self, wait_max: Duration, is_usable: impl Fn(&Leader) -> bool) -> Option<Leader> {
+        let mut leaders = self.leader.subscribe();
+        let found = timeout(wait_max, leaders.wait_for(|leader| leader.as_ref().is_some_and(&is_usable))).await;
+        found.ok()?.ok()?.clone()
+    }
+
+    async fn write(&self, job: &Job, decision: Decision) -> Result<Response, Response> {
+        let mut writer = self.writer.lock().await;
+        writer.claim(self.own_generation().await?).await.map_err(refusal)?;
+        let Decision { entries, response, position } = self.confirm(job, decision).await?;
+        if entries.is_empty() {
+            return Ok(response);
+        }
+        // The decision may have taken a while, and a leader of another registry would not fence this one.
+        self.own_generation().await?;
+        let expected = position + entries.len() as i64 - 1;
+        if writer.append(entries).await.map_err(refusal)? != Some(expected) {
+            // Replay ignores a schema whose id is taken, so the response might be wrong. A retry gets the right one.
+            let why = "Another writer has changed the topic at the same time; try again, and check that all registries on \
+                       this topic have the same group id";
+            return Err(Response::error(Code::Store, why));
+        }
+        self.log.reach(expected + 1).await;
+        self.changes.fetch_add(1, Relaxed);
+        Ok(response)
+    }
+
+    /// Returns the generation in which this replica leads, after waiting for a rebalance in progress.
+    async fn own_generation(&self) -> Result<i32, Response> {
+        let leader = self.find_leader(self.timeout, |_| true).await.filter(|leader| leader.is_self);
+        leader.map(|leader| leader.generation).ok_or_else(|| refusal(WriteError::Fenced))
+    }
+
+    async fn decide_with(&self, job: &Job, rights: &Arc<Rights>) -> Result<(Outcome, i64), Response> {
+        let has_leader = self.leader.borrow().is_some();
+        let decide = move |snapshot: &Snapshot, settings: &Settings, job: &Job, rights: &Rights| {
+            let registry = Registry { state: &snapshot.state, settings, has_leader };
+            (registry.decide(&job.call, &job.body, rights), snapshot.position)
+        };
+        if !job.call.may_be_slow() {
+            return Ok(decide(&self.log.borrow(), &self.settings, job, rights));
+        }
+        let turn = timeout(self.timeout, Arc::clone(&self.slow_calls).acquire_owned()).await;
+        let turn =
+            turn.map_err(|_| self.late(&format!("Waiting for one of {SLOW_CALLS_MAX} turns to compare schemas")))?;
+        let (snapshot, settings) = (self.log.snapshot(), Arc::clone(&self.settings));
+        let (job, rights) = (job.clone(), Arc::clone(rights));
+        let deciding = tokio::task::spawn_blocking(move || (decide(&snapshot, &settings, &job, &rights), turn).0);
+        deciding.await.map_err(|error| Response::error(Code::Store, &format!("The request was not completed: {error}")))
+    }
+
+    fn late(&self, step: &str) -> Response {
+        let limit = self.timeout.as_millis();
+        Response::error(Code::Timeout, &format!("{step} timed out (kafkastore.timeout.ms is {limit}); try again"))
+    }
+}
+
+fn refusal(error: WriteError) -> Response {
+    match error {
+        WriteError::Fenced => {
+            Response::error(Code::UnknownLeader, "The leader has changed during the request; try again")
+        }
+        WriteError::TooLarge => Response::error(
+            Code::SchemaTooLarge,
+            "The schema is larger than max.message.bytes of the registry's topic allows; raise that setting",
+        ),
+        WriteError::Failed(why) => {
+            Response::error(Code::Store, &format!("Error while writing to the Kafka store: {why}"))
+        }
+    }
+}
