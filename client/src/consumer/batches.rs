@@ -2,11 +2,9 @@
 //!
 //! Control batches yield no records. Under `read_committed`, neither do the batches of aborted transactions.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_records::control::ControlRecordType;
-use ottla_records::{BatchError, BatchView, Decompressor, batches};
+use ottla_records::{AbortedFilter, BatchError, BatchView, Decompressor, batches};
 use ottla_vocabulary::{Offset, ProducerId};
 
 use super::fetch::Position;
@@ -38,7 +36,7 @@ impl Fetched {
     /// # Errors
     /// If the first batch cannot be read. A later one ends the result, and is the first of the next fetch.
     pub fn visible(&self, decompressor: &mut Decompressor) -> Result<Visible<'_>, BatchError> {
-        let mut transactions = Transactions::new(self.aborted.clone());
+        let mut transactions = AbortedFilter::new(self.aborted.clone());
         let mut visible = Visible { batches: Vec::new(), next: None };
         for batch in batches(&self.bytes) {
             match batch.and_then(|batch| Ok((batch, transactions.shows(&batch, decompressor)?))) {
@@ -56,40 +54,6 @@ impl Fetched {
     }
 }
 
-/// The aborted transactions of one fetch.
-#[derive(Debug)]
-struct Transactions {
-    /// Aborted transactions that start after the batches read so far.
-    to_come: Vec<(ProducerId, Offset)>,
-    /// The producers whose current transaction is aborted.
-    aborting: BTreeSet<ProducerId>,
-}
-
-impl Transactions {
-    fn new(aborted: Vec<(ProducerId, Offset)>) -> Transactions {
-        Transactions { to_come: aborted, aborting: BTreeSet::new() }
-    }
-
-    /// Verifies the next batch, and returns whether applications see its records.
-    fn shows(&mut self, batch: &BatchView<'_>, decompressor: &mut Decompressor) -> Result<bool, BatchError> {
-        /// Far more than a marker needs.
-        const CONTROL_BYTES_MAX: usize = 1024 * 1024;
-        batch.check_crc()?;
-        let header = batch.header();
-        let begun = self.to_come.extract_if(.., |(_, first)| *first <= header.last_offset());
-        self.aborting.extend(begun.map(|(producer, _)| producer));
-        if header.attributes.is_control() {
-            let mut records = batch.records(decompressor, CONTROL_BYTES_MAX)?;
-            let marker = records.next().transpose()?.and_then(|record| ControlRecordType::of(&record));
-            if marker == Some(ControlRecordType::Abort) {
-                self.aborting.remove(&header.producer_id);
-            }
-            return Ok(false);
-        }
-        Ok(!(header.attributes.is_transactional() && self.aborting.contains(&header.producer_id)))
-    }
-}
-
 /// Reads the batches of one fetch in order.
 #[derive(Debug)]
 pub(super) struct BatchReader {
@@ -97,7 +61,7 @@ pub(super) struct BatchReader {
     partition: i32,
     /// The maximum decompressed size of a batch.
     batch_bytes_max: usize,
-    transactions: Transactions,
+    transactions: AbortedFilter,
 }
 
 impl BatchReader {
@@ -107,7 +71,7 @@ impl BatchReader {
         batch_bytes_max: usize,
         aborted: Vec<(ProducerId, Offset)>,
     ) -> BatchReader {
-        BatchReader { topic, partition, batch_bytes_max, transactions: Transactions::new(aborted) }
+        BatchReader { topic, partition, batch_bytes_max, transactions: AbortedFilter::new(aborted) }
     }
 
     /// Returns the records of a batch from offset `from` on.
@@ -148,6 +112,7 @@ impl BatchReader {
 
 #[cfg(test)]
 mod tests {
+    use ottla_records::control::ControlRecordType;
     use super::*;
     use ottla_records::control::control_batch;
     use ottla_records::{BatchBuilder, BatchOptions};

@@ -6,7 +6,7 @@
 //! rejected with a specific error, because Kafka 4 neither writes nor converts them.
 //!
 //! Reading order: [`batch`] (the 61-byte header), [`record`] (one record), [`view`] (iteration), [`builder`] and
-//! [`control`] (writing), [`patch`] (the fields that a broker changes), [`validate`] (the produce checks) and
+//! [`control`] (writing), [`patch`] (the fields that a broker changes), [`validate`] and [`inspect`] (the produce checks), and
 //! [`compression`] (the four codecs). [`varint`] and [`crc`] are underneath.
 //!
 //! ```
@@ -27,11 +27,13 @@
 //! }
 //! ```
 
+mod aborted;
 pub mod batch;
 pub mod builder;
 pub mod compression;
 pub mod control;
 pub mod crc;
+pub mod inspect;
 pub mod patch;
 pub mod record;
 pub mod validate;
@@ -39,10 +41,12 @@ pub mod varint;
 pub mod view;
 mod walk;
 
+pub use aborted::AbortedFilter;
 pub use batch::{Attributes, BatchError, BatchHeader, HEADER_BYTES, PREFIX_BYTES, TimestampType};
 pub use builder::{BatchBuilder, BatchOptions, BuildError};
 pub use compression::{Codec, Compression, DecompressError, Decompressor};
 pub use control::{ControlRecordType, EndTransactionMarker};
+pub use inspect::Inspector;
 pub use record::{Header, Headers, Record, RecordError};
-pub use validate::{ProduceRules, RecordRefusal, Refusal, Rejection, ValidBatch, validate_produce};
+pub use validate::{ProduceRules, RecordRefusal, Refusal, Rejection, ValidBatch, validate_inspected, validate_produce};
 pub use view::{BatchView, Batches, Records, batches};

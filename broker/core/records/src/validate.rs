@@ -17,6 +17,7 @@ pub use refusal::{Problem, RecordProblem, RecordRefusal, Refusal, Rejection};
 
 use crate::batch::{BatchError, BatchHeader, HEADER_BYTES, PREFIX_BYTES, TimestampType};
 use crate::compression::{Codec, CompressError, Compression, Decompressor, Encoder};
+use crate::inspect::Inspector;
 use crate::patch::stamp;
 use crate::record::record_timestamp;
 use crate::view::BatchView;
@@ -105,11 +106,22 @@ pub fn validate_produce<'a>(
     now: Timestamp,
     decompressor: &mut Decompressor,
 ) -> Result<ValidBatch<'a>, Refusal> {
+    validate_inspected(bytes, rules, now, decompressor, &mut ())
+}
+
+/// Like [`validate_produce`], and shows the records to an inspector. It has seen all of them only if the batch is valid.
+pub fn validate_inspected<'a>(
+    bytes: &'a [u8],
+    rules: &ProduceRules,
+    now: Timestamp,
+    decompressor: &mut Decompressor,
+    inspector: &mut impl Inspector,
+) -> Result<ValidBatch<'a>, Refusal> {
     let batch = only_batch(bytes, rules.produce_version)?;
     let codec = check_codec(&batch, rules)?;
     check_outside(&batch, rules)?;
     check_header(batch.header())?;
-    let survey = survey(&batch, codec, rules, now, decompressor)?;
+    let survey = survey(&batch, codec, rules, now, decompressor, inspector)?;
 
     let target = rules.compression.unwrap_or(Compression::new(codec));
     let mut valid = if target.codec == codec {
@@ -217,6 +229,7 @@ fn survey(
     rules: &ProduceRules,
     now: Timestamp,
     decompressor: &mut Decompressor,
+    inspector: &mut impl Inspector,
 ) -> Result<Survey, Refusal> {
     let header = batch.header();
     let mut survey = Survey {
@@ -231,12 +244,14 @@ fn survey(
     let unreadable = |error| Refusal::from(Problem::Unreadable(error));
     if codec == Codec::None {
         // The batch's own size bounds its records.
-        Walk::new(Plain { bytes: batch.records_bytes() }, i32::MAX).records(header, visit).map_err(unreadable)?;
+        Walk::new(Plain { bytes: batch.records_bytes() }, i32::MAX)
+            .records(header, inspector, visit)
+            .map_err(unreadable)?;
     } else {
         let output_before = decompressor.output_bytes();
         let pieces = decompressor.pieces(codec, batch.records_bytes(), rules.decompressed_batch_bytes_max);
         let mut walk = Walk::new(pieces, rules.max_decompressed_message_bytes);
-        walk.records(header, visit).map_err(unreadable)?;
+        walk.records(header, inspector, visit).map_err(unreadable)?;
         if !walk.source().readable_by_all() {
             return Err(Problem::LinkedBlocks.into());
         }

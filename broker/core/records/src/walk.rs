@@ -6,6 +6,7 @@
 
 use crate::batch::{BatchError, BatchHeader};
 use crate::compression::{DecompressError, Pieces};
+use crate::inspect::{HEAD_BYTES_MAX, Inspector, head};
 use crate::record::{RecordError, read_fields};
 use crate::varint::{VARINT_BYTES_MAX, VARLONG_BYTES_MAX, read_varint};
 
@@ -73,7 +74,7 @@ impl<S: Source> Walk<S> {
         mut wanted: impl FnMut(RecordShape) -> bool,
     ) -> Result<Option<RecordShape>, BatchError> {
         for index in 0..header.records_count {
-            let shape = self.record().map_err(|failure| failure.at(index))?;
+            let shape = self.record(&mut ()).map_err(|failure| failure.at(index))?;
             if wanted(shape) {
                 return Ok(Some(shape));
             }
@@ -85,11 +86,13 @@ impl<S: Source> Walk<S> {
     pub(crate) fn records(
         &mut self,
         header: &BatchHeader,
+        inspector: &mut impl Inspector,
         mut visit: impl FnMut(i32, RecordShape),
     ) -> Result<(), BatchError> {
         let count = header.records_count;
         for index in 0..count {
-            let shape = self.record().map_err(|failure| failure.at(index))?;
+            let shape = self.record(inspector).map_err(|failure| failure.at(index))?;
+            inspector.on_end(index);
             visit(index, shape);
         }
         match self.fill() {
@@ -104,7 +107,7 @@ impl<S: Source> Walk<S> {
         &self.source
     }
 
-    fn record(&mut self) -> Result<RecordShape, Failure> {
+    fn record<I: Inspector>(&mut self, inspector: &mut I) -> Result<RecordShape, Failure> {
         let size = self.size()?;
         if size < 0 {
             return Err(RecordError::Size { size }.into());
@@ -116,13 +119,19 @@ impl<S: Source> Walk<S> {
         if let Some(body) = rest.get(..size as usize) {
             self.at += size as usize;
             let fields = read_fields(size, body)?;
+            if I::READS_FIELDS {
+                inspector.on_record(fields.key.map(head), fields.value.map(head));
+                for header in fields.headers.iter() {
+                    inspector.on_header(head(header.key), header.value.map(head));
+                }
+            }
             return Ok(RecordShape {
                 timestamp_delta: fields.timestamp_delta,
                 offset_delta: fields.offset_delta,
                 has_key: fields.key.is_some(),
             });
         }
-        Crossing { walk: self, left: size as usize }.record(size)
+        Crossing { walk: self, left: size as usize }.record(size, inspector)
     }
 
     fn size(&mut self) -> Result<i32, Failure> {
@@ -180,15 +189,19 @@ struct Crossing<'w, S> {
 }
 
 impl<S: Source> Crossing<'_, S> {
-    fn record(&mut self, size: i32) -> Result<RecordShape, Failure> {
+    fn record<I: Inspector>(&mut self, size: i32, inspector: &mut I) -> Result<RecordShape, Failure> {
         if self.left == 0 {
             return Err(RecordError::Size { size }.into());
         }
-        self.skip(1)?; // attributes
+        self.field(1, &mut [])?; // attributes
         let timestamp_delta = self.varlong()?;
         let offset_delta = self.varint()?;
-        let has_key = self.nullable()?;
-        self.nullable()?;
+        let (mut first, mut second) = ([0; HEAD_BYTES_MAX], [0; HEAD_BYTES_MAX]);
+        let head_bytes = if I::READS_FIELDS { HEAD_BYTES_MAX } else { 0 };
+        let (first, second) = (&mut first[..head_bytes], &mut second[..head_bytes]);
+        let key = self.nullable(first)?;
+        let has_key = key.is_some();
+        inspector.on_record(key, self.nullable(second)?);
         let count = self.varint()?;
         if count < 0 || count as usize > self.left {
             return Err(RecordError::HeaderCount { count }.into());
@@ -198,8 +211,7 @@ impl<S: Source> Crossing<'_, S> {
             if length < 0 {
                 return Err(RecordError::HeaderKey { length }.into());
             }
-            self.skip(length)?;
-            self.nullable()?;
+            inspector.on_header(self.field(length, first)?, self.nullable(second)?);
         }
         if self.left > 0 {
             return Err(RecordError::Trailing { size, left: self.left }.into());
@@ -207,19 +219,24 @@ impl<S: Source> Crossing<'_, S> {
         Ok(RecordShape { timestamp_delta, offset_delta, has_key })
     }
 
-    fn nullable(&mut self) -> Result<bool, Failure> {
+    fn nullable<'h>(&mut self, head: &'h mut [u8]) -> Result<Option<&'h [u8]>, Failure> {
         let length = self.varint()?;
         if length < 0 {
-            return Ok(false);
+            return Ok(None);
         }
-        self.skip(length)?;
-        Ok(true)
+        self.field(length, head).map(Some)
     }
 
-    fn skip(&mut self, length: i32) -> Result<(), Failure> {
+    /// Returns as many bytes of a field as fit into `head`, and skips the rest.
+    fn field<'h>(&mut self, length: i32, head: &'h mut [u8]) -> Result<&'h [u8], Failure> {
         let bytes = length as usize;
         self.left = self.left.checked_sub(bytes).ok_or(RecordError::Field { length })?;
-        self.walk.skip(bytes)
+        let kept = bytes.min(head.len());
+        for byte in &mut head[..kept] {
+            *byte = self.walk.byte()?;
+        }
+        self.walk.skip(bytes - kept)?;
+        Ok(&head[..kept])
     }
 
     fn varint(&mut self) -> Result<i32, Failure> {
@@ -299,9 +316,26 @@ mod tests {
         }
     }
 
-    fn walked<S: Source>(source: S, header: &BatchHeader) -> Option<Vec<RecordShape>> {
-        let mut shapes = Vec::new();
-        Walk::new(source, 1000).records(header, |_, shape| shapes.push(shape)).ok().map(|()| shapes)
+    /// The fields that an inspector was shown, in order.
+    #[derive(Debug, Default, PartialEq)]
+    struct Heads(Vec<Option<Vec<u8>>>);
+
+    impl Inspector for Heads {
+        fn on_record(&mut self, key: Option<&[u8]>, value: Option<&[u8]>) {
+            self.0.extend([key, value].map(|field| field.map(<[u8]>::to_vec)));
+        }
+
+        fn on_header(&mut self, key: &[u8], value: Option<&[u8]>) {
+            self.on_record(Some(key), value);
+        }
+
+        fn on_end(&mut self, _: i32) {}
+    }
+
+    fn walked<S: Source, I: Inspector + Default>(source: S, header: &BatchHeader) -> Option<(Vec<RecordShape>, I)> {
+        let (mut shapes, mut inspector) = (Vec::new(), I::default());
+        Walk::new(source, 1000).records(header, &mut inspector, |_, shape| shapes.push(shape)).ok()?;
+        Some((shapes, inspector))
     }
 
     type Fields = (i64, Option<Vec<u8>>, Option<Vec<u8>>, Vec<Option<Vec<u8>>>);
@@ -317,7 +351,7 @@ mod tests {
     }
 
     fn field() -> impl Strategy<Value = Option<Vec<u8>>> {
-        prop::option::of(prop::collection::vec(any::<u8>(), 0..100))
+        prop::option::of(prop::collection::vec(any::<u8>(), 0..HEAD_BYTES_MAX + 10))
     }
 
     proptest! {
@@ -335,9 +369,11 @@ mod tests {
             if let Some((at, byte)) = damage {
                 *at.get_mut(&mut body) = byte;
             }
-            let whole = walked(Plain { bytes: &body }, batch.header());
-            let dribbled = walked(Dribble { piece: &[], rest: &body, piece_bytes }, batch.header());
-            prop_assert_eq!(&whole, &dribbled);
+            let dribble = || Dribble { piece: &[], rest: &body, piece_bytes };
+            let whole = walked::<_, Heads>(Plain { bytes: &body }, batch.header());
+            prop_assert_eq!(&whole, &walked(dribble(), batch.header()));
+            let uninspected = walked::<_, ()>(dribble(), batch.header());
+            prop_assert_eq!(whole.as_ref().map(|walk| &walk.0), uninspected.as_ref().map(|walk| &walk.0));
             prop_assert!(damage.is_some() || whole.is_some(), "what the builder builds is walked");
         }
     }
