@@ -36,7 +36,7 @@ pub struct Described {
 
 /// Describes a topic with these overrides.
 pub fn describe_topic(broker: &BrokerConfig, overrides: &Properties) -> Vec<Described> {
-    let table = catalogue::TOPIC.iter().filter(|key| !key.internal || overrides.contains(key.name));
+    let table = catalogue::topic_keys().filter(|key| !key.internal || overrides.contains(key.name));
     let known = table.map(|key| {
         let mut chain = match key.broker_synonyms.first() {
             Some(name) => broker_chain(&broker.layers, name, key.is_sensitive()),

@@ -14,7 +14,7 @@ pub fn pages() -> Vec<(&'static str, String)> {
     vec![
         ("README.md", overview()),
         ("broker.md", broker()),
-        ("topic.md", one_table(TOPIC, catalogue::TOPIC, true)),
+        ("topic.md", one_table(TOPIC, catalogue::TOPIC, true) + &table(SCHEMAS, catalogue::SCHEMA_VALIDATION, false)),
         ("group.md", one_table(GROUP, catalogue::GROUP, true)),
         ("client-metrics.md", one_table(CLIENT_METRICS, catalogue::CLIENT_METRICS, false)),
     ]
@@ -26,6 +26,12 @@ const TOPIC: &str = "# Topic configuration
 
 The keys that a topic can override. A key that it does not set comes from the first broker key in the last column that is set,
 or else from their defaults.
+";
+
+const SCHEMAS: &str = "
+## Schema validation
+
+Apache Kafka does not have the keys of [schema validation](../schema-validation.md). They are hidden unless they are set (†).
 ";
 
 const GROUP: &str = "# Group configuration
@@ -115,7 +121,11 @@ fn broker() -> String {
 }
 
 fn one_table(head: &str, rows: &[Key], with_synonyms: bool) -> String {
-    let mut text = format!("{GENERATED}{head}\n| Key | Type | Default | Allowed | What it does | Honoured by |");
+    format!("{GENERATED}{}", table(head, rows, with_synonyms))
+}
+
+fn table(head: &str, rows: &[Key], with_synonyms: bool) -> String {
+    let mut text = format!("{head}\n| Key | Type | Default | Allowed | What it does | Honoured by |");
     text += if with_synonyms { " Broker's keys |\n" } else { "\n" };
     text += if with_synonyms { "|---|---|---|---|---|---|---|\n" } else { "|---|---|---|---|---|---|\n" };
     for key in rows {

@@ -52,6 +52,7 @@ pub mod principal_rules;
 pub mod properties;
 pub mod providers;
 pub mod removed;
+pub mod schema_validation;
 pub mod topic;
 pub mod traces;
 pub mod value;

@@ -1,4 +1,4 @@
-//! Our own keys, which Kafka does not have. They all begin with `ottla.`.
+//! Our own keys, which Kafka does not have. They begin with `ottla.`, except for one that has Redpanda's name.
 
 use std::num::{NonZeroU32, NonZeroU64};
 
@@ -9,6 +9,7 @@ use crate::error::ConfigError;
 use crate::lag::{self, LagConfig};
 use crate::log_levels::LogLevels;
 use crate::properties::Properties;
+use crate::schema_validation::{self, SchemaConfig};
 use crate::traces::{self, TraceConfig};
 
 /// The settings that Kafka has no key for.
@@ -36,6 +37,8 @@ pub struct OttlaConfig {
     pub move_rate_min: Option<NonZeroU64>,
     /// `ottla.lag.*`: the metrics of topics and consumer lag; `None` if they are off.
     pub lag: Option<LagConfig>,
+    /// The settings of schema validation.
+    pub schemas: SchemaConfig,
 }
 
 /// The key of [`OttlaConfig::log_format`].
@@ -69,6 +72,13 @@ const RATE_PER_IP: &str = "ottla.max.connection.creation.rate.per.ip";
 
 /// Our own keys: name, allowed values, default, documentation.
 pub const KEYS: &[(&str, &str, &str, &str)] = &[
+    (
+        schema_validation::MODE,
+        "none, redpanda, compat",
+        "compat",
+        "Which topic keys turn [schema validation](../schema-validation.md) on: none, only Redpanda's, or also Confluent's. It can be \
+         changed dynamically.",
+    ),
     (
         lag::ENABLE,
         "true, false",
@@ -145,6 +155,12 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
          provider or CA of clients can give a client their names. No client quota applies to them.",
     ),
     (
+        schema_validation::TOPIC,
+        "a topic name",
+        "_schemas",
+        "The schema registry's topic, which the broker reads for schema validation.",
+    ),
+    (
         traces::CLIENTS,
         "prefixes, separated by commas",
         "empty",
@@ -175,7 +191,7 @@ pub fn is_known(name: &str) -> bool {
 
 /// Returns whether this is one of our own keys, and changing it needs a restart.
 pub(crate) fn is_fixed(name: &str) -> bool {
-    is_known(name) && name != RATE_PER_IP && name != MOVE_RATE_MIN
+    is_known(name) && ![RATE_PER_IP, MOVE_RATE_MIN, schema_validation::MODE].contains(&name)
 }
 
 impl OttlaConfig {
@@ -206,6 +222,7 @@ impl OttlaConfig {
                 Err(_) => refuse(RATE_PER_IP, text),
             }
         }
+        config.schemas = SchemaConfig::read(properties, &mut refuse);
         config.traces = TraceConfig::read(properties, &mut refuse);
         let levels = properties.get(LOG_LEVELS).unwrap_or_default();
         config.log_levels = levels.parse().inspect_err(|_| refuse(LOG_LEVELS, levels)).unwrap_or_default();

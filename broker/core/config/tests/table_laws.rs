@@ -6,7 +6,8 @@ use ottla_config::catalogue::{self, broker_key};
 use ottla_config::describe::{describe_broker, describe_topic};
 use ottla_config::dynamic::{Scope, validate_dynamic_configs};
 use ottla_config::key::{Default, Key, Kind, Support};
-use ottla_config::{BrokerConfig, ConfigErrors, Properties, Warnings};
+use ottla_config::schema_validation::SubjectStrategy;
+use ottla_config::{BrokerConfig, ConfigErrors, Properties, Warnings, validate_topic_configs};
 
 const NODE: &str = "process.roles=broker,controller
 node.id=1
@@ -17,7 +18,9 @@ controller.quorum.bootstrap.servers=127.0.0.1:9093
 
 fn tables() -> Vec<&'static [Key]> {
     let broker = catalogue::BROKER_SUBJECTS.iter().map(|(_, rows)| *rows);
-    broker.chain([catalogue::TOPIC, catalogue::GROUP, catalogue::CLIENT_METRICS]).collect()
+    broker
+        .chain([catalogue::TOPIC, catalogue::SCHEMA_VALIDATION, catalogue::GROUP, catalogue::CLIENT_METRICS])
+        .collect()
 }
 
 fn load(more: &str) -> Result<(BrokerConfig, Warnings), ConfigErrors> {
@@ -198,7 +201,10 @@ fn our_own_keys_are_accepted_at_run_time_only_if_they_take_effect() {
     let is_accepted =
         |key: &&str| validate_dynamic_configs(&[(*key, "1")].into_iter().collect(), Scope::Broker).is_ok();
     let accepted: Vec<&str> = ottla_config::ottla::KEYS.iter().map(|(key, ..)| *key).filter(is_accepted).collect();
-    assert_eq!(accepted, ["ottla.max.connection.creation.rate.per.ip", "ottla.move.rate.min"]);
+    assert_eq!(
+        accepted,
+        ["enable_schema_id_validation", "ottla.max.connection.creation.rate.per.ip", "ottla.move.rate.min"]
+    );
 }
 
 #[test]
@@ -265,4 +271,45 @@ fn only_kafkas_own_replica_selector_is_known() {
     let refusal = selector("com.example.Nearest").expect_err("there is no Java to load it").to_string();
     assert!(refusal.contains("com.example.Nearest for configuration replica.selector.class"), "{refusal}");
     assert!(refusal.contains("RackAwareReplicaSelector"), "{refusal}");
+}
+
+#[test]
+fn schema_validation_has_confluents_and_redpandas_names() {
+    use SubjectStrategy::{Record, Topic, TopicRecord};
+    let confluent = "confluent.value.schema.validation=true
+        confluent.value.subject.name.strategy=io.confluent.kafka.serializers.subject.TopicRecordNameStrategy";
+    let redpanda = "redpanda.key.schema.id.validation=TRUE\nredpanda.key.subject.name.strategy=RecordNameStrategy";
+    for (broker, topic, expected) in [
+        ("", "confluent.key.subject.name.strategy=RecordNameStrategy", None),
+        ("", "confluent.key.schema.validation=true", Some((Some(Topic), None))),
+        ("", "redpanda.value.schema.id.validation=true", Some((None, Some(Topic)))),
+        ("", confluent, Some((None, Some(TopicRecord)))),
+        ("", redpanda, Some((Some(Record), None))),
+        ("enable_schema_id_validation=redpanda", confluent, None),
+        ("enable_schema_id_validation=redpanda", redpanda, Some((Some(Record), None))),
+        ("enable_schema_id_validation=none", redpanda, None),
+    ] {
+        let (config, warnings) = load(broker).expect("a good file");
+        let overrides = Properties::parse(topic).expect("no escapes");
+        assert!(warnings.is_empty() && validate_topic_configs(&Properties::new(), &overrides, &config.values).is_ok());
+        let rules = config.ottla.schemas.rules(&overrides);
+        assert_eq!(rules.map(|rules| (rules.key, rules.value)), expected, "{broker} {topic}");
+    }
+    assert!(load("enable_schema_id_validation=true").is_err() && load("ottla.schema.topic=a b").is_err());
+    let (_, warnings) = load("confluent.schema.registry.url=http://registry:8081").expect("it is only without effect");
+    assert!(warnings[0].message.contains("ottla.schema.topic"), "{warnings:?}");
+}
+
+#[test]
+fn keys_of_schema_validation_are_described_only_when_set_and_must_agree() {
+    let (config, _) = load("").expect("a good file");
+    let both = "confluent.key.schema.validation=true\nredpanda.key.schema.id.validation=false";
+    let both = Properties::parse(both).expect("no escapes");
+    let (plain, described) = (describe_topic(&config, &Properties::new()), describe_topic(&config, &both));
+    let added: Vec<_> =
+        described.iter().filter(|entry| !plain.contains(entry)).map(|entry| entry.value.as_deref()).collect();
+    assert_eq!(added, [Some("true"), Some("false")]);
+    assert!(plain.iter().all(|entry| catalogue::SCHEMA_VALIDATION.iter().all(|key| key.name != entry.name)));
+    let refusal = validate_topic_configs(&Properties::new(), &both, &config.values).expect_err("they disagree");
+    assert!(refusal.to_string().contains("are the same setting; got true and false"), "{refusal}");
 }

@@ -13,6 +13,7 @@ mod quorum;
 mod quota;
 mod replication;
 mod sasl;
+mod schema_validation;
 mod security;
 mod share;
 mod streams;
@@ -45,8 +46,11 @@ pub const BROKER_SUBJECTS: &[(&str, &[Key])] = &[
     ("Tiered storage", tiered::BROKER),
 ];
 
-/// The keys of a topic, sorted by name.
+/// Kafka's keys of a topic, sorted by name.
 pub const TOPIC: &[Key] = topic::TOPIC;
+
+/// The topic keys of schema validation, which Kafka does not have, sorted by name.
+pub const SCHEMA_VALIDATION: &[Key] = schema_validation::TOPIC;
 
 /// The keys of a group, sorted by name.
 pub const GROUP: &[Key] = group_level::GROUP;
@@ -94,9 +98,14 @@ pub fn is_dynamic_only(name: &str) -> bool {
     find(REPLICATION_QUOTA, name).is_some()
 }
 
+/// Returns all keys of a topic: Kafka's, then those of schema validation.
+pub fn topic_keys() -> impl Iterator<Item = &'static Key> {
+    TOPIC.iter().chain(SCHEMA_VALIDATION)
+}
+
 /// Looks up a topic key.
 pub fn topic_key(name: &str) -> Option<&'static Key> {
-    find(TOPIC, name)
+    find(TOPIC, name).or_else(|| find(SCHEMA_VALIDATION, name))
 }
 
 /// Looks up a group key.

@@ -170,7 +170,7 @@ impl TopicConfig {
         config
     }
 
-    /// Sets the field for a key. Keys of unimplemented features have no field.
+    /// Sets the field for a key. Keys of unimplemented features have no field, nor have those of schema validation.
     fn take(&mut self, name: &str, value: &Value) {
         match (name, value) {
             ("cleanup.policy", Value::List(policies)) => {

@@ -7,6 +7,7 @@ use super::broker_value;
 use crate::catalogue;
 use crate::error::ConfigError;
 use crate::properties::Properties;
+use crate::schema_validation;
 use crate::value::Value;
 use crate::values::Values;
 
@@ -27,6 +28,7 @@ pub fn validate_topic_configs(before: &Properties, after: &Properties, broker: &
         }
     }
     compaction_lags(&effective)?;
+    schema_validation::check_agreement(after)?;
     remote_storage(before, &effective)
 }
 

@@ -297,7 +297,7 @@ fn answer(
         result.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.code();
         return result;
     };
-    let keys = ottla_config::catalogue::TOPIC.iter();
+    let keys = ottla_config::catalogue::topic_keys();
     let shown = keys.filter(|key| !key.internal || settings.contains_key(key.name));
     let entry = |key: &ottla_config::key::Key| {
         let (value, source) = effective(context, key, Some(settings));
