@@ -6,7 +6,7 @@
 //!
 //! Reading order:
 //!
-//! - Data path: [`Replicas`], [`partition`], [`produce`], [`fetch_sessions`].
+//! - Data path: [`Replicas`], [`partition`], [`produce`], `schema_log`, [`fetch_sessions`].
 //! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
 //! - Disks: [`directory`], `directory_health`, `maintenance`, [`cleaner`], `relocations`, `assign`.
 //! - Accounting: [`counts`], [`load`], [`metrics`].
@@ -31,6 +31,7 @@ pub mod produce;
 mod refusal_log;
 mod relocations;
 mod replicas;
+mod schema_log;
 mod settings;
 pub mod testing;
 mod throttle;

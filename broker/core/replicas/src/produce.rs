@@ -7,7 +7,7 @@ use ottla_commit_log::Files;
 use ottla_records::Decompressor;
 use ottla_vocabulary::{Duration, Now, PartitionIndex, TopicId};
 use ottla_waiting::backlog::Waiting;
-use ottla_waiting::{MaybeReady, Work, before};
+use ottla_waiting::{BoxFuture, MaybeReady, Work, before};
 use ottla_wire::ErrorCode;
 
 use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written};
@@ -93,8 +93,8 @@ impl<F: Files> Replicas<F> {
         WaitingProduce(Arc::clone(&self.waiting_produces))
     }
 
-    /// Appends a batch. The result is ready immediately, unless the disk is slow or the batch must be synced or
-    /// replicated first.
+    /// Appends a batch. The result is ready immediately, unless the disk is slow, a schema id is unknown, or the batch
+    /// must be synced or replicated first.
     pub fn produce(
         self: &Arc<Self>,
         topic: TopicId,
@@ -107,7 +107,9 @@ impl<F: Files> Replicas<F> {
             Ok(partition) => partition,
             Err(code) => return Produced::now(Err(code.into())),
         };
-        let appended = partition.now(&self.disks, |_| self.append(&partition, batch, options, now));
+        let appended = partition.now(&self.disks, |_| self.append(&partition, batch, options, false, now));
+        let needs_schemas = matches!(appended, Some(Ok(None)));
+        let appended = appended.and_then(Result::transpose);
         let waits = |appended: &Appended| match options.acks {
             Acks::None => false,
             Acks::Leader => !partition.is_accepted(appended.last_offset),
@@ -136,7 +138,8 @@ impl<F: Files> Replicas<F> {
             let written = async {
                 let appended = match appended {
                     Ok(appended) => appended?,
-                    Err(waiting) => this.append_later(&partition, waiting, options.clone()).await?,
+                    // Boxed, so that batches that only wait for their commit stay small.
+                    Err(waiting) => Box::pin(this.append_later(&partition, waiting, &options, needs_schemas)).await?,
                 };
                 let (last, since) = (appended.last_offset, appended.led_since);
                 match options.acks {
@@ -165,35 +168,60 @@ impl<F: Files> Replicas<F> {
         self.moves.latencies.record(self.disks.runtime().now().instant.since(arrived.instant));
     }
 
-    /// Appends on a disk thread, once the log is open.
+    /// Appends once the log is open, and once the registry's topic has been read if the batch has an unknown schema id.
     async fn append_later(
         self: &Arc<Self>,
         partition: &Arc<Partition<F>>,
         batch: Waiting,
-        options: ProduceOptions,
+        options: &ProduceOptions,
+        needs_schemas: bool,
     ) -> Result<Appended, NotWritten> {
         partition.opened().await;
-        let (this, of, acks) = (Arc::clone(self), Arc::clone(partition), options.acks);
-        let append = move || this.append(&of, &batch, &options, this.disks.runtime().now());
+        let batch = Arc::new(batch);
+        if !needs_schemas && let Some(appended) = self.append_on_disk(partition, &batch, options, false).await? {
+            return Ok(appended);
+        }
+        if let Err(why) = self.read_schemas().await {
+            partition.count_rejected(&batch);
+            let topic = &self.view.config().ottla.schemas.topic;
+            let message = format!("Schema ids cannot be validated, because the topic {topic} cannot be read: {why}.");
+            // Every client retries this code, without asking for metadata.
+            return Err(NotWritten { message: Some(message), ..ErrorCode::NotEnoughReplicas.into() });
+        }
+        let appended = self.append_on_disk(partition, &batch, options, true).await?;
+        Ok(appended.expect("a batch waits for schemas only once"))
+    }
+
+    fn append_on_disk(
+        self: &Arc<Self>,
+        partition: &Arc<Partition<F>>,
+        batch: &Arc<Waiting>,
+        options: &ProduceOptions,
+        has_read_schemas: bool,
+    ) -> BoxFuture<Result<Option<Appended>, NotWritten>> {
+        let (this, of, batch, options) = (Arc::clone(self), Arc::clone(partition), Arc::clone(batch), options.clone());
+        let acks = options.acks;
+        let append = move || this.append(&of, &batch, &options, has_read_schemas, this.disks.runtime().now());
         match acks {
             // With acks=0 the producer may disconnect before the batch is written.
-            Acks::None => self.disks.later(partition.disk(), Work::Serve, append).await,
+            Acks::None => self.disks.later(partition.disk(), Work::Serve, append),
             // A batch must not be written after its producer has received a timeout.
-            Acks::Leader | Acks::All => self.disks.run_cancellable(partition.disk(), Work::Serve, append).await,
+            Acks::Leader | Acks::All => self.disks.run_cancellable(partition.disk(), Work::Serve, append),
         }
     }
 
     fn append(
-        &self,
+        self: &Arc<Self>,
         partition: &Arc<Partition<F>>,
         batch: &[u8],
         options: &ProduceOptions,
+        has_read_schemas: bool,
         now: Now,
-    ) -> Result<Appended, NotWritten> {
+    ) -> Result<Option<Appended>, NotWritten> {
         options.expansion.check()?;
         self.with_decompressor(|decompressor| {
             let output_before = decompressor.output_bytes();
-            let appended = partition.produce(&self.disks, batch, options, now, decompressor, &self.refusals);
+            let appended = partition.produce(self, batch, options, has_read_schemas, now, decompressor);
             options.expansion.count(batch, decompressor.output_bytes() - output_before);
             appended
         })

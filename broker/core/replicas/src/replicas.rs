@@ -34,6 +34,7 @@ use crate::new_leaderships::NewLeaderships;
 use crate::partition::{Followers, Partition, Phase};
 use crate::refusal_log::RefusalLog;
 use crate::relocations::Relocations;
+use crate::schema_log::SchemaLog;
 use crate::settings;
 use crate::throttle::Throttles;
 use crate::wall_clock::WallClock;
@@ -66,6 +67,7 @@ pub struct Replicas<F: Files> {
     /// Traffic that belongs to no existing topic: deleted topics, and requests for unknown ones.
     pub(crate) other_counts: TrafficCounts,
     pub(crate) refusals: RefusalLog,
+    pub(crate) schema_log: SchemaLog,
     pub(crate) decompressors: Mutex<Vec<Decompressor>>,
     /// The number of waiting produce requests. They are futures, which cannot be enumerated.
     pub(crate) waiting_produces: Arc<AtomicUsize>,
@@ -118,6 +120,7 @@ impl<F: Files> Replicas<F> {
             disks,
             own: view.identity.node_id,
             view,
+            schema_log: SchemaLog::new(peers.another()),
             peers,
             fetchers: Fetchers::new(),
             new_leaderships: NewLeaderships::new(),

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_commit_log::{CompactionSettings, LogSettings};
+use ottla_config::schema_validation::SchemaRules;
 use ottla_config::{BrokerConfig, CompressionType, TimestampType, TopicConfig};
 use ottla_metadata::Image;
 use ottla_metadata::image::Resource;
@@ -15,6 +16,8 @@ use ottla_vocabulary::{Duration, NodeId, PartitionIndex, TopicName};
 pub(crate) struct TopicSettings {
     /// The validation rules for batches. Each request supplies its own version.
     pub(crate) rules: ProduceRules,
+    /// The checks of schema ids, if the topic asks for any.
+    pub(crate) schemas: Option<SchemaRules>,
     pub(crate) log: Arc<LogSettings>,
     /// `flush.messages`: with this many unsynced records, the log is synced before they are acknowledged.
     pub(crate) flush_messages: i64,
@@ -61,7 +64,7 @@ pub(crate) fn of_topic(config: &BrokerConfig, image: &Image, name: &TopicName) -
     let overrides = image.configs.properties(&Resource::topic(name.as_str()));
     // Invalid values are ignored. They were reported when they were set, or come from another version.
     let (topic, _warnings) = config.topic_defaults.with_overrides(&overrides);
-    of_config(config, &topic, name)
+    TopicSettings { schemas: config.ottla.schemas.rules(&overrides), ..of_config(config, &topic, name) }
 }
 
 fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> TopicSettings {
@@ -110,6 +113,7 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> To
     };
     TopicSettings {
         rules,
+        schemas: None,
         log: Arc::new(log),
         flush_messages: topic.flush_messages,
         flush_ms: topic.flush_ms,

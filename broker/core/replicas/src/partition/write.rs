@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use ottla_commit_log::{AppendError, DeleteRecordsError, FileError, Files, NewBatch, Origin, ProducerRefusal};
 use ottla_records::validate::Problem;
-use ottla_records::{BatchError, Decompressor, HEADER_BYTES, ProduceRules, Refusal, Rejection, validate_produce};
+use ottla_records::{
+    BatchError, Decompressor, HEADER_BYTES, ProduceRules, Refusal, Rejection, validate_inspected, validate_produce,
+};
+use ottla_schema_check::Check;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Now, Offset, Timestamp, TopicPartition};
 use ottla_waiting::backlog::Waiting;
 use ottla_waiting::{Disks, Work};
@@ -13,6 +16,7 @@ use ottla_wire::ErrorCode;
 use super::{Admission, Partition, PartitionStatus, Phase, Role};
 use crate::produce::ProduceOptions;
 use crate::refusal_log::RefusalLog;
+use crate::replicas::Replicas;
 
 /// When a batch is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,34 +90,52 @@ pub struct Appended {
 }
 
 impl<F: Files> Partition<F> {
-    /// Validates and appends a producer's batch.
+    /// Validates and appends a producer's batch. Returns `None` if it has an unknown schema id, unless the schemas were
+    /// read for this batch.
     pub(crate) fn produce(
         self: &Arc<Self>,
-        disks: &Disks,
+        replicas: &Arc<Replicas<F>>,
         bytes: &[u8],
         options: &ProduceOptions,
+        has_read_schemas: bool,
         now: Now,
         decompressor: &mut Decompressor,
-        refusals: &RefusalLog,
-    ) -> Result<Appended, NotWritten> {
+    ) -> Result<Option<Appended>, NotWritten> {
         let settings = self.settings.load();
         let rules = ProduceRules { produce_version: options.version, ..settings.rules };
-        let appended = match validate_produce(bytes, &rules, now.wall, decompressor) {
-            Ok(valid) => {
+        let (valid, rejected) = match settings.schemas {
+            None => (validate_produce(bytes, &rules, now.wall, decompressor), None),
+            Some(schema_rules) => {
+                let schemas = replicas.known_schemas(now.instant);
+                let mut check = Check::new(&schemas, self.name.topic.as_str(), schema_rules);
+                (validate_inspected(bytes, &rules, now.wall, decompressor, &mut check), check.finish())
+            }
+        };
+        let appended = match (valid, rejected) {
+            (Ok(valid), None) => {
                 let batch = NewBatch { header: valid.header, records: &valid.records };
                 let ProduceOptions { acks, admission, .. } = *options;
-                self.append(disks, batch, Appender { origin: Origin::Client, acks, led_since: None, admission }, now)
+                let appender = Appender { origin: Origin::Client, acks, led_since: None, admission };
+                self.append(&replicas.disks, batch, appender, now)
             }
-            Err(refusal) => {
+            (Ok(_), Some(_)) if !self.is_leader() => Err(NotWritten::not_leader(self.status().role)),
+            (Ok(_), Some(rejected)) if rejected.may_be_stale && !has_read_schemas => return Ok(None),
+            (Ok(_), Some(rejected)) => {
+                let message = rejected.message(self.name.topic.as_str());
+                replicas.refusals.on_refused(&self.name, &message, now.instant);
+                let (message, log_start) = (Some(message), Some(self.status().log_start));
+                Err(NotWritten { message, records: rejected.records, log_start, ..ErrorCode::InvalidRecord.into() })
+            }
+            (Err(refusal), _) => {
                 let log_start = reports_log_start(&refusal).then(|| self.status().log_start);
-                Err(NotWritten { log_start, ..refused(&refusal, &self.name, refusals, now) })
+                Err(NotWritten { log_start, ..refused(&refusal, &self.name, &replicas.refusals, now) })
             }
         };
         match &appended {
             Ok((_, records)) => self.counts.produced(bytes.len() as u64, *records),
             Err(_) => self.counts.produce_failed(bytes.len() as u64),
         }
-        appended.map(|(appended, _)| appended)
+        appended.map(|(appended, _)| Some(appended))
     }
 
     /// Copies a batch that must wait before it is appended. Returns `None` if too many bytes wait for the disk already.

@@ -1,7 +1,5 @@
 //! The `acks` setting decides which replicas must have a record before it is acknowledged.
 
-#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
-
 use std::io::Read;
 
 use ottla_test_cluster::leader::{Leader, connect};

@@ -1,0 +1,190 @@
+//! Keeps this broker's copy of the schema registry's topic, for topics that ask for schema validation.
+//!
+//! Nothing runs until such a topic is written to. The topic is then read in rounds, each up to its end, by one task at a
+//! time. A batch with an unknown id waits for a round that began after it was checked, and all waiting batches share that
+//! round. Reading from the topic's leader is in `schema_log/leader.rs`.
+
+mod leader;
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use ottla_commit_log::Files;
+use ottla_controller::METADATA_DISK;
+use ottla_peers::Peers;
+use ottla_records::{AbortedFilter, BatchError, Decompressor, batches};
+use ottla_schema_check::Schemas;
+use ottla_vocabulary::{Duration, Instant, Offset, TopicId};
+use ottla_waiting::{Watched, Work, before, ranks};
+
+use self::leader::{Chunk, Leader};
+use crate::replicas::Replicas;
+
+/// The shortest time from one round to the next. It bounds the load that producers with unknown ids can cause.
+const ROUND_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A produce starts a round in the background if the last is this old, so that deleted schemas stop passing.
+const REFRESH_AFTER: Duration = Duration::from_secs(5);
+
+/// An older copy is rebuilt from the start, because compaction may have removed tombstones that it has not seen.
+const RELOAD_AFTER: Duration = Duration::from_secs(3600);
+
+/// How long a batch waits for a round. A round that takes longer goes on, and serves the producer's retry.
+const WAIT_MAX: Duration = Duration::from_secs(10);
+
+/// The limit for one decompressed batch of the topic. A schema has 1 MiB at most.
+const BATCH_BYTES_MAX: usize = 64 << 20;
+
+/// The copy of the registry's topic, and the progress of reading it.
+#[derive(Debug)]
+pub(crate) struct SchemaLog {
+    schemas: ArcSwap<Schemas>,
+    rounds: Watched<Rounds>,
+    peers: Peers,
+}
+
+#[derive(Debug, Default)]
+struct Rounds {
+    /// The number of the last round that was asked for. The task runs while this is above `ended`.
+    wanted: u64,
+    begun: u64,
+    ended: u64,
+    last_begin: Option<Instant>,
+    /// Why the last round failed, if it did.
+    failure: Option<String>,
+    position: Option<Position>,
+}
+
+/// How far the copy reaches.
+#[derive(Clone, Copy, Debug)]
+struct Position {
+    topic: TopicId,
+    next: Offset,
+    read_at: Instant,
+}
+
+impl SchemaLog {
+    pub(crate) fn new(peers: Peers) -> SchemaLog {
+        let rounds = Watched::new(ranks::PUBLISHED_STATE, Rounds::default(), Offset::ZERO);
+        SchemaLog { schemas: ArcSwap::default(), rounds, peers }
+    }
+}
+
+impl<F: Files> Replicas<F> {
+    /// Returns the schemas that have been read so far.
+    pub(crate) fn known_schemas(self: &Arc<Self>, now: Instant) -> Arc<Schemas> {
+        let is_old = |rounds: &Rounds| {
+            rounds.wanted == rounds.ended && rounds.last_begin.is_some_and(|begin| begin + REFRESH_AFTER <= now)
+        };
+        if self.schema_log.rounds.read(is_old) {
+            self.request_round();
+        }
+        self.schema_log.schemas.load_full()
+    }
+
+    /// Waits until the known schemas include all that were registered before this call.
+    pub(crate) async fn read_schemas(self: &Arc<Self>) -> Result<(), String> {
+        let round = self.request_round();
+        let outcome = |rounds: &mut Rounds, _| (round <= rounds.ended).then(|| rounds.failure.clone());
+        let ended = before(self.disks.sleep(WAIT_MAX), self.schema_log.rounds.until(Offset::ZERO, outcome)).await;
+        ended.unwrap_or_else(|| Some("it is still being read".to_owned())).map_or(Ok(()), Err)
+    }
+
+    /// Returns the number of a round that has not begun yet, and makes sure that it will run.
+    fn request_round(self: &Arc<Self>) -> u64 {
+        let (round, was_idle) = self.schema_log.rounds.update(|rounds| {
+            let was_idle = rounds.wanted == rounds.ended;
+            rounds.wanted = rounds.begun + 1;
+            (rounds.wanted, was_idle)
+        });
+        if was_idle {
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).run_rounds()));
+        }
+        round
+    }
+
+    async fn run_rounds(self: Arc<Self>) {
+        let (runtime, rounds) = (self.disks.runtime(), &self.schema_log.rounds);
+        loop {
+            if let Some(begin) = rounds.read(|rounds| rounds.last_begin) {
+                runtime.sleep_until(begin + ROUND_INTERVAL).await;
+            }
+            let now = runtime.now().instant;
+            let (position, earlier_failure) = rounds.update(|rounds| {
+                (rounds.begun, rounds.last_begin) = (rounds.begun + 1, Some(now));
+                (rounds.position, rounds.failure.clone())
+            });
+            let topic = self.view.config().ottla.schemas.topic.clone();
+            let failure = self.read_to_end(&topic, position, now).await.err();
+            if let Some(failure) = failure.as_ref().filter(|_| failure != earlier_failure) {
+                tracing::warn!(%topic, "cannot read the schema registry's topic: {failure}");
+            }
+            let (is_idle, woken) = rounds.update_and_wake(|rounds| {
+                (rounds.ended, rounds.failure) = (rounds.begun, failure);
+                rounds.wanted == rounds.ended
+            });
+            drop(woken);
+            if is_idle {
+                return;
+            }
+        }
+    }
+
+    /// Runs one round. A copy that is rebuilt replaces the current one only when it is complete.
+    async fn read_to_end(&self, topic: &str, position: Option<Position>, now: Instant) -> Result<(), String> {
+        let log = &self.schema_log;
+        let leader = Leader::find(self, &log.peers, topic)?;
+        let (start, end) = leader.offsets().await?;
+        let is_valid = |position: &Position| {
+            position.topic == leader.topic_id
+                && (start..=end).contains(&position.next)
+                && now < position.read_at + RELOAD_AFTER
+        };
+        let (schemas, mut next) = match position.filter(is_valid) {
+            Some(position) => (log.schemas.load_full(), position.next),
+            None => (Arc::default(), start),
+        };
+        let advance = |next| {
+            let position = Position { topic: leader.topic_id, next, read_at: now };
+            log.rounds.update(|rounds| rounds.position = Some(position));
+        };
+        while next < end {
+            let (chunk, into) = (leader.fetch(next).await?, Arc::clone(&schemas));
+            let replayed = self.disks.later(METADATA_DISK, Work::Load, move || replay(chunk, next, &into)).await;
+            next = match replayed {
+                Ok(reached) if next < reached => reached,
+                Ok(_) => return Err(format!("its leader returned no records at offset {next}")),
+                Err(error) => return Err(format!("at offset {next}: {error}")),
+            };
+            if position.as_ref().is_some_and(is_valid) {
+                advance(next);
+            }
+        }
+        log.schemas.store(schemas);
+        advance(next);
+        Ok(())
+    }
+}
+
+/// Replays the committed records from `next` on, and returns the offset after the last complete batch.
+fn replay(chunk: Chunk, mut next: Offset, schemas: &Schemas) -> Result<Offset, BatchError> {
+    let (mut filter, mut decompressor) = (AbortedFilter::new(chunk.aborted), Decompressor::new());
+    for batch in batches(&chunk.bytes) {
+        let batch = match batch {
+            Err(BatchError::Partial { .. }) => break,
+            batch => batch?,
+        };
+        if filter.shows(&batch, &mut decompressor)? {
+            for record in batch.records(&mut decompressor, BATCH_BYTES_MAX)? {
+                let record = record?;
+                if next <= record.offset
+                    && let Err(skipped) = schemas.replay(record.key.unwrap_or_default(), record.value)
+                {
+                    tracing::debug!("skipped record {} of the schema registry's topic: {}", record.offset, skipped.0);
+                }
+            }
+        }
+        next = next.max(batch.header().next_offset());
+    }
+    Ok(next)
+}
