@@ -35,6 +35,10 @@ pub struct ConsumerSettings {
     /// Where to continue if the position is out of range or the group has no committed offset. `None` makes that an
     /// error.
     pub reset: Option<Edge>,
+    /// The bytes for which a broker waits before it answers a fetch.
+    pub fetch_bytes_min: usize,
+    /// How long it waits for them. A partition that moves to another leader waits up to this long for the fetch in flight there.
+    pub fetch_wait_max: Duration,
     /// The maximum size of a fetch response. Only a single larger batch may exceed it.
     pub fetch_bytes_max: usize,
     /// The maximum decompressed size of a batch. A larger batch is an error and blocks its partition until a consumer
@@ -52,6 +56,8 @@ impl Default for ConsumerSettings {
             isolation: Isolation::ReadUncommitted,
             // Prefers reading records twice to skipping them.
             reset: Some(Edge::Beginning),
+            fetch_bytes_min: 1,
+            fetch_wait_max: Duration::from_millis(500),
             fetch_bytes_max: 8 * 1024 * 1024,
             // By default a batch is at most 1 MiB, but a few compressed bytes can expand to gigabytes.
             batch_bytes_max: 100 * 1024 * 1024,
@@ -87,6 +93,14 @@ pub enum Start {
     At(Offset),
 }
 
+impl Start {
+    /// Returns where a group continues in a partition with this committed offset. Without one and without a reset policy,
+    /// the start is out of range, so that reading reports an error.
+    pub fn resuming(committed: Option<Offset>, reset: Option<Edge>) -> Start {
+        committed.map(Start::At).or(reset.map(Start::Edge)).unwrap_or(Start::At(Offset(-1)))
+    }
+}
+
 /// An offset to look up at a partition's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OffsetQuery {
@@ -102,8 +116,10 @@ pub type Offsets = BTreeMap<PartitionName, Offset>;
 /// Receives records.
 #[derive(Debug)]
 pub struct Consumer {
+    bootstrap: Vec<String>,
     leaders: Leaders,
     settings: ConsumerSettings,
+    starts: BTreeMap<PartitionName, Start>,
     positions: Offsets,
     progress: mpsc::Receiver<Result<Progress, ClientError>>,
     /// The reader's task, which ends when this is dropped.
@@ -155,8 +171,8 @@ impl Consumer {
         Ok(Consumer::start(bootstrap, &settings, starts))
     }
 
-    /// Starts the reader task without resolving the start offsets.
-    pub(crate) fn start(
+    /// Reads these partitions, and resolves their start offsets in the background. Errors are reported by [`Consumer::next`].
+    pub fn start(
         bootstrap: &[String],
         settings: &ConsumerSettings,
         starts: BTreeMap<PartitionName, Start>,
@@ -169,9 +185,10 @@ impl Consumer {
         });
         let positions = known.collect();
         let mut reader = JoinSet::new();
-        reader.spawn(Reader::new(bootstrap, settings.clone(), starts, sender).run());
+        reader.spawn(Reader::new(bootstrap, settings.clone(), starts.clone(), sender).run());
         let leaders = Leaders::new(bootstrap, settings.connection.clone());
-        Consumer { leaders, settings: settings.clone(), positions, progress, _reader: reader }
+        let (bootstrap, settings) = (bootstrap.to_vec(), settings.clone());
+        Consumer { bootstrap, leaders, settings, starts, positions, progress, _reader: reader }
     }
 
     /// Waits for the next records, which belong to one partition and are in order. The result is empty if the position
@@ -191,6 +208,22 @@ impl Consumer {
     /// Returns the offset from which [`Consumer::next`] continues in each partition.
     pub fn positions(&self) -> &Offsets {
         &self.positions
+    }
+
+    /// Returns the partitions that are read, each with the place from which [`Consumer::next`] continues.
+    pub fn assignment(&self) -> BTreeMap<PartitionName, Start> {
+        let place = |name, start: &Start| self.positions.get(name).map_or(*start, |offset| Start::At(*offset));
+        self.starts.iter().map(|(name, start)| (name.clone(), place(name, start))).collect()
+    }
+
+    /// Continues at these offsets. Partitions that are not read are ignored. A seek discards what was fetched ahead, and
+    /// reconnects.
+    pub fn seek(&mut self, offsets: &Offsets) {
+        let mut starts = self.assignment();
+        for (name, start) in &mut starts {
+            *start = offsets.get(name).map_or(*start, |offset| Start::At(*offset));
+        }
+        *self = Consumer::start(&self.bootstrap, &self.settings, starts);
     }
 
     /// Returns the current end offsets of the partitions.

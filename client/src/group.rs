@@ -12,14 +12,16 @@
 //! To handle each record exactly once, turn [`GroupSettings::auto_commit`] off and give [`GroupConsumer::membership`] and
 //! [`GroupConsumer::positions`] to [`crate::TransactionalProducer::send_offsets`]. After an abort, call [`GroupConsumer::rewind`].
 //!
-//! Deliberately not here: static members, and subscriptions by regular expression.
+//! Deliberately not here: static members.
 
 pub mod classic;
 mod coordinator;
 mod member;
 pub(crate) mod offsets;
 pub(crate) mod range;
+mod subscription;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ottla_vocabulary::Offset;
@@ -33,6 +35,7 @@ use crate::error::ClientError;
 use crate::record::Record;
 use coordinator::Coordinator;
 use member::{Command, Member, Role};
+pub use subscription::Subscription;
 
 /// The settings of a [`GroupConsumer`].
 #[derive(Clone, Debug)]
@@ -124,12 +127,22 @@ pub struct GroupConsumer {
 impl GroupConsumer {
     /// Starts joining a group to read these topics. Errors are reported by [`GroupConsumer::next`].
     pub fn join(bootstrap: &[String], settings: GroupSettings, group: &str, topics: &[&str]) -> GroupConsumer {
+        let topics = Subscription::Topics(topics.iter().map(|topic| (*topic).to_owned()).collect());
+        GroupConsumer::subscribe(bootstrap, settings, group, topics)
+    }
+
+    /// Like [`GroupConsumer::join`], with any subscription.
+    pub fn subscribe(
+        bootstrap: &[String],
+        settings: GroupSettings,
+        group: &str,
+        topics: Subscription,
+    ) -> GroupConsumer {
         let (role, role_seen) = watch::channel(Role::Joining);
         // With a capacity of one, a sender waits until the previous message has been received.
         let (failures, failures_seen) = mpsc::channel(1);
         let (commands, commands_seen) = mpsc::channel(1);
         let coordinator = Coordinator::new(bootstrap, settings.clone(), group);
-        let topics = topics.iter().map(|topic| (*topic).to_owned()).collect();
         let (consuming, commit_interval) = (settings.consumer.clone(), settings.commit_interval);
         let (auto_commit, membership) = (settings.auto_commit, coordinator.membership.subscribe());
         let mut member = JoinSet::new();
@@ -162,11 +175,7 @@ impl GroupConsumer {
         self.unhandled = None;
         loop {
             if self.must_release {
-                let permit = self.commands.reserve().await.expect(MEMBER_LIVES);
-                permit.send(Command::Release(if self.auto_commit { self.positions() } else { Offsets::new() }));
-                self.commit_due = None;
-                self.consumer = None;
-                self.must_release = false;
+                self.release().await;
             }
             tokio::select! {
                 // Assignment changes take priority over records.
@@ -192,6 +201,20 @@ impl GroupConsumer {
                 }
             }
         }
+    }
+
+    /// Gives up the partitions if the group [is rebalancing](GroupConsumer::is_rebalancing), as [`GroupConsumer::next`] would.
+    ///
+    /// This method is cancel-safe.
+    pub async fn release(&mut self) {
+        if !self.must_release && !self.is_rebalancing() {
+            return;
+        }
+        let permit = self.commands.reserve().await.expect(MEMBER_LIVES);
+        // The role changes again only after the command.
+        self.role.mark_unchanged();
+        permit.send(Command::Release(if self.auto_commit { self.positions() } else { Offsets::new() }));
+        (self.commit_due, self.consumer, self.must_release) = (None, None, false);
     }
 
     fn take_role(&mut self) {
@@ -223,6 +246,24 @@ impl GroupConsumer {
         positions
     }
 
+    /// Returns the assigned partitions, as of the last call of [`GroupConsumer::next`].
+    pub fn assignment(&self) -> BTreeSet<PartitionName> {
+        self.consumer.as_ref().map(|consumer| consumer.assignment().into_keys().collect()).unwrap_or_default()
+    }
+
+    /// Returns whether the group waits for this member to call [`GroupConsumer::next`] and release its partitions.
+    pub fn is_rebalancing(&self) -> bool {
+        self.consumer.is_some() && *self.role.borrow() == Role::Releasing
+    }
+
+    /// Continues at these offsets until the next rebalance, like [`Consumer::seek`].
+    pub fn seek(&mut self, offsets: &Offsets) {
+        self.unhandled.take_if(|(name, _)| offsets.contains_key(name));
+        if let Some(consumer) = &mut self.consumer {
+            consumer.seek(offsets);
+        }
+    }
+
     /// Returns the identity with which this member commits now.
     pub fn membership(&self) -> Membership {
         self.membership.borrow().clone()
@@ -242,12 +283,19 @@ impl GroupConsumer {
     /// # Errors
     /// If the coordinator does not respond, or the partitions were reassigned because this member was too slow.
     pub async fn commit(&mut self) -> Result<(), ClientError> {
-        let positions = self.positions();
-        if positions.is_empty() {
+        self.commit_offsets(self.positions()).await
+    }
+
+    /// Commits these offsets, whatever the positions are.
+    ///
+    /// # Errors
+    /// See [`GroupConsumer::commit`].
+    pub async fn commit_offsets(&mut self, offsets: Offsets) -> Result<(), ClientError> {
+        if offsets.is_empty() {
             return Ok(());
         }
         let (answer, answered) = oneshot::channel();
-        self.send_command(Command::Commit(positions, answer), answered).await
+        self.send_command(Command::Commit(offsets, answer), answered).await
     }
 
     /// Commits if [`GroupSettings::auto_commit`] is on, and leaves the group, so that its partitions are reassigned

@@ -23,7 +23,7 @@ use crate::metadata::{Leader, Metadata, Missing, Partitions, Topic, look_up};
 
 /// How long to wait for a topic or partition to appear. New ones reach every broker quickly, so a longer wait would
 /// only delay the error for a misspelled name.
-const APPEARANCE_MAX: Duration = Duration::from_secs(3);
+pub(crate) const APPEARANCE_MAX: Duration = Duration::from_secs(3);
 /// The age at which a topic is looked up again, because partitions may have been added. Kafka's `metadata.max.age.ms`.
 const AGE_MAX: Duration = Duration::from_secs(300);
 /// How long a request may be in flight before the leaders are refreshed: the broker may hang and have lost its
@@ -124,9 +124,8 @@ impl Leaders {
             tokio::time::sleep_until(time).await;
             let now = Instant::now();
             self.looked = Some((now, now + if has_failed { self.backoff.next() } else { Duration::ZERO }));
-            let any = Arc::clone(&self.any);
-            let topics: Vec<String> = topics.iter().map(|topic| (*topic).to_owned()).collect();
-            self.lookup.spawn(async move { look_up(&mut *any.lock().await, &topics, Missing::StaysMissing).await });
+            let lookup = self.ask(topics.iter().map(|topic| (*topic).to_owned()).collect(), Missing::StaysMissing);
+            self.lookup.spawn(lookup);
         }
         match self.lookup.join_next().await {
             Some(Ok(Ok(metadata))) => self.learn(metadata),
@@ -136,7 +135,25 @@ impl Leaders {
         }
     }
 
-    fn learn(&mut self, metadata: Metadata) {
+    /// Returns a lookup that can run as a task of its own. Its result is for [`Leaders::learn`].
+    pub(crate) fn ask(
+        &self,
+        topics: Vec<String>,
+        missing: Missing,
+    ) -> impl Future<Output = Result<Metadata, ClientError>> + use<> {
+        let any = Arc::clone(&self.any);
+        async move { look_up(&mut *any.lock().await, &topics, missing).await }
+    }
+
+    /// Forgets a topic that was not found, so that misspelled names do not accumulate.
+    pub(crate) fn forget_if_absent(&mut self, topic: &str) {
+        if self.known(topic).is_none() {
+            self.topics.remove(topic);
+        }
+    }
+
+    /// Stores the result of a lookup.
+    pub(crate) fn learn(&mut self, metadata: Metadata) {
         self.brokers = metadata.brokers;
         self.idle.retain(|id, connection| self.brokers.get(id).is_some_and(|one| connection.addresses() == [&**one]));
         let now = Instant::now();
@@ -193,7 +210,8 @@ impl Leaders {
         Some(self.topics.get(name)?.1.as_ref().ok()?.id)
     }
 
-    fn known(&self, topic: &str) -> Option<&Partitions> {
+    /// Returns the partitions of a cached topic.
+    pub(crate) fn known(&self, topic: &str) -> Option<&Partitions> {
         let (_, found) = self.topics.get(topic)?;
         Some(&found.as_ref().ok()?.partitions)
     }
@@ -202,12 +220,13 @@ impl Leaders {
         self.known(topic).is_some_and(|partitions| partitions.contains_key(&partition))
     }
 
-    fn is_old(&self, topic: &str) -> bool {
+    /// Returns whether a cached topic should be looked up again.
+    pub(crate) fn is_old(&self, topic: &str) -> bool {
         self.topics.get(topic).is_some_and(|(learned, _)| AGE_MAX < learned.elapsed())
     }
 
     /// Returns the error for a partition that does not exist or has no leader.
-    fn absence(&self, topic: &str, partition: i32) -> ClientError {
+    pub(crate) fn absence(&self, topic: &str, partition: i32) -> ClientError {
         let (code, message) = match self.topics.get(topic) {
             None | Some((_, Err(ErrorCode::UnknownTopicOrPartition))) => {
                 (ErrorCode::UnknownTopicOrPartition, format!("topic {topic} does not exist"))

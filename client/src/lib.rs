@@ -1,4 +1,4 @@
-//! A Kafka client for the programs of this project: administration, sending records and receiving them.
+//! An asynchronous client for Apache Kafka and Ottla: administration, sending records and receiving them.
 //!
 //! [`admin`] administers a cluster, [`producer`] sends records, [`consumer`] reads explicitly assigned partitions,
 //! [`group`] shares partitions with other consumers, and [`transaction`] writes records and offsets atomically.
@@ -57,12 +57,20 @@ pub use admin::{Admin, ConfigChange, ConfigEntry, ConfigSource, Effect, NewTopic
 pub use batch::Answers;
 pub use consumer::{Consumer, ConsumerSettings, Edge, Isolation, OffsetQuery, Offsets, Start};
 pub use error::ClientError;
-pub use group::{GroupConsumer, GroupProtocol, GroupSettings, Membership};
+pub use group::{GroupConsumer, GroupProtocol, GroupSettings, Membership, Subscription};
 pub use ottla_records::{Codec, Compression};
 pub use ottla_sasl::LoginError;
-pub use ottla_vocabulary::{Login, SaslMechanism, ScramMechanism, Secret};
+pub use ottla_vocabulary::{LeaderEpoch, Login, NodeId, Offset, SaslMechanism, ScramMechanism, Secret, Timestamp, TopicId};
 pub use ottla_wire::ErrorCode;
-pub use producer::{Producer, ProducerSettings, Written};
+// The crates whose types appear in the API, so that a user needs no dependency on them.
+pub use {ottla_authorization as authorization, ottla_vocabulary as vocabulary, ottla_wire as wire};
+pub use producer::shared::{BufferFull, Outcome, Receipt, SharedProducer};
+pub use producer::{Acks, Producer, ProducerSettings, Written};
 pub use record::{Header, NewRecord, Record};
 pub use tls::{Tls, TlsError};
-pub use transaction::{TransactionProtocol, TransactionSettings, TransactionalProducer};
+pub use transaction::{ExclusiveProducer, TransactionProtocol, TransactionSettings, TransactionalProducer};
+
+/// Compiles the examples of the README.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -1,13 +1,15 @@
 //! Sends records and waits until the brokers have acknowledged all of them.
 //!
-//! A batch is acknowledged when all in-sync replicas have it (acks=all). The producer is idempotent: each batch carries
+//! A batch is acknowledged when all in-sync replicas have it, by default. The producer is idempotent: each batch carries
 //! a producer id and a sequence number, so the broker discards a retry of a batch that it already has.
 //!
 //! Deliberately not here: [transactions](crate::transaction), and lingering. Each send batches only the records it is
-//! given, so pass many at once.
+//! given, so pass many at once, or use a [`shared`] producer.
 
 pub(crate) mod delivery;
 pub(crate) mod partitioner;
+mod request;
+pub mod shared;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -34,6 +36,8 @@ use partitioner::Partitioner;
 pub struct ProducerSettings {
     /// The connection settings.
     pub connection: Settings,
+    /// Which replicas have a batch when it is acknowledged. Transactions always wait for all.
+    pub acks: Acks,
     /// How batches are compressed.
     pub compression: Compression,
     /// The maximum size of a batch before compression. A larger record gets a batch of its own, which the broker
@@ -43,10 +47,20 @@ pub struct ProducerSettings {
     pub delivery_max: Duration,
 }
 
+/// The replicas that have a batch when it is acknowledged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Acks {
+    /// All in-sync replicas.
+    All = -1,
+    /// The leader. The batch is lost if the leader fails before another replica has copied it.
+    Leader = 1,
+}
+
 impl Default for ProducerSettings {
     fn default() -> ProducerSettings {
         ProducerSettings {
             connection: Settings { client_id: "ottla-producer".to_owned(), ..Settings::default() },
+            acks: Acks::All,
             compression: Compression::default(),
             // By default, brokers accept 1 MiB plus the batch header.
             batch_bytes_max: 1_000_000,

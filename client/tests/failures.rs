@@ -157,7 +157,7 @@ async fn producers_and_consumers_wait_for_their_throttle_time() {
         ApiKey::Produce => {
             arrived.send(Instant::now()).ok()?;
             let partition_responses = vec![Default::default()].into();
-            let topic = TopicProduceResponse { partition_responses, ..Default::default() };
+            let topic = TopicProduceResponse { name: "flights".into(), partition_responses, ..Default::default() };
             asked.answer(&ProduceResponse { throttle_time_ms, responses: vec![topic].into(), ..Default::default() })
         }
         ApiKey::Fetch => {
@@ -201,7 +201,7 @@ async fn a_producer_does_not_reuse_the_sequence_numbers_of_a_failed_send() {
             arrived.send((header.producer_id.0, header.base_sequence.0)).ok()?;
             let error_code = if header.base_sequence.0 == 1 { ErrorCode::UnknownServerError.code() } else { 0 };
             let partition_responses = vec![PartitionProduceResponse { error_code, ..Default::default() }].into();
-            let topic = TopicProduceResponse { partition_responses, ..Default::default() };
+            let topic = TopicProduceResponse { name: "flights".into(), partition_responses, ..Default::default() };
             asked.answer(&ProduceResponse { responses: vec![topic].into(), ..Default::default() })
         }
         api => panic!("{api:?}"),

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use ottla_client::admin::quotas::CLIENT_ID;
 use ottla_client::{
     Admin, ClientError, Codec, Compression, Consumer, ConsumerSettings, Edge, Effect, Header, NewRecord, NewTopic,
-    Producer, ProducerSettings, Record, Start, Written,
+    Producer, ProducerSettings, Record, SharedProducer, Start, Written,
 };
 use ottla_test_clients::Broker;
 use ottla_vocabulary::{Offset, Timestamp};
@@ -168,6 +168,38 @@ async fn a_batch_whose_answer_was_lost_is_in_the_log_once() {
 
     let values: Vec<_> = all(&direct, "flights").await.into_iter().map(|record| record.value.unwrap()).collect();
     assert_eq!(values, [b"first".to_vec(), b"second".to_vec(), b"third".to_vec()]);
+}
+
+#[tokio::test]
+async fn a_shared_producer_fails_only_the_bad_records_and_writes_the_others_once_and_in_order() {
+    let proxy = Proxy::bind().await;
+    let advertised = format!("advertised.listeners=PLAINTEXT://{}", proxy.address());
+    let (_folder, broker, direct) = broker(&[&advertised, "log.cleanup.policy=compact", "message.max.bytes=10000"]);
+    proxy.forward_to(broker.bootstrap());
+    let producer = SharedProducer::start(&[proxy.address().to_owned()], ProducerSettings::default(), 100_000);
+    proxy.lose_next_answer(ApiKey::Produce);
+    let sent = |number: usize| match number {
+        7 => record(None, "a compacted topic needs a key"),
+        8 => record(Some("large"), &"x".repeat(20_000)),
+        9 => NewRecord { partition: Some(5), ..record(Some("lost"), "") },
+        _ => record(Some(&number.to_string()), ""),
+    };
+    // On this runtime, all are queued before the producer's task runs.
+    let receipts: Vec<_> = (0..40).map(|number| producer.send("flights", vec![sent(number)]).unwrap()).collect();
+    assert!(producer.send("flights", vec![record(None, &"x".repeat(90_000))]).is_err(), "the buffer is full");
+    drop(producer);
+    let (mut offsets, mut codes) = (Vec::new(), Vec::new());
+    for receipt in receipts {
+        match receipt.outcomes().await.remove(0) {
+            Ok(written) => offsets.push(written.offset.unwrap().0),
+            Err(error) => codes.push(error.code().unwrap()),
+        }
+    }
+    assert!(proxy.has_lost_it());
+    assert_eq!(codes, [ErrorCode::InvalidRecord, ErrorCode::MessageTooLarge, ErrorCode::UnknownTopicOrPartition]);
+    assert_eq!(offsets, Vec::from_iter(0..37));
+    let keys: Vec<_> = all(&direct, "flights").await.into_iter().map(|record| record.key).collect();
+    assert_eq!(keys, Vec::from_iter((0..7).chain(10..40).map(|number| sent(number).key)));
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsRe
 use super::members::PartitionName;
 use super::{Admin, check};
 use crate::connection::Answer;
-use crate::consumer::{ConsumerSettings, OffsetQuery, Offsets, by_topic, offsets};
+use crate::consumer::{ConsumerSettings, Isolation, OffsetQuery, Offsets, by_topic, offsets};
 use crate::error::ClientError;
 use crate::metadata::Missing;
 
@@ -23,10 +23,24 @@ impl Admin {
         partitions: impl IntoIterator<Item = &PartitionName>,
         query: OffsetQuery,
     ) -> Result<Offsets, ClientError> {
+        self.visible_offsets(partitions, query, Isolation::ReadUncommitted).await
+    }
+
+    /// Like [`Admin::offsets`], as a consumer with this isolation level sees them.
+    ///
+    /// # Errors
+    /// See [`Admin::offsets`].
+    pub async fn visible_offsets(
+        &mut self,
+        partitions: impl IntoIterator<Item = &PartitionName>,
+        query: OffsetQuery,
+        isolation: Isolation,
+    ) -> Result<Offsets, ClientError> {
         let wanted: BTreeMap<_, _> = partitions.into_iter().map(|name| (name.clone(), query)).collect();
         let topics: Vec<&str> = by_topic(&wanted).into_keys().collect();
         self.leaders.refresh(&topics, Missing::StaysMissing).await?;
-        let settings = ConsumerSettings { retry_timeout: self.leaders.settings().timeout, ..Default::default() };
+        let settings =
+            ConsumerSettings { isolation, retry_timeout: self.leaders.settings().timeout, ..Default::default() };
         let mut found = offsets::find(&mut self.leaders, wanted, &settings).await?;
         found.retain(|_, offset| 0 <= offset.0);
         Ok(found)

@@ -1,7 +1,6 @@
 //! Builds a Fetch request for one leader and parses its response.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, ProducerId};
 use ottla_wire::fetch_request::{FetchPartition, FetchRequest, FetchTopic};
@@ -10,14 +9,11 @@ use ottla_wire::{FetchResponse, Records};
 
 use super::batches::Fetched;
 use super::{ConsumerSettings, by_topic};
-use crate::admin::check;
 use crate::admin::members::PartitionName;
+use crate::admin::{check, millis};
 use crate::connection::Connection;
 use crate::error::ClientError;
 
-/// How long a broker waits for new records: Kafka's `fetch.max.wait.ms`. A partition that moves to another leader waits
-/// up to this long for the fetch in flight there.
-const WAIT: Duration = Duration::from_millis(500);
 /// The maximum bytes per partition, so that one response has room for several: Kafka's `max.partition.fetch.bytes`.
 const PARTITION_BYTES_MAX: i32 = 1024 * 1024;
 /// The last version that names topics; later ones have ids. Every broker serves it.
@@ -53,8 +49,8 @@ pub(super) async fn call(
 ) -> Result<Answers, ClientError> {
     let request = FetchRequest {
         replica_id: NodeId::NONE.0,
-        max_wait_ms: WAIT.as_millis() as i32,
-        min_bytes: 1,
+        max_wait_ms: millis(settings.fetch_wait_max),
+        min_bytes: i32::try_from(settings.fetch_bytes_min).unwrap_or(i32::MAX),
         max_bytes: i32::try_from(settings.fetch_bytes_max).unwrap_or(i32::MAX),
         isolation_level: settings.isolation as i8,
         topics: topics(positions, turn).into(),

@@ -8,13 +8,12 @@ mod reconcile;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_vocabulary::Offset;
 use ottla_wire::ErrorCode;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::coordinator::{Coordinator, is_refused};
-use super::{GroupProtocol, GroupSettings, range};
+use super::{GroupProtocol, GroupSettings, Subscription, range};
 use crate::admin::members::PartitionName;
 use crate::backoff::Backoff;
 use crate::consumer::{Offsets, Start};
@@ -64,7 +63,10 @@ enum Next {
 pub(super) struct Member {
     coordinator: Coordinator,
     settings: GroupSettings,
+    subscription: Subscription,
+    /// The topics of the subscription, and when they were determined.
     topics: BTreeSet<String>,
+    resolved: Option<Instant>,
     role: watch::Sender<Role>,
     failures: mpsc::Sender<ClientError>,
     /// The partition count of each topic at the last assignment, if this member leads the group.
@@ -75,11 +77,12 @@ impl Member {
     pub(super) fn new(
         coordinator: Coordinator,
         settings: GroupSettings,
-        topics: BTreeSet<String>,
+        subscription: Subscription,
         role: watch::Sender<Role>,
         failures: mpsc::Sender<ClientError>,
     ) -> Member {
-        Member { coordinator, settings, topics, role, failures, assigned: None }
+        let (topics, resolved) = (BTreeSet::new(), None);
+        Member { coordinator, settings, subscription, topics, resolved, role, failures, assigned: None }
     }
 
     /// Runs until the member leaves or the task is aborted.
@@ -120,6 +123,7 @@ impl Member {
     }
 
     async fn join(&mut self) -> Result<(), ClientError> {
+        self.resolve_subscription().await?;
         let mut joined = self.coordinator.join(&self.topics).await;
         if is_refused(&joined, ErrorCode::MemberIdRequired) {
             joined = self.coordinator.join(&self.topics).await;
@@ -141,15 +145,22 @@ impl Member {
         Ok(())
     }
 
+    /// Determines the subscribed topics, if that is due. Returns whether they have changed.
+    async fn resolve_subscription(&mut self) -> Result<bool, ClientError> {
+        // A member without any topic is waiting for one.
+        let heartbeats = if self.topics.is_empty() { 1 } else { HEARTBEATS_PER_REFRESH };
+        if self.resolved.is_some_and(|time| time.elapsed() < self.settings.heartbeat * heartbeats) {
+            return Ok(false);
+        }
+        let topics = self.subscription.resolve(&self.coordinator.leaders).await?;
+        self.resolved = Some(Instant::now());
+        Ok(std::mem::replace(&mut self.topics, topics) != self.topics)
+    }
+
     /// Tells the `GroupConsumer` to read these partitions.
     fn begin_reading(&mut self, partitions: BTreeSet<PartitionName>, committed: &Offsets) {
         let starts = partitions.into_iter().map(|name| {
-            let start = match (committed.get(&name), self.settings.consumer.reset) {
-                (Some(offset), _) => Start::At(*offset),
-                (None, Some(edge)) => Start::Edge(edge),
-                // Always out of range, so the reader reports an error to the caller.
-                (None, None) => Start::At(Offset(-1)),
-            };
+            let start = Start::resuming(committed.get(&name).copied(), self.settings.consumer.reset);
             (name, start)
         });
         self.role.send_replace(Role::Reading(starts.collect()));
@@ -192,8 +203,10 @@ impl Member {
                 },
                 _ = heartbeats.tick() => {
                     let mut must_join = self.must_join_after_heartbeat().await;
+                    must_join |= self.resolve_subscription().await.unwrap_or(false);
                     heartbeats_since_refresh += 1;
-                    if HEARTBEATS_PER_REFRESH <= heartbeats_since_refresh {
+                    let awaits_topic = self.assigned.iter().flatten().any(|(_, count)| *count == 0);
+                    if awaits_topic || HEARTBEATS_PER_REFRESH <= heartbeats_since_refresh {
                         must_join |= self.has_other_partitions().await;
                         heartbeats_since_refresh = 0;
                     }

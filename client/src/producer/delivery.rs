@@ -7,31 +7,19 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use ottla_records::{BatchBuilder, BatchOptions, Header};
-use ottla_vocabulary::{NodeId, Offset, Sequence, Timestamp};
-use ottla_wire::produce_request::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use ottla_wire::{ErrorCode, ProduceResponse, Records};
+use ottla_records::BatchOptions;
+use ottla_vocabulary::{NodeId, Offset, Sequence};
+use ottla_wire::ErrorCode;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::partitioner::record_bytes;
-use super::{Identity, ProducerSettings, Written};
-use crate::admin::{check, unanswered};
-use crate::connection::Connection;
+use super::request::{Batch, Batches, Sent, Terms, has_room, produce};
+use super::{Acks, Identity, ProducerSettings, Written};
+use crate::admin::unanswered;
 use crate::error::ClientError;
 use crate::leaders::{Leaders, State};
 use crate::record::NewRecord;
-use crate::transaction::TransactionProtocol;
-
-/// The size at which no more partitions are added to a request. It bounds the memory per leader, and is far below the
-/// brokers' default limit of 100 MiB.
-const REQUEST_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// The last version that names topics; later ones have ids. Every broker serves it.
-const VERSION_WITH_NAMES: i16 = 12;
-/// The last version in which the broker does not implicitly add the partition to the transaction (KIP-890).
-const VERSION_OF_TRANSACTIONS_V1: i16 = 11;
 
 /// The state of one send.
 pub(crate) struct Delivery<'a> {
@@ -59,27 +47,6 @@ struct Queue {
     /// When delivery of the next batch was first attempted.
     since: Option<Instant>,
 }
-
-struct Batch {
-    count: usize,
-    /// The size of its records before compression.
-    record_bytes: usize,
-    bytes: Vec<u8>,
-}
-
-/// The batch of each partition in a request.
-type Batches = BTreeMap<i32, Arc<Batch>>;
-
-/// A completed request, with the connection that was lent to it.
-struct Sent {
-    leader: NodeId,
-    connection: Connection,
-    batches: Batches,
-    answer: Result<Answers, ClientError>,
-}
-
-/// The offset of each partition's batch, if the broker knows it.
-type Answers = BTreeMap<i32, Result<Option<Offset>, ClientError>>;
 
 impl<'a> Delivery<'a> {
     /// Prepares a send. `chosen` lists the records of each partition.
@@ -129,9 +96,9 @@ impl<'a> Delivery<'a> {
                 Ok(leader) if self.leaders.is_lent(leader.node) => {}
                 Ok(leader) => {
                     let batches = requests.entry(leader.node).or_default();
-                    if batches.values().map(|batch| batch.bytes.len()).sum::<usize>() < REQUEST_BYTES_MAX {
+                    if has_room(batches) {
                         let batch = self.next_batch(partition).map_err(|error| self.undelivered(partition, error))?;
-                        batches.insert(partition, batch);
+                        batches.insert((self.topic.to_owned(), partition), batch);
                         self.queue(partition).state = State::Asked(leader.node);
                     }
                 }
@@ -141,8 +108,10 @@ impl<'a> Delivery<'a> {
         for (leader, batches) in requests {
             let connection = self.leaders.lend(leader);
             let transaction = self.identity.transaction.clone();
-            let (topic, delivery_max) = (self.topic.to_owned(), self.settings.delivery_max);
-            self.requests.spawn(produce(leader, connection, topic, batches, transaction, delivery_max));
+            // Only a transaction that all in-sync replicas have may be committed.
+            let acks = if transaction.is_some() { Acks::All } else { self.settings.acks };
+            let terms = Terms { acks, transaction, delivery_max: self.settings.delivery_max };
+            self.requests.spawn(produce(leader, connection, batches, terms));
         }
         Ok(())
     }
@@ -155,27 +124,16 @@ impl<'a> Delivery<'a> {
             return Ok(Arc::clone(batch));
         }
         let sequence = self.identity.next.get(&(self.topic.to_owned(), partition));
-        let mut builder = BatchBuilder::new(BatchOptions {
+        let options = BatchOptions {
             compression: self.settings.compression,
             producer_id: self.identity.id,
             producer_epoch: self.identity.epoch,
             base_sequence: sequence.copied().unwrap_or(Sequence(0)),
             is_transactional: self.identity.transaction.is_some(),
             ..BatchOptions::default()
-        });
-        for index in &queue.records[queue.done..] {
-            let record = &self.records[*index];
-            if !builder.is_empty() && queue.batch_bytes_max < builder.bytes() + record_bytes(record) {
-                break;
-            }
-            let headers = record.headers.iter();
-            let headers: Vec<_> =
-                headers.map(|header| Header { key: &header.name, value: header.value.as_deref() }).collect();
-            let timestamp = record.timestamp.unwrap_or_else(now);
-            builder.push(timestamp, record.key.as_deref(), record.value.as_deref(), &headers);
-        }
-        let (count, record_bytes) = (builder.count() as usize, builder.bytes());
-        let batch = Arc::new(Batch { count, record_bytes, bytes: builder.finish()? });
+        };
+        let records = queue.records[queue.done..].iter().map(|index| &self.records[*index]);
+        let batch = Batch::build(options, records, queue.batch_bytes_max)?;
         Ok(Arc::clone(queue.batch.insert(batch)))
     }
 
@@ -185,13 +143,14 @@ impl<'a> Delivery<'a> {
         // A partition may since have been sent to another leader, and may even be acknowledged.
         let is_in_flight = |queue: &Queue| queue.state == State::Asked(sent.leader);
         let mut batches = sent.batches;
-        batches.retain(|partition, _| self.waiting.get(partition).is_some_and(is_in_flight));
+        batches.retain(|(_, partition), _| self.waiting.get(partition).is_some_and(is_in_flight));
         let mut answers = match sent.answer {
             Ok(answers) => answers,
-            Err(error) => return self.fail(batches.into_keys().collect(), error),
+            Err(error) => return self.fail(batches.into_keys().map(|(_, partition)| partition).collect(), error),
         };
-        for (partition, batch) in batches {
-            match answers.remove(&partition).unwrap_or_else(|| Err(unanswered("Produce"))) {
+        for (name, batch) in batches {
+            let partition = name.1;
+            match answers.remove(&name).unwrap_or_else(|| Err(unanswered("Produce"))) {
                 Ok(offset) => self.acknowledge(partition, &batch, offset),
                 Err(ClientError::Refused { code: ErrorCode::MessageTooLarge, .. }) if 1 < batch.count => {
                     self.divide(partition, &batch);
@@ -251,72 +210,4 @@ impl<'a> Delivery<'a> {
         let since = self.waiting.get(&partition).and_then(|queue| queue.since);
         ClientError::of_partition("write to", &(self.topic.to_owned(), partition), since, reason)
     }
-}
-
-async fn produce(
-    leader: NodeId,
-    mut connection: Connection,
-    topic: String,
-    batches: Batches,
-    transaction: Option<(String, TransactionProtocol)>,
-    delivery_max: Duration,
-) -> Sent {
-    connection.wait_until_unmuted(delivery_max).await;
-    let answer = call(&mut connection, &topic, &batches, transaction).await;
-    Sent { leader, connection, batches, answer }
-}
-
-async fn call(
-    connection: &mut Connection,
-    topic: &str,
-    batches: &Batches,
-    transaction: Option<(String, TransactionProtocol)>,
-) -> Result<Answers, ClientError> {
-    /// Every in-sync replica has a batch before it is acknowledged.
-    const ALL: i16 = -1;
-    let partitions = batches.iter().map(|(partition, batch)| PartitionProduceData {
-        index: *partition,
-        records: Some(Records::Bytes(&batch.bytes)),
-    });
-    let topic =
-        TopicProduceData { name: topic.into(), partition_data: partitions.collect(), ..TopicProduceData::default() };
-    let version_max = match transaction {
-        Some((_, TransactionProtocol::V1)) => VERSION_OF_TRANSACTIONS_V1,
-        Some((_, TransactionProtocol::V2)) | None => VERSION_WITH_NAMES,
-    };
-    let request = ProduceRequest {
-        transactional_id: transaction.map(|(id, _)| id.into()),
-        acks: ALL,
-        timeout_ms: connection.server_timeout(),
-        topic_data: vec![topic].into(),
-    };
-    let (throttle_time_ms, answers) = {
-        let answer = connection.call_up_to_version(version_max, &request).await?;
-        let response: ProduceResponse<'_> = answer.read()?;
-        (response.throttle_time_ms, answers(&response))
-    };
-    connection.on_throttle(throttle_time_ms);
-    Ok(answers)
-}
-
-fn answers(response: &ProduceResponse<'_>) -> Answers {
-    let mut answers = BTreeMap::new();
-    for partition in
-        response.responses.iter().flat_map(|topic| topic.partition_responses.into_iter().collect::<Vec<_>>())
-    {
-        let outcome = match ErrorCode::from(partition.error_code) {
-            // A duplicate that is too old for the broker to remember its offset.
-            ErrorCode::DuplicateSequenceNumber => Ok(None),
-            _ => check("Produce", partition.error_code, partition.error_message.as_deref())
-                .map(|()| Some(Offset(partition.base_offset))),
-        };
-        answers.insert(partition.index, outcome);
-    }
-    answers
-}
-
-/// Returns the timestamp for records that have none.
-fn now() -> Timestamp {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }

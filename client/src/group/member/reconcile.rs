@@ -67,6 +67,7 @@ impl Member {
 
     /// Sends a heartbeat and moves towards the assignment. Returns the time until the next heartbeat.
     async fn step(&mut self, state: &mut Reconciliation) -> Result<Duration, ClientError> {
+        self.resolve_subscription().await?;
         let (assigned, interval) = self.coordinator.send_consumer_heartbeat(&self.topics, &state.owned).await?;
         state.target = assigned.or(state.target.take());
         let Some(target) = &state.target else { return Ok(interval) };
