@@ -69,7 +69,8 @@ pub(crate) fn attributes<'a>(metric: &Metric, values: &[&'a str]) -> Vec<Attribu
         names => names.split(',').map(Cow::Borrowed).collect(),
     };
     let mut keys: Vec<_> = bean.keys.iter().map(|(key, value)| (*key, Cow::Borrowed(*value))).collect();
-    let labels = metric.labels.iter().zip(values).filter(|(_, value)| !value.is_empty());
+    let labels =
+        metric.labels.iter().zip(values).filter(|(label, value)| !value.is_empty() && !metric.is_in_bean(label));
     keys.extend(labels.map(|(label, value)| (key(label), quoted(value))));
     let text = (metric.kind == Kind::Text).then_some(last);
     names.into_iter().map(|name| Attribute { domain: bean.domain, keys: keys.clone(), name, text }).collect()
@@ -77,7 +78,7 @@ pub(crate) fn attributes<'a>(metric: &Metric, values: &[&'a str]) -> Vec<Attribu
 
 /// Returns the key of a bean that a label stands for.
 pub(crate) fn key(label: &'static str) -> &'static str {
-    if matches!(label, "clientid" | "client_id") { "client-id" } else { label }
+    if matches!(label, "clientid" | "clientId" | "client_id") { "client-id" } else { label }
 }
 
 /// Quotes a value as Kafka's `Sanitizer.jmxSanitize` does. Strimzi's dashboards for MirrorMaker match those quotes.

@@ -57,5 +57,5 @@ pub(crate) fn name(kind: Kind, bean: &Bean) -> Option<Name> {
 
 /// Returns the name of a label.
 pub(crate) fn label(default: &'static str) -> &'static str {
-    if default == "clientid" { "client_id" } else { default }
+    if default.eq_ignore_ascii_case("clientid") { "client_id" } else { default }
 }

@@ -17,6 +17,10 @@ pub enum Process {
     Worker,
     /// The operator.
     Operator,
+    /// The schema registry.
+    Registry,
+    /// The HTTP bridge.
+    Bridge,
 }
 
 /// The type of a metric.
@@ -51,7 +55,8 @@ pub struct Metric {
 
 impl Process {
     /// All processes.
-    pub const ALL: [Process; 3] = [Process::Node, Process::Worker, Process::Operator];
+    pub const ALL: [Process; 5] =
+        [Process::Node, Process::Worker, Process::Operator, Process::Bridge, Process::Registry];
 }
 
 impl Kind {
@@ -77,7 +82,12 @@ impl Metric {
     /// Returns the names of the labels with `strimziMetricsReporter`.
     pub fn reporter_labels(&self) -> Vec<&'static str> {
         let spell = |label: &&'static str| if self.bean.is_some() { reporter::label(label) } else { *label };
-        self.labels.iter().map(spell).collect()
+        self.labels.iter().filter(|label| !self.is_in_bean(label)).map(spell).collect()
+    }
+
+    /// Returns whether a label only repeats a fixed key of the bean, as `type` does in the bridge's rules. It comes last.
+    pub(crate) fn is_in_bean(&self, label: &str) -> bool {
+        self.bean.as_ref().is_some_and(|bean| bean.keys.iter().any(|(key, _)| *key == label))
     }
 
     /// Returns Kafka's bean and attribute, without the keys that are labels.
@@ -91,10 +101,14 @@ pub fn metrics(process: Process) -> &'static [Metric] {
     static NODE: LazyLock<Vec<Metric>> = LazyLock::new(|| parse(include_str!("../table/node.txt")));
     static WORKER: LazyLock<Vec<Metric>> = LazyLock::new(|| parse(include_str!("../table/worker.txt")));
     static OPERATOR: LazyLock<Vec<Metric>> = LazyLock::new(|| parse(include_str!("../table/operator.txt")));
+    static BRIDGE: LazyLock<Vec<Metric>> = LazyLock::new(|| parse(include_str!("../table/bridge.txt")));
+    static REGISTRY: LazyLock<Vec<Metric>> = LazyLock::new(|| parse(include_str!("../table/registry.txt")));
     match process {
         Process::Node => &NODE,
         Process::Worker => &WORKER,
         Process::Operator => &OPERATOR,
+        Process::Registry => &REGISTRY,
+        Process::Bridge => &BRIDGE,
     }
 }
 

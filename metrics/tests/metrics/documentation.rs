@@ -24,9 +24,13 @@ fn row(metric: &Metric) -> String {
 
 fn page() -> String {
     let mut text = HEAD.to_owned();
-    for (process, title) in
-        Process::ALL.into_iter().zip(["Brokers and controllers", "The native worker", "The operator"])
-    {
+    for (process, title) in Process::ALL.into_iter().zip([
+        "Brokers and controllers",
+        "The native worker",
+        "The operator",
+        "The HTTP bridge",
+        "The schema registry",
+    ]) {
         text += &format!("\n## {title}\n");
         for metrics in table::metrics(process).chunk_by(|a, b| a.heading == b.heading) {
             text += &format!("\n### {}\n\n| name | type | labels | meaning | in Kafka |\n", metrics[0].heading);
