@@ -87,6 +87,15 @@ impl Collector {
     }
 }
 
+/// Returns the trace id, the span id and the sampled flag of a W3C `traceparent`, if it is valid.
+pub fn read_traceparent(header: &[u8]) -> Option<(u128, u64, bool)> {
+    let parts: Vec<&str> = str::from_utf8(header).ok()?.split('-').collect();
+    let ["00", trace_id, span_id, flags] = parts[..] else { return None };
+    let (trace_id, span_id) = (u128::from_str_radix(trace_id, 16).ok()?, u64::from_str_radix(span_id, 16).ok()?);
+    let is_sampled = u8::from_str_radix(flags, 16).ok()? & 1 == 1;
+    (trace_id != 0 && span_id != 0).then_some((trace_id, span_id, is_sampled))
+}
+
 /// Encodes a span. Unlike Protobuf's usual JSON, OTLP has ids in hexadecimal and enums as numbers.
 fn encode(span: Span) -> Value {
     const KIND_SERVER: u8 = 2;

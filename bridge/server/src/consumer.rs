@@ -1,0 +1,325 @@
+//! One consumer, and all its actions other than reading, which is in [`reader`].
+//!
+//! Its requests take turns on one lock, which a waiting reader gives up on demand. As in Kafka's Java client, the consumer follows
+//! its group only while it is polled, so a client can commit what it has handled before its partitions move.
+
+pub(crate) mod reader;
+mod source;
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use ottla_bridge_api::call::{Action, ConsumerId};
+use ottla_bridge_api::config::ConsumerConfig;
+use ottla_bridge_api::cursor::Cursor;
+use ottla_bridge_api::format::Format;
+use ottla_bridge_api::{Failure, Offsets, PartitionName, response};
+use ottla_client::{Edge, Subscription};
+use ottla_http::{Response, StatusCode, empty};
+use tokio::sync::{Mutex, Notify, OwnedMutexGuard, oneshot};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use self::source::{Choice, Source};
+use crate::consumers::Consumers;
+use crate::handler::{joined, ok};
+use crate::kafka::{Session, failure};
+use crate::metrics::Meter;
+use crate::{Bridge, random};
+
+/// How long a request waits to learn whether the previous poll's response was written. After that its records are delivered again.
+const RECEIPT_TIME_MAX: Duration = Duration::from_secs(5);
+/// The time for an automatic commit, and for leaving the group. A failure only causes duplicates.
+const GROUP_TIME_MAX: Duration = Duration::from_secs(5);
+
+/// A consumer.
+pub(crate) struct Instance {
+    pub(crate) id: ConsumerId,
+    /// The principal that has created it.
+    pub(crate) owner: String,
+    pub(crate) meter: Arc<Meter>,
+    format: Format,
+    records_max: usize,
+    state: Arc<Mutex<State>>,
+    /// Asks a waiting reader to give up the lock.
+    interrupt: Notify,
+    last_request: parking_lot::Mutex<Instant>,
+    /// The secret with which a forwarding replica reports that it has written the last response.
+    receipt: parking_lot::Mutex<Option<(String, oneshot::Sender<()>)>>,
+}
+
+/// What only one request may use at a time.
+struct State {
+    config: ConsumerConfig,
+    meter: Arc<Meter>,
+    /// The session whose credentials `source` has.
+    session: Weak<Session>,
+    source: Source,
+    cursor: Cursor,
+    /// Succeeds once the last poll's response is written.
+    written: Option<oneshot::Receiver<()>>,
+    /// The number of the latest poll or stream. An earlier one ends, because its client has probably given up.
+    reader: u64,
+    /// The position of a stream's client, which applies once there are partitions.
+    last_event: Option<Offsets>,
+    last_read: Instant,
+    /// The offsets of the last automatic commit, and when the next is due.
+    committed: Offsets,
+    commit_due: Instant,
+    has_commit_failed: bool,
+    /// Whether the consumer has left its group because it was not polled.
+    is_expelled: bool,
+    is_closed: bool,
+}
+
+impl Instance {
+    pub(crate) fn new(id: ConsumerId, format: Format, config: ConsumerConfig, session: &Arc<Session>) -> Instance {
+        let (meter, now, records_max) = (Arc::new(Meter::new()), Instant::now(), config.records_max);
+        let state = State {
+            source: Source::new(&id, &config, &session.endpoint, &meter.traffic),
+            config,
+            meter: Arc::clone(&meter),
+            session: Arc::downgrade(session),
+            cursor: Cursor::default(),
+            written: None,
+            reader: 0,
+            last_event: None,
+            last_read: now,
+            committed: Offsets::new(),
+            commit_due: now,
+            has_commit_failed: false,
+            is_expelled: false,
+            is_closed: false,
+        };
+        Instance {
+            id,
+            owner: session.principal.clone(),
+            meter,
+            format,
+            records_max,
+            state: Arc::new(Mutex::new(state)),
+            interrupt: Notify::new(),
+            last_request: parking_lot::Mutex::new(now),
+            receipt: parking_lot::Mutex::default(),
+        }
+    }
+
+    pub(crate) fn on_request(&self) {
+        *self.last_request.lock() = Instant::now();
+    }
+
+    /// Takes another replica's report that it has written a response.
+    pub(crate) fn on_delivered(&self, receipt: &str) {
+        if let Some((_, written)) = self.receipt.lock().take_if(|(secret, _)| secret == receipt) {
+            // The report may be too late.
+            let _ = written.send(());
+        }
+    }
+
+    /// Returns the secret for such a report, and the receiver that it will complete.
+    fn issue_receipt(&self) -> (String, oneshot::Receiver<()>) {
+        let (secret, (sender, receiver)) = (format!("{:032x}", random()), oneshot::channel());
+        *self.receipt.lock() = Some((secret.clone(), sender));
+        (secret, receiver)
+    }
+
+    /// Carries out an action other than a poll. Once it has begun, it is completed even if the client disconnects.
+    pub(crate) async fn act(
+        self: Arc<Self>,
+        bridge: &Arc<Bridge>,
+        session: &Arc<Session>,
+        action: Action,
+    ) -> Result<Response, Failure> {
+        let mut state = self.begin(session).await?;
+        if let Action::Delete = action {
+            bridge.consumers.remove(&self);
+        }
+        joined(tokio::spawn(async move { Box::pin(state.act(action)).await }).await)
+    }
+
+    /// Takes the lock for a request. That the client is back confirms the last poll, if its response was written.
+    async fn begin(&self, session: &Arc<Session>) -> Result<OwnedMutexGuard<State>, Failure> {
+        let mut state = self.lock().await;
+        if state.is_closed {
+            return Err(Failure::unknown_consumer());
+        }
+        if !std::ptr::eq(state.session.as_ptr(), Arc::as_ptr(session)) {
+            state.session = Arc::downgrade(session);
+            state.source.renew(&session.endpoint);
+        }
+        if let Some(written) = &mut state.written {
+            match timeout(RECEIPT_TIME_MAX, written).await {
+                Ok(Ok(())) => state.cursor.confirm(),
+                Ok(Err(_)) | Err(_) => state.resume(&Offsets::new()),
+            }
+            state.written = None;
+        }
+        Ok(state)
+    }
+
+    async fn lock(&self) -> OwnedMutexGuard<State> {
+        let mut locking = std::pin::pin!(Arc::clone(&self.state).lock_owned());
+        // Queue up first, so that the reader does not get the lock again.
+        if let Some(state) = futures::FutureExt::now_or_never(tokio::task::unconstrained(&mut locking)) {
+            return state;
+        }
+        self.interrupt.notify_one();
+        locking.await
+    }
+
+    /// Ends the consumer if it has had no request for `idle_max`, or its membership if it has not been polled in time.
+    pub(crate) fn sweep(&self, consumers: &Consumers, idle_max: Option<Duration>) {
+        let Ok(mut state) = Arc::clone(&self.state).try_lock_owned() else { return };
+        let (group, client_id) = (&self.id.group, &self.id.name);
+        if state.is_closed {
+            return;
+        } else if idle_max.is_some_and(|idle_max| idle_max <= self.last_request.lock().elapsed()) {
+            tracing::info!(group, client_id, "deleting a consumer that had no request within http.timeoutSeconds");
+            state.is_closed = true;
+            consumers.remove(self);
+        } else if state.source.is_member() && state.config.poll_interval_max <= state.last_read.elapsed() {
+            tracing::info!(
+                group,
+                client_id,
+                "a consumer leaves its group: it was not polled within max.poll.interval.ms"
+            );
+            state.is_expelled = true;
+        } else {
+            return;
+        }
+        tokio::spawn(async move { Box::pin(state.suspend()).await });
+    }
+
+    /// Ends the consumer because the bridge stops.
+    pub(crate) async fn close(&self) {
+        let mut state = self.lock().await;
+        state.is_closed = true;
+        state.suspend().await;
+    }
+}
+
+impl State {
+    async fn act(&mut self, action: Action) -> Result<Response, Failure> {
+        match action {
+            Action::ListSubscriptions => return Ok(ok(&response::subscriptions(&self.source.assignment()))),
+            Action::Delete => {
+                self.is_closed = true;
+                self.choose(Choice::Nothing).await?;
+            }
+            Action::Unsubscribe => self.choose(Choice::Nothing).await?,
+            Action::Subscribe(topics) => self.choose(Choice::Topics(Subscription::Topics(topics))).await?,
+            Action::SubscribeToPattern(pattern) => {
+                let is_match = Arc::new(move |name: &str| pattern.is_match(name));
+                self.choose(Choice::Topics(Subscription::Matching(is_match))).await?;
+            }
+            Action::Assign(partitions) => {
+                // Partitions that stay keep their positions.
+                let positions = self.confirmed();
+                let starts = partitions.into_iter().map(|name| (positions.get(&name).copied(), name));
+                self.choose(Choice::Partitions(starts.map(|(start, name)| (name, start)).collect())).await?;
+            }
+            Action::Commit(offsets) => self.commit(offsets).await?,
+            Action::Seek(offsets) => {
+                self.check_assigned(&offsets.keys().cloned().collect())?;
+                self.seek(offsets);
+            }
+            Action::SeekToBeginning(partitions) => self.seek_to(Edge::Beginning, partitions).await?,
+            Action::SeekToEnd(partitions) => self.seek_to(Edge::End, partitions).await?,
+            Action::Poll { .. } => unreachable!("a reader handles polls"),
+        }
+        self.count_partitions();
+        Ok(empty(StatusCode::NO_CONTENT))
+    }
+
+    /// Replaces what the consumer reads.
+    async fn choose(&mut self, choice: Choice) -> Result<(), Failure> {
+        if self.source.needs_change(&choice)? {
+            self.suspend().await;
+            self.source.choose(choice);
+            self.is_expelled = false;
+        }
+        Ok(())
+    }
+
+    /// Stops reading until the next poll, and commits if that is automatic. Records that are not confirmed are read again.
+    async fn suspend(&mut self) {
+        self.auto_commit().await;
+        let leaving = self.source.suspend(&self.confirmed());
+        self.forget_positions();
+        if let Some(member) = leaving
+            && !matches!(timeout(GROUP_TIME_MAX, member.leave()).await, Ok(Ok(())))
+        {
+            tracing::debug!("a consumer could not leave its group, and will be removed when its session expires");
+        }
+    }
+
+    /// Forgets all about partitions that the source has just given up.
+    fn forget_positions(&mut self) {
+        (self.cursor, self.written, self.committed) = (Cursor::default(), None, Offsets::new());
+        self.count_partitions();
+    }
+
+    fn count_partitions(&self) {
+        self.meter.partitions.store(self.source.assignment().len() as u64, Relaxed);
+    }
+
+    async fn commit(&mut self, offsets: Option<Offsets>) -> Result<(), Failure> {
+        if self.is_expelled && offsets.is_none() {
+            let why = "the consumer has lost its partitions, because it was not polled within max.poll.interval.ms";
+            return Err(Failure::imprecise(409, format!("{why}; poll again")));
+        }
+        let offsets = offsets.unwrap_or_else(|| self.confirmed());
+        self.source.commit(&offsets).await.map_err(|error| failure(&error))?;
+        self.cursor.confirm_before(&offsets, self.source.fetched());
+        Ok(())
+    }
+
+    /// Commits the confirmed positions, if commits are automatic and these are not committed yet.
+    async fn auto_commit(&mut self) {
+        let (offsets, now) = (self.confirmed(), Instant::now());
+        if !self.config.auto_commit || offsets == self.committed && !self.has_commit_failed {
+            return;
+        }
+        (self.committed, self.commit_due, self.has_commit_failed) = (offsets, now + self.config.commit_interval, true);
+        match timeout_at(now + GROUP_TIME_MAX, self.source.commit(&self.committed)).await {
+            Ok(Ok(())) => self.has_commit_failed = false,
+            Ok(Err(error)) => tracing::warn!(group = self.source.group, %error, "an automatic commit failed"),
+            Err(_) => tracing::warn!(group = self.source.group, "an automatic commit took over {GROUP_TIME_MAX:?}"),
+        }
+    }
+
+    fn confirmed(&self) -> Offsets {
+        self.cursor.confirmed(self.source.fetched())
+    }
+
+    /// Looks the edges up at once, so that a record written after a seek to the end is not missed.
+    async fn seek_to(&mut self, edge: Edge, partitions: BTreeSet<PartitionName>) -> Result<(), Failure> {
+        self.check_assigned(&partitions)?;
+        let partitions = if partitions.is_empty() { self.source.assignment() } else { partitions };
+        let offsets = self.source.edges(&partitions, edge).await.map_err(|error| failure(&error))?;
+        self.seek(offsets);
+        Ok(())
+    }
+
+    fn check_assigned(&self, partitions: &BTreeSet<PartitionName>) -> Result<(), Failure> {
+        match partitions.difference(&self.source.assignment()).next() {
+            Some((topic, partition)) => Err(Failure::new(
+                404,
+                format!("partition {partition} of topic {topic} is not assigned to the consumer"),
+            )),
+            None => Ok(()),
+        }
+    }
+
+    fn seek(&mut self, offsets: Offsets) {
+        let seeks = self.cursor.seek(offsets, self.source.fetched());
+        self.source.seek(&seeks);
+    }
+
+    /// Moves to these offsets, and other partitions back to their confirmed positions.
+    fn resume(&mut self, offsets: &Offsets) {
+        let seeks = self.cursor.resume(offsets, self.source.fetched());
+        self.source.seek(&seeks);
+    }
+}

@@ -1,0 +1,221 @@
+//! Polls and streams. Both wait for records without taking them, and take them in one step, so a reader can be dropped at any time.
+//!
+//! A poll's records are confirmed once its response is written and the client is back. A stream's are confirmed by a commit, by the
+//! id of the last event, or, with automatic commits, by the stream's staying open.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use ottla_bridge_api::call::names_media_type;
+use ottla_bridge_api::cursor::Limits;
+use ottla_bridge_api::{EVENT_STREAM, Failure, Offsets, events};
+use ottla_client::ClientError;
+use ottla_http::header::{ACCEPT, CACHE_CONTROL};
+use ottla_http::{Body, Bytes, HeaderValue, Request, Response, StatusCode, Stop, response, when_written};
+use tokio::sync::{Notify, OwnedMutexGuard};
+use tokio::time::{Instant, sleep_until};
+
+use super::{Instance, State};
+use crate::kafka::{Session, failure, is_refused_login};
+use crate::replicas::{self, Hop};
+use crate::{Bridge, websocket};
+
+/// How long a response waits for a further batch of records. The batches of one fetch arrive faster.
+const GAP_MAX: Duration = Duration::from_millis(1);
+/// How long a response collects batches.
+const FILL_TIME_MAX: Duration = Duration::from_millis(20);
+/// The interval at which a stream shows a sign of life, and confirms the events before the previous interval.
+const STREAM_INTERVAL: Duration = Duration::from_secs(5);
+
+/// An item of a stream.
+pub(crate) enum Event {
+    /// A JSON array of records, and the positions after it.
+    Records(Vec<u8>, Offsets),
+    /// No records have arrived for a while.
+    Silence,
+    /// The last item of a stream that has failed.
+    Failure(Failure),
+}
+
+/// A poll or a stream.
+struct Reader {
+    consumer: Arc<Instance>,
+    number: u64,
+    limits: Limits,
+    stop: Stop,
+}
+
+/// Responds to a request for records.
+pub(crate) async fn respond(
+    bridge: &Arc<Bridge>,
+    consumer: Arc<Instance>,
+    session: &Arc<Session>,
+    request: &Request,
+    wait: Duration,
+    bytes_max: usize,
+) -> Result<Response, Failure> {
+    let accepts = |media_type| names_media_type(request.header(ACCEPT), media_type);
+    let handshake = websocket::handshake(request, bridge.has_cors)?;
+    let (media_type, is_stream) = (consumer.format.media_type(), handshake.is_some() || accepts(EVENT_STREAM));
+    let last_event = request.header("last-event-id").filter(|_| is_stream).map(events::read_id).transpose()?;
+    let number = {
+        let mut state = consumer.begin(session).await?;
+        state.source.check_chosen()?;
+        if !is_stream && !accepts(media_type) {
+            let message = format!("Accept: must be {media_type}, the consumer's format, or {EVENT_STREAM}");
+            return Err(Failure::new(406, message));
+        }
+        state.resume(&Offsets::new());
+        (state.reader, state.last_event) = (state.reader + 1, last_event);
+        state.reader
+    };
+    let limits = Limits { records_max: consumer.records_max, bytes_max };
+    let reader = Reader { consumer: Arc::clone(&consumer), number, limits, stop: bridge.stop.clone() };
+    Ok(match handshake {
+        Some(response) => websocket::open(response, bridge, consumer, session, reader.stream()),
+        None if is_stream => send_events(reader.stream(), bridge.is_precise),
+        None => reader.poll(wait, Hop::of(request)).await?,
+    })
+}
+
+fn send_events(stream: BoxStream<'static, Event>, is_precise: bool) -> Response {
+    let chunks = futures::stream::iter([Event::Silence]).chain(stream).map(move |event| match event {
+        Event::Records(array, positions) => Bytes::from(events::records(&array, &positions)),
+        Event::Silence => Bytes::from_static(events::KEEP_ALIVE),
+        Event::Failure(failure) => Bytes::from(events::failure(&failure, is_precise)),
+    });
+    let mut response = response(StatusCode::OK, EVENT_STREAM, Body::stream(chunks));
+    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    // Otherwise nginx holds events back.
+    response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
+    response
+}
+
+impl Reader {
+    async fn poll(self, wait: Duration, hop: Hop) -> Result<Response, Failure> {
+        let media_type = self.consumer.format.media_type();
+        let Some(mut state) = self.wait(Instant::now() + wait).await?.filter(|state| state.cursor.has_records()) else {
+            return Ok(response(StatusCode::OK, media_type, "[]"));
+        };
+        let mut response = response(StatusCode::OK, media_type, self.take(&mut state)?);
+        state.written = Some(if hop == Hop::Client {
+            when_written(&mut response)
+        } else {
+            // The other replica may be killed before it has passed the response on.
+            let (secret, written) = self.consumer.issue_receipt();
+            response.headers_mut().insert(replicas::RECEIPT, HeaderValue::try_from(secret).expect("it is hexadecimal"));
+            written
+        });
+        Ok(response)
+    }
+
+    fn stream(self) -> BoxStream<'static, Event> {
+        let step = |going: Option<(Reader, Instant)>| async move {
+            let (reader, mut due) = going?;
+            match Box::pin(reader.next_event(&mut due)).await {
+                Ok(event) => Some((event?, Some((reader, due)))),
+                Err(failure) => Some((Event::Failure(failure), None)),
+            }
+        };
+        futures::stream::unfold(Some((self, Instant::now() + STREAM_INTERVAL)), step).boxed()
+    }
+
+    /// Returns a stream's next event, or `None` if the bridge stops. `due` is the end of the current interval.
+    async fn next_event(&self, due: &mut Instant) -> Result<Option<Event>, Failure> {
+        let replaced = || Failure::new(409, "a newer poll or stream of the consumer has replaced this one");
+        let mut state = self.wait(*due).await?.ok_or_else(replaced)?;
+        if self.stop.is_requested() {
+            return Ok(None);
+        }
+        if *due <= Instant::now() {
+            *due = Instant::now() + STREAM_INTERVAL;
+            if state.config.auto_commit {
+                state.cursor.confirm_older();
+            }
+        }
+        if !state.cursor.has_records() {
+            return Ok(Some(Event::Silence));
+        }
+        let array = self.take(&mut state)?;
+        Ok(Some(Event::Records(array, state.cursor.sent(state.source.fetched()))))
+    }
+
+    fn take(&self, state: &mut State) -> Result<Vec<u8>, Failure> {
+        let offer = state.cursor.offer(self.consumer.format, self.limits)?;
+        offer.topics.iter().for_each(|(topic, count, bytes)| self.consumer.meter.on_records(topic, *count, *bytes));
+        Ok(offer.body)
+    }
+
+    /// Waits until the cursor has records or the deadline has passed. Returns `None` if a newer reader has begun.
+    async fn wait(&self, deadline: Instant) -> Result<Option<OwnedMutexGuard<State>>, Failure> {
+        loop {
+            let mut state = Arc::clone(&self.consumer.state).lock_owned().await;
+            if state.is_closed {
+                return Err(Failure::unknown_consumer());
+            } else if state.reader != self.number {
+                return Ok(None);
+            }
+            let started = Instant::now();
+            (state.last_read, state.is_expelled) = (started, false);
+            let filled = state.fill(self, deadline, &self.consumer.interrupt).await;
+            state.last_read = Instant::now();
+            self.consumer.on_request();
+            self.consumer.meter.polling_micros.fetch_add(started.elapsed().as_micros() as u64, Relaxed);
+            if filled? {
+                // The first commit of a partition is due at once: without one, a successor might start at the end.
+                let is_new = state.config.auto_commit && state.committed.len() < state.source.fetched().len();
+                if is_new || state.commit_due <= state.last_read {
+                    state.commit_due = state.last_read + state.config.commit_interval;
+                    state.auto_commit().await;
+                }
+                state.count_partitions();
+                return Ok(Some(state));
+            }
+        }
+    }
+}
+
+impl State {
+    /// Follows the group and fetches records into the cursor. Returns false if another request needs the lock.
+    async fn fill(&mut self, reader: &Reader, deadline: Instant, interrupt: &Notify) -> Result<bool, Failure> {
+        let mut filled_at = None;
+        loop {
+            self.source.open().await?;
+            if self.source.is_rebalancing() {
+                self.auto_commit().await;
+                self.source.release().await;
+                self.forget_positions();
+            }
+            if self.last_event.is_some() && !self.source.assignment().is_empty() {
+                let offsets = self.last_event.take().unwrap_or_default();
+                self.resume(&offsets);
+            }
+            let now = Instant::now();
+            // Batches without records must not keep a poll from its deadline either.
+            if self.cursor.has_records() || deadline <= now {
+                filled_at.get_or_insert(now + FILL_TIME_MAX);
+            }
+            if self.cursor.is_full(reader.limits) || filled_at.is_some_and(|filled_at| filled_at <= now) {
+                return Ok(true);
+            }
+            let fetched = tokio::select! {
+                biased;
+                () = interrupt.notified() => return Ok(false),
+                fetched = self.source.next() => fetched,
+                () = sleep_until(if filled_at.is_some() { now + GAP_MAX } else { deadline }) => return Ok(true),
+                () = reader.stop.requested() => return Ok(true),
+            };
+            match fetched {
+                Ok(records) => self.cursor.receive(records),
+                Err(ClientError::Rebalancing) => {}
+                Err(error) if is_refused_login(&error) && self.source.is_renewed => Box::pin(self.suspend()).await,
+                // As in Java's client, a poll is only empty while brokers are down or a topic is missing.
+                Err(error) if error.is_retriable() => tracing::warn!(group = self.source.group, %error, "cannot read"),
+                Err(error) => return Err(failure(&error)),
+            }
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! Writes records, with one producer for each identity.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+
+use ottla_bridge_api::{Failure, V2_JSON, format, response};
+use ottla_client::{
+    Acks, Codec, Compression, Header, NewRecord, Outcome, ProducerSettings, Receipt, Settings, SharedProducer,
+};
+use ottla_http::{Endpoint, Response, StatusCode, empty};
+use tokio::sync::RwLock;
+
+use crate::Bridge;
+use crate::kafka::{Session, failure};
+use crate::metrics::Meter;
+use crate::traces::{TRACEPARENT, Trace};
+
+/// What the producers of all identities share.
+pub(crate) struct Producers {
+    pub(crate) client_id: String,
+    pub(crate) meter: Meter,
+    /// The records that were not acknowledged.
+    pub(crate) failed: AtomicU64,
+    /// Each asynchronous send holds a read lock until its records have an outcome.
+    unanswered: Arc<RwLock<()>>,
+}
+
+impl Producers {
+    pub(crate) fn new(own: &Endpoint) -> Producers {
+        let client_id = own.settings.client_id.clone();
+        Producers { client_id, meter: Meter::new(), failed: AtomicU64::new(0), unanswered: Arc::default() }
+    }
+
+    /// Waits for the outcomes of all asynchronous sends.
+    pub(crate) async fn flush(&self) {
+        drop(self.unanswered.write().await);
+    }
+
+    /// Waits for the outcomes of a send, and counts them. `sizes` has the bytes of each record.
+    async fn outcomes(&self, topic: &str, sizes: &[usize], receipt: Receipt) -> Vec<Outcome> {
+        let outcomes = receipt.outcomes().await;
+        let written = outcomes.iter().zip(sizes).filter(|(outcome, _)| outcome.is_ok());
+        let (count, bytes) = written.fold((0, 0), |(count, bytes), (_, size)| (count + 1, bytes + size));
+        self.meter.on_records(topic, count, bytes);
+        if count < outcomes.len() {
+            self.failed.fetch_add((outcomes.len() - count) as u64, Relaxed);
+        }
+        outcomes
+    }
+}
+
+/// Queues records. They are written even if the client disconnects.
+pub(crate) async fn send(
+    bridge: &Arc<Bridge>,
+    session: &Session,
+    topic: String,
+    records: Vec<format::NewRecord>,
+    is_async: bool,
+    trace: Option<&Trace<'_>>,
+) -> Result<Response, Failure> {
+    let sizes: Vec<usize> = records.iter().map(format::NewRecord::bytes).collect();
+    let traceparent = trace.map(Trace::traceparent);
+    let records = records.into_iter().map(|record| convert(record, traceparent.as_deref())).collect();
+    let producer = session.clients.producer.get_or_init(|| start(bridge, &session.endpoint));
+    let receipt = producer
+        .send(&topic, records)
+        .map_err(|full| Failure::new(503, format!("{full}; try again later, or raise kafka.producer.buffer.memory")))?;
+    if is_async {
+        let (bridge, unanswered) = (Arc::clone(bridge), Arc::clone(&bridge.producers.unanswered).read_owned().await);
+        tokio::spawn(async move {
+            let outcomes = bridge.producers.outcomes(&topic, &sizes, receipt).await;
+            if let Some(error) = outcomes.iter().find_map(|outcome| outcome.as_ref().err()) {
+                tracing::warn!(topic, %error, "records of an asynchronous send were not written");
+            }
+            drop(unanswered);
+        });
+        return Ok(empty(StatusCode::NO_CONTENT));
+    }
+    let outcomes = bridge.producers.outcomes(&topic, &sizes, receipt).await;
+    let outcomes = outcomes.into_iter().map(|outcome| match outcome {
+        Ok(written) => Ok((written.partition, written.offset.map_or(-1, |offset| offset.0))),
+        Err(error) => Err(failure(&error)),
+    });
+    Ok(ottla_http::response(StatusCode::OK, V2_JSON, response::sent(outcomes, bridge.is_precise)))
+}
+
+fn convert(record: format::NewRecord, traceparent: Option<&str>) -> NewRecord {
+    let format::NewRecord { key, value, headers, timestamp, partition } = record;
+    let headers = headers.into_iter().chain(traceparent.map(|text| (TRACEPARENT.into(), Some(text.into()))));
+    NewRecord {
+        key,
+        value,
+        headers: headers.map(|(name, value)| Header { name, value }).collect(),
+        timestamp,
+        partition,
+    }
+}
+
+fn start(bridge: &Bridge, endpoint: &Endpoint) -> SharedProducer {
+    let (config, producers) = (&bridge.config.producer, &bridge.producers);
+    let codec = Codec::ALL.into_iter().find(|codec| codec.name() == config.compression);
+    let settings = ProducerSettings {
+        connection: Settings {
+            client_id: producers.client_id.clone(),
+            timeout: config.timeout,
+            traffic: Arc::clone(&producers.meter.traffic),
+            ..endpoint.settings.clone()
+        },
+        acks: if config.waits_for_all { Acks::All } else { Acks::Leader },
+        compression: Compression::new(codec.unwrap_or_default()),
+        batch_bytes_max: config.batch_bytes_max,
+        delivery_max: config.delivery_max,
+    };
+    SharedProducer::start(&endpoint.bootstrap, settings, config.buffer_bytes)
+}

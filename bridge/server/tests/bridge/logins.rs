@@ -1,0 +1,91 @@
+//! Callers' own credentials and rights, and TLS.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
+use ottla_client::{Admin, Login, SaslMechanism, Secret, Settings};
+use ottla_harness::certificates::Certificates;
+use ottla_harness::ports;
+use ottla_http::{Bytes, Origin, Peers};
+
+use crate::rig::{Bridge, DEADLINE, Rig, TEXT, offsets, until};
+
+const BROKER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:alice;User:ANONYMOUS
+listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT
+sasl.enabled.mechanisms=PLAIN
+sasl.mechanism.inter.broker.protocol=PLAIN
+listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
+username=\"alice\" password=\"a\" user_alice=\"a\" user_bob=\"b\";";
+const BRIDGE: &str = "bridge.http.authentication=basic
+bridge.http.authentication.allow.plaintext=true
+kafka.security.protocol=SASL_PLAINTEXT
+kafka.sasl.mechanism=PLAIN";
+
+fn log_in(bridge: &mut Bridge, credentials: &str) {
+    bridge.headers = format!("authorization: Basic {}\r\n", STANDARD.encode(credentials));
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn allow_bob_to_write(bootstrap: &str, topic: &str) {
+    let login = Login { mechanism: SaslMechanism::Plain, user: "alice".to_owned(), password: Secret::new("a") };
+    let settings = Settings { login: Some(login), ..Settings::default() };
+    let pattern =
+        Pattern { resource_type: ResourceType::Topic, pattern_type: PatternType::Literal, name: topic.into() };
+    let (principal, host) = ("User:bob".to_owned(), "*".to_owned());
+    let rule = Rule { pattern, principal, host, operation: Operation::Write, permission: Permission::Allow };
+    Admin::connect(&[bootstrap.to_owned()], settings).await.unwrap().create_acls(&[rule]).await.unwrap();
+}
+
+#[test]
+fn the_brokers_apply_each_callers_rights_and_a_consumer_belongs_to_its_creator() {
+    let (rig, ports) = (Rig::start(BROKER), ports::free::<2>().unwrap());
+    let properties = format!("{BRIDGE}\nbridge.peers=127.0.0.1:{},127.0.0.1:{}", ports[0], ports[1]);
+    let [mut owner, mut other] = ports.map(|port| rig.bridge_with(port, &properties, &[]));
+    owner.expect(401, "GET /topics", "");
+    log_in(&mut owner, "alice:wrong");
+    owner.expect(401, "GET /topics", "");
+    log_in(&mut owner, "alice:a");
+    owner.send("t", ["alice"]);
+    owner.send("secrets", ["alice"]);
+    let path = owner.consumer(r#"{"name":"c","format":"text"}"#, "t");
+
+    log_in(&mut other, "bob:b");
+    assert_eq!(other.send("t", ["bob"])[0]["error_code"], 403);
+    allow_bob_to_write(&rig.broker.bootstrap, "t");
+    until("bob may write", || other.send("t", ["bob"])[0]["offset"] == 1);
+    assert_eq!(other.send("secrets", ["bob"])[0]["error_code"], 403);
+    assert_eq!(other.expect(200, "GET /topics", ""), serde_json::json!(["t"]));
+    other.expect(404, &format!("DELETE {path}"), "");
+    other.expect(409, "POST /consumers/g", r#"{"name":"c"}"#);
+    let own = other.consumer(r#"{"format":"text"}"#, "t");
+    until("bob is refused", || other.call_as(TEXT, &format!("GET {own}/records"), "").0 == 403);
+
+    log_in(&mut other, "alice:a");
+    assert_eq!(offsets(&other.read(TEXT, &path, "", 2)), [0, 1]);
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn call_with_tls(certificate: &[u8], port: u16, method: &str, path: &str) -> (u16, serde_json::Value) {
+    let mut request = hyper::Request::new(Bytes::new());
+    (*request.method_mut(), *request.uri_mut()) = (method.parse().unwrap(), path.parse().unwrap());
+    let origin = Origin { host: "127.0.0.1".to_owned(), port, is_tls: true };
+    let response = Peers::pinned(certificate).unwrap().send(&origin, request, DEADLINE).await.unwrap();
+    let status = response.status().as_u16();
+    (status, serde_json::from_slice(&response.into_body().collect(1000).await.unwrap()).unwrap_or_default())
+}
+
+#[test]
+fn replicas_with_tls_forward_to_each_other() {
+    let (rig, ports) = (Rig::start(""), ports::free::<2>().unwrap());
+    let file = Certificates::create(rig.folder.path()).unwrap().broker;
+    let (pem, [first, second], file) = (std::fs::read(&file).unwrap(), ports, file.display());
+    let properties = format!(
+        "http.ssl.enable=true\nhttp.ssl.certificate.location={file}\nhttp.ssl.key.location={file}\n\
+         bridge.peers=127.0.0.1:{first},127.0.0.1:{second}"
+    );
+    let _bridges = ports.map(|port| rig.bridge_with(port, &properties, &[]));
+    let (_, created) = call_with_tls(&pem, first, "POST", "/consumers/g");
+    let path = created["base_uri"].as_str().unwrap().strip_prefix(&format!("https://127.0.0.1:{first}")).unwrap();
+    assert_eq!(call_with_tls(&pem, second, "DELETE", path).0, 204);
+}

@@ -1,0 +1,13 @@
+//! schemathesis sends requests that it derives from the OpenAPI document.
+
+use ottla_test_clients::schemathesis;
+
+use crate::rig::Rig;
+
+#[test]
+#[ignore = "run it with `cargo xtask long schemathesis`"]
+fn schemathesis_finds_nothing() {
+    let rig = Rig::start("");
+    let bridge = rig.bridge("");
+    println!("result: bridge: {}", schemathesis::run(&format!("http://127.0.0.1:{}", bridge.port), &[]).unwrap());
+}
