@@ -1,4 +1,4 @@
-# The cluster and the mirror that Prometheus watches. The mirror copies from the cluster into itself.
+# The cluster, the mirror and the bridge that Prometheus watches. The mirror copies from the cluster into itself.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaNodePool
 metadata: {name: blue, labels: {strimzi.io/cluster: shop}}
@@ -88,3 +88,8 @@ spec:
         config: {replication.factor: 3, refresh.topics.interval.seconds: 1, sync.topic.configs.enabled: false}
       checkpointConnector:
         config: {refresh.groups.interval.seconds: 1, emit.checkpoints.interval.seconds: 1}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaBridge
+metadata: {name: web}
+spec: {replicas: 1, bootstrapServers: "shop-kafka-bootstrap:9092", http: {port: 8080}}

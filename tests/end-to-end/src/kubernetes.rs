@@ -68,7 +68,7 @@ impl Kubernetes {
             .lines()
             .filter_map(|line| Some((line.split_whitespace().next()?, line.split_whitespace().last()?.into())))
             .collect();
-        // An older checkout has no images for Kafka Connect and MirrorMaker.
+        // An older checkout has fewer images.
         let [(broker, _), _operator, ..] = &images[..] else {
             bail!("cargo xtask images names at least two images, not:\n{built}");
         };
@@ -85,7 +85,7 @@ impl Kubernetes {
         helm.args(["--namespace", OPERATOR_NAMESPACE, "--create-namespace", "--skip-crds"]);
         helm.args(["--set", "watchAnyNamespace=true", "--wait", "--timeout", "3m"]);
         // In the order in which the images are listed.
-        let keys = ["kafka.image", "image", "kafkaConnect.image", "kafkaMirrorMaker2.image"];
+        let keys = ["kafka.image", "image", "kafkaConnect.image", "kafkaMirrorMaker2.image", "kafkaBridge.image"];
         for (key, (image, _)) in keys.iter().zip(&images) {
             helm.args(["--set-string", &format!("{key}.tag={}", tag(image)?)]);
         }

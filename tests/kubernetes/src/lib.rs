@@ -42,6 +42,12 @@ pub fn connect_manifests() -> Vec<PathBuf> {
     yaml_files("tests/manifests/connect")
 }
 
+/// Returns the test manifests of bridges and registries, in all API versions.
+#[must_use]
+pub fn http_manifests() -> Vec<PathBuf> {
+    yaml_files("tests/manifests/http")
+}
+
 /// Returns a loopback address that no other test uses, for a server whose port is fixed.
 fn own_address() -> String {
     static NEXT: AtomicU8 = AtomicU8::new(1);

@@ -1,5 +1,6 @@
-//! A stand-in for the StatefulSet controller, the kubelet and DNS in one namespace. It runs the pods that the operator
-//! has rendered as real processes next to the control plane, so that clusters and native mirrors become ready.
+//! A stand-in for the workload controllers, the kubelet and DNS in one namespace. It runs the pods that the operator
+//! has rendered as real processes next to the control plane, so that clusters, native mirrors and HTTP
+//! servers become ready. A Deployment's pods are numbered like a StatefulSet's, and are replaced all at once.
 //!
 //! Each pod has its own loopback address and its own folder, which is put in front of the paths in its arguments and
 //! properties. Each claim is a tmpfs of the requested size. Nothing happens between calls of [`Pods::sync`].
@@ -92,12 +93,19 @@ impl Pods {
     /// # Panics
     /// When a process has ended by itself, or the API server fails.
     pub fn sync(&mut self) {
-        let kinds = "statefulsets,pods,services,configmaps,secrets";
+        let kinds = "statefulsets,deployments,pods,services,configmaps,secrets";
         let list = self.server.run(&["--namespace", &self.namespace, "get", kinds, "--output=json"]);
         let list: Value = serde_json::from_str(&list).expect("kubectl writes JSON");
         let objects = Objects(items(&list["items"]).to_vec());
-        for set in objects.of_kind("StatefulSet") {
+        for set in objects.of_kind("StatefulSet").chain(objects.of_kind("Deployment")) {
             self.create_pods(set, &objects);
+        }
+        for pod in objects.of_kind("Pod") {
+            let deployment = objects.named("Deployment", text(&pod["metadata"]["ownerReferences"][0]["name"]));
+            let annotations = &deployment["spec"]["template"]["metadata"]["annotations"];
+            if annotations.is_object() && *annotations != pod["metadata"]["annotations"] {
+                self.server.run(&["--namespace", &self.namespace, "delete", "pod", name(pod)]);
+            }
         }
         for (name, pod) in &mut self.pods {
             if objects.named("Pod", name)["metadata"]["uid"] != pod.object["metadata"]["uid"] {
@@ -122,7 +130,7 @@ impl Pods {
             (pod["apiVersion"], pod["kind"]) = (json!("v1"), json!("Pod"));
             (pod["metadata"]["name"], pod["spec"]["subdomain"]) = (json!(pod_name), spec["serviceName"].clone());
             pod["metadata"]["ownerReferences"] = json!([{
-                "apiVersion": "apps/v1", "kind": "StatefulSet", "name": name(set), "uid": metadata["uid"], "controller": true,
+                "apiVersion": "apps/v1", "kind": set["kind"], "name": name(set), "uid": metadata["uid"], "controller": true,
             }]);
             let mut created = Vec::new();
             for template in items(&spec["volumeClaimTemplates"]) {
@@ -259,6 +267,7 @@ impl Pod {
     fn relocate(&self, original: &str) -> String {
         let mut moved = original.replace("0.0.0.0:", &format!("{}:", self.address));
         moved = moved.replace("=http://:", &format!("=http://{}:", self.address));
+        moved = moved.replace("http.host=0.0.0.0", &format!("http.host={}", self.address));
         for prefix in ["/etc/ottla", "/var/lib/kafka", "/opt/kafka"] {
             moved = moved.replace(prefix, &self.path(prefix).to_string_lossy());
         }
@@ -270,6 +279,7 @@ impl Pod {
         for variable in items(&container["env"]) {
             let (source, entry) = (&variable["valueFrom"], &variable["valueFrom"]["configMapKeyRef"]);
             let value = match source["fieldRef"]["fieldPath"].as_str() {
+                Some("status.podIP") => &json!(self.address),
                 Some(field) => field.split('.').fold(&self.object, |value, key| &value[key]),
                 None if entry.is_object() => {
                     &objects.named("ConfigMap", text(&entry["name"]))["data"][text(&entry["key"])]
@@ -280,6 +290,8 @@ impl Pod {
         }
         let program = match container["command"][0].as_str() {
             Some("/ottla-connect") => process::built("ottla-connect", "OTTLA_CONNECT", "ottla-connect"),
+            Some("/ottla-bridge") => process::built("ottla-bridge", "OTTLA_BRIDGE", "ottla-bridge"),
+            Some("/ottla-registry") => process::built("ottla-registry", "OTTLA_REGISTRY", "ottla-registry"),
             _ => OttlaBroker::binary(),
         };
         let mut command = Command::new(program.expect("the program is built"));

@@ -54,7 +54,14 @@ fn a_definition_that_lacks_fields_of_a_status_costs_only_those() {
 fn the_operator_works_without_optional_definitions_and_notices_when_they_arrive() {
     let server = api_server();
     let namespace = server.namespace("optional");
-    let missing = [Kind::KafkaAccess, Kind::KafkaConnectS2I, Kind::KafkaMirrorMaker];
+    let missing = [
+        Kind::KafkaAccess,
+        Kind::KafkaConnectS2I,
+        Kind::KafkaMirrorMaker,
+        Kind::KafkaBridge,
+        Kind::SchemaRegistry,
+        Kind::Schema,
+    ];
     for kind in missing {
         server.run(&["delete", &format!("crd/{}.{}", kind.plural(), kind.group())]);
         let path = format!("/apis/{}/{}", kind.api_version(), kind.plural());
@@ -79,4 +86,6 @@ fn the_operator_works_without_optional_definitions_and_notices_when_they_arrive(
     server.await_definitions();
     gets_status("access.strimzi.io/v1alpha1", "KafkaAccess", json!({"kafka": {"name": "absent"}}));
     gets_status("kafka.strimzi.io/v1beta2", "KafkaConnectS2I", json!({"bootstrapServers": "b:9092"}));
+    gets_status("kafka.strimzi.io/v1alpha1", "KafkaBridge", json!({"bootstrapServers": "b:9092"}));
+    gets_status("ottla.io/v1alpha1", "Schema", json!({"registry": "absent"}));
 }

@@ -22,6 +22,19 @@ const UNUSED: [(&str, &str); 4] = [
     ("strimzi_kafka_rebalance_", "there is no KafkaRebalance"),
 ];
 
+/// Produces and consumes through the bridge, whose pod may be replaced meanwhile.
+const USE_BRIDGE: &str = r#"sh -c 'call() { path=$1; shift; curl -s --noproxy "*" -m 5 -o /dev/null "$@" web-bridge-service:8080$path || :; }
+    json=Content-Type:application/vnd.kafka.v2+json text=application/vnd.kafka.text.v2+json
+    while :; do
+      call /consumers/web -H $json -d "{\"name\":\"a\",\"format\":\"text\"}"
+      call /consumers/web/instances/a/subscription -H $json -d "{\"topics\":[\"orders\"]}"
+      for _ in 1 2 3 4 5 6 7 8; do
+        call /topics/orders -H Content-Type:$text -d "{\"records\":[{\"value\":\"v\"}]}"
+        call /consumers/web/instances/a/records -H Accept:$text
+        sleep 1
+      done
+    done'"#;
+
 /// The labels that a resource's series has only while the resource has a Warning.
 const WARNING_LABELS: [&str; 2] = ["warnings", "deprecated"];
 
@@ -45,6 +58,7 @@ fn every_alert_fires_and_ends_and_panels_have_data_in_both_spellings() {
     let reporter = json!({"type": "strimziMetricsReporter", "valueFrom": null});
     problems::patch(&testbed, "kafka/shop", &json!({"kafka": {"metricsConfig": reporter}}));
     problems::patch(&testbed, "kafkamirrormaker2/copy", &json!({"metricsConfig": reporter}));
+    problems::patch(&testbed, "kafkabridge/web", &json!({"metricsConfig": reporter}));
     await_panels(&mut testbed, |place| place.contains(EVENT_PANELS[1]));
     testbed.until("the exporter's names are gone", |testbed| {
         let names = "kafka_server_raftmetrics_current_epoch|kafka_connect_worker_task_count";
@@ -104,9 +118,10 @@ pub(crate) fn await_panels(testbed: &mut Testbed, is_chosen: impl Fn(&str) -> bo
 /// Checks our panels and Strimzi's names, while clients produce and consume.
 fn check_queries(testbed: &mut Testbed, spelling: &str) {
     testbed.await_success("kubectl wait -n $NAMESPACE --for condition=Ready --timeout 0 kafkatopic/orders");
-    let _clients = [
+    let clients = [
         testbed.spawn("ottla perf produce orders --throughput 20"),
         testbed.spawn("ottla consume orders --group billing > /dev/null"),
+        testbed.spawn(USE_BRIDGE),
         // The quorum has a commit latency only while the metadata changes.
         testbed.spawn("sh -c 'while ottla topics create t$$ && ottla topics delete t$$; sleep 5; do :; done'"),
     ];
@@ -131,6 +146,11 @@ fn check_queries(testbed: &mut Testbed, spelling: &str) {
         ensure!(wanted.is_empty(), "{wanted:#?}");
         Ok(())
     });
+    // An abandoned group would fall behind, and raise an alert.
+    drop(clients);
+    testbed.await_success(
+        "curl -s --noproxy '*' -X DELETE web-bridge-service:8080/consumers/web/instances/a; ottla groups delete web",
+    );
 }
 
 /// Returns a series of a query that has all the labels that are shown.

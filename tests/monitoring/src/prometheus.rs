@@ -143,7 +143,7 @@ fn render_job(monitor: &Value) -> Value {
 fn selects(spec: &Value, target: &Target<'_>) -> bool {
     let (selector, labels) = (&spec["selector"], &target.pod["metadata"]["labels"]);
     let is_in = |term: &Value| term["operator"] == "In" && items(&term["values"]).contains(&labels[text(&term["key"])]);
-    spec["podMetricsEndpoints"][0]["port"] == target.port
+    items(&spec["podMetricsEndpoints"]).iter().any(|endpoint| endpoint["port"] == target.port)
         && selector["matchLabels"].as_object().into_iter().flatten().all(|(key, value)| labels[key] == *value)
         && items(&selector["matchExpressions"]).iter().all(is_in)
 }

@@ -1,4 +1,4 @@
-//! The real operator, the three brokers and the mirror of `cluster.yaml`, and a Prometheus that scrapes them. Tests act on
+//! The real operator, the three brokers, the mirror and the bridge of `cluster.yaml`, and a Prometheus that scrapes them. Tests act on
 //! it through shell scripts with `kubectl` and `ottla`, as a user would.
 
 use std::collections::BTreeSet;
@@ -186,8 +186,8 @@ impl Testbed {
         let mut targets =
             vec![Target { pod: &self.operator_pod, port: "http", address: self.operator_address.clone() }];
         for pod in self.pods.all().values() {
-            let port = "tcp-prometheus";
-            targets.extend(pod.port(port).map(|address| Target { pod: &pod.object, port, address }));
+            let target = |port| pod.port(port).map(|address| Target { pod: &pod.object, port, address });
+            targets.extend(["tcp-prometheus", "rest-api-mgmt"].into_iter().filter_map(target));
         }
         self.prometheus.discover(&targets);
     }

@@ -1,6 +1,7 @@
 //! Plays a script on a driver, and compares the final statuses.
 
 use std::collections::BTreeMap;
+use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -85,6 +86,7 @@ impl<'d> Player<'d> {
             Act::Write { topic, count } => ledger.write(&self.door()?, topic, *count),
             Act::Read { topic, group } => ledger.read(&self.door()?, topic, group),
             Act::Tool { tool, arguments, words } => self.run_tool(tool, arguments, words),
+            Act::Curl { resource, path, options, words } => self.curl(resource, path, options, words),
             Act::Kill { node } => self.kill(node),
             Act::Nodes { names } => self.await_nodes(names),
             Act::Restarted { nodes } => self.check_restarts(nodes),
@@ -148,6 +150,31 @@ impl<'d> Player<'d> {
             let ran = tools.as_mut().context("a tool is there")?.run(tool, &arguments, None)?;
             said = ran.output + &ran.errors;
             Ok(ran.status == 0 && said.contains(words))
+        })
+        .with_context(|| format!("it said {said}"))
+    }
+
+    fn curl(&self, resource: &str, path: &str, options: &[String], words: &str) -> Result<()> {
+        let mut said = String::new();
+        self.wait(|player| {
+            let url =
+                format!("{}{path}", player.driver.get(resource)?["status"]["url"].as_str().context("it has no URL")?);
+            let mut curl = Command::new("curl");
+            curl.args([
+                "--silent",
+                "--show-error",
+                "--noproxy",
+                "*",
+                "--max-time",
+                "30",
+                "--write-out",
+                " HTTP %{http_code}",
+                &url,
+            ])
+            .args(options);
+            let output = player.driver.reach(curl).output().context("run curl")?;
+            said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+            Ok(said.contains(words))
         })
         .with_context(|| format!("it said {said}"))
     }

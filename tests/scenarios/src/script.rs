@@ -11,6 +11,7 @@
 //! write my-topic 300                            writes records, all of which must be acknowledged
 //! read my-topic readers                         a group reads its unread records, each exactly once
 //! tool topics --describe --topic my-topic => PartitionCount: 5      runs a Kafka tool until it prints this
+//! curl kafkabridge/my-bridge /topics -HAccept:*/* => HTTP 200       likewise, calls a path below the resource's URL
 //! kill my-cluster-kafka-0                       kills a node and waits until it is back
 //! nodes my-cluster-kafka-0 my-cluster-kafka-1   until these are ready, and no others are left
 //! restarted none                                since the last such line; or `all`, or the nodes by name
@@ -47,6 +48,7 @@ pub enum Act {
     Write { topic: String, count: usize },
     Read { topic: String, group: String },
     Tool { tool: String, arguments: Vec<String>, words: String },
+    Curl { resource: String, path: String, options: Vec<String>, words: String },
     Kill { node: String },
     Nodes { names: Vec<String> },
     Restarted { nodes: Restarted },
@@ -133,6 +135,12 @@ fn act(line: &str) -> Result<Act> {
             let (tool, arguments) = command.split_once(' ').unwrap_or((command, ""));
             let arguments = arguments.split_whitespace().map(owned).collect();
             Act::Tool { tool: tool.to_owned(), arguments, words: words.to_owned() }
+        }
+        "curl" => {
+            let (call, words) = rest.split_once(" => ").context("` => ` is missing")?;
+            let mut parts = call.split_whitespace().map(owned);
+            let (resource, path) = parts.next().zip(parts.next()).context("a path is missing")?;
+            Act::Curl { resource, path, options: parts.collect(), words: words.to_owned() }
         }
         "kill" => Act::Kill { node: rest.to_owned() },
         "nodes" => Act::Nodes { names: rest.split_whitespace().map(owned).collect() },

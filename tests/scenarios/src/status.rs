@@ -11,7 +11,7 @@ const ANY: &str = "…";
 #[must_use]
 pub fn comparable(status: &Value) -> Value {
     let mut status = status.clone();
-    for id in ["clusterId", "topicId"] {
+    for id in ["clusterId", "topicId", "url", "bootstrapServers"] {
         hide(&mut status, id);
     }
     if let Some(conditions) = status["conditions"].as_array_mut() {

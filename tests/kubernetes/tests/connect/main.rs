@@ -1,4 +1,4 @@
-//! The controller of Connect and MirrorMaker against a real API server, with exactly the chart's permissions.
+//! The controllers of Connect, MirrorMaker, bridges and registries against a real API server, with exactly the chart's permissions.
 //!
 //! There are no nodes. A test creates the pods of workers and marks them ready, and a stand-in serves their REST API.
 
@@ -7,6 +7,7 @@
 mod connectors;
 mod manifests;
 mod mirrors;
+mod servers;
 mod workers;
 
 use std::path::PathBuf;
@@ -109,7 +110,8 @@ impl Namespace {
 impl Drop for Namespace {
     /// Other tests serve all namespaces, and would keep reconciling these resources.
     fn drop(&mut self) {
-        let kinds = "kafkas,kafkaconnects,kafkaconnects2is,kafkamirrormaker2s,kafkamirrormakers,kafkaconnectors";
+        let kinds = "kafkas,kafkaconnects,kafkaconnects2is,kafkamirrormaker2s,kafkamirrormakers,kafkaconnectors,\
+                     kafkabridges,schemaregistries,schemas";
         let _ = api_server().try_run(&["--namespace", &self.name, "delete", kinds, "--all", "--wait=false"], "");
     }
 }

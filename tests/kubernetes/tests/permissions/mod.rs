@@ -22,6 +22,7 @@ const NOT_PROVOKED: &[(&str, &str)] = &[
     ("patch kafkarebalances", "removes an obeyed annotation; see tests/operator/rebalances.rs"),
     ("create kafkarebalances", "when running brokers are scaled or healed"),
     ("delete kafkarebalances", "when running brokers have been scaled or healed"),
+    ("delete kafkausers", "when the running servers of a registry no longer need their user"),
     ("patch events", "counts an event that repeats"),
     ("create routes/custom-host", "checked by OpenShift, never requested"),
     ("update routes/custom-host", "checked by OpenShift, never requested"),

@@ -72,3 +72,27 @@ apiVersion: kafka.strimzi.io/v1beta2
 kind: KafkaRebalance
 metadata: {name: r, labels: {strimzi.io/cluster: c}}
 spec: {}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaBridge
+metadata: {name: h}
+spec: {replicas: 1, bootstrapServers: "c:9092", http: {port: 8080}}
+---
+# The registry gets a user on this cluster's listener.
+apiVersion: kafka.strimzi.io/v1beta2
+kind: Kafka
+metadata: {name: d, annotations: {strimzi.io/pause-reconciliation: "true"}}
+spec:
+  entityOperator: {userOperator: {}}
+  kafka:
+    listeners: [{name: tls, port: 9093, type: internal, tls: true, authentication: {type: tls}}]
+---
+apiVersion: ottla.io/v1alpha1
+kind: SchemaRegistry
+metadata: {name: g, labels: {strimzi.io/cluster: d}}
+spec: {}
+---
+apiVersion: ottla.io/v1alpha1
+kind: Schema
+metadata: {name: s}
+spec: {registry: g, schema: '"long"'}
