@@ -32,6 +32,14 @@ pub fn spark() -> Result<PathBuf> {
     python_with("spark", "python/spark-requirements.txt")
 }
 
+/// The program of schemathesis, in an environment of its own.
+///
+/// # Errors
+/// When Python, its venv module or the package cannot be installed.
+pub fn schemathesis() -> Result<PathBuf> {
+    Ok(python_with("schemathesis", "python/schemathesis-requirements.txt")?.with_file_name("schemathesis"))
+}
+
 fn python_with(name: &str, requirements: &str) -> Result<PathBuf> {
     let pins = sources().join(requirements);
     let folder = installed(name, std::slice::from_ref(&pins), |folder| {
@@ -62,20 +70,28 @@ pub fn javascript() -> Result<PathBuf> {
     })
 }
 
-/// The folder of the Go clients' binaries: `franz`, `sarama`, and `follow`, which is sarama too.
+/// The folder of the Go clients' binaries: `franz`, `serializer`, `sarama`, and `follow`, which is sarama too.
 ///
 /// # Errors
 /// When Go or a module cannot be installed.
 pub fn go() -> Result<PathBuf> {
     let module = sources().join("go");
-    let files =
-        ["go.mod", "go.sum", "record/record.go", "franz/main.go", "sarama/main.go", "sarama/copy.go", "follow/main.go"]
-            .map(|file| module.join(file));
+    let files = [
+        "go.mod",
+        "go.sum",
+        "record/record.go",
+        "franz/main.go",
+        "sarama/main.go",
+        "sarama/copy.go",
+        "follow/main.go",
+        "serializer/main.go",
+    ]
+    .map(|file| module.join(file));
     installed("go", &files, |folder| {
         std::fs::create_dir_all(folder)?;
         let mut go = Command::new("go");
         go.args(["build", "-trimpath", GO_COMPILER_FLAGS, "-o"]).env("GOGC", "300");
-        go.arg(folder).args(["./franz", "./sarama", "./follow"]).current_dir(&module);
+        go.arg(folder).args(["./franz", "./sarama", "./follow", "./serializer"]).current_dir(&module);
         run(&mut go, "build the Go clients; apt-get install golang")
     })
 }
@@ -85,14 +101,26 @@ pub fn go() -> Result<PathBuf> {
 /// # Errors
 /// When a crate cannot be downloaded, or make or a C compiler is missing.
 pub fn rust() -> Result<PathBuf> {
-    let package = sources().join("rust");
+    rust_program("rust", "rdkafka-client")
+}
+
+/// The program that uses `schema_registry_converter`. Building it takes minutes.
+///
+/// # Errors
+/// When a crate cannot be downloaded.
+pub fn rust_serializer() -> Result<PathBuf> {
+    rust_program("rust-serializer", "serializer")
+}
+
+fn rust_program(name: &str, program: &str) -> Result<PathBuf> {
+    let package = sources().join(name);
     let files = ["Cargo.lock", "src/main.rs"].map(|file| package.join(file));
-    let folder = installed("rust", &files, |folder| {
+    let folder = installed(name, &files, |folder| {
         let mut cargo = Command::new(env!("CARGO"));
         cargo.args(["build", "--locked", "--target-dir"]).arg(folder).current_dir(&package);
-        run(&mut cargo, "build rust-rdkafka; apt-get install build-essential")
+        run(&mut cargo, &format!("build {program}; apt-get install build-essential"))
     })?;
-    Ok(folder.join("debug/rdkafka-client"))
+    Ok(folder.join("debug").join(program))
 }
 
 /// Returns the cache folder `clients/<name>`. `make` rebuilds it unless it was built from the same files.

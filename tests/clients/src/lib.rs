@@ -1,7 +1,8 @@
 //! Client libraries of five families behind one small interface: [`Client::produce`] and [`Client::consume`]. Each
 //! library has a program beside this crate; README.md describes their arguments.
 //!
-//! Reading order: [`client`], [`follow`], [`copier`], [`install`], [`record`], [`broker`], [`place`], [`tool`], [`dump`], [`peer`].
+//! Reading order: [`client`], [`follow`], [`copier`], [`install`], [`record`], [`broker`], [`place`], [`tool`], [`dump`], [`peer`],
+//! [`serializer`], [`schemathesis`].
 
 pub mod broker;
 pub mod client;
@@ -12,6 +13,8 @@ pub mod install;
 pub mod peer;
 pub mod place;
 pub mod record;
+pub mod schemathesis;
+pub mod serializer;
 pub mod tool;
 
 pub use broker::Broker;
