@@ -43,6 +43,8 @@ pub enum Jars {
     JmxExporter,
     /// Apache Kafka with Strimzi's metrics reporter.
     MetricsReporter,
+    /// The Java libraries of Apache Avro and of Protocol Buffers.
+    Formats,
 }
 
 impl Jars {
@@ -57,6 +59,7 @@ impl Jars {
             Jars::Spark => "spark",
             Jars::ConnectTestPlugins => "connect-test-plugins",
             Jars::Mirror => "mirror",
+            Jars::Formats => "formats",
             Jars::Debezium => "debezium",
             Jars::Iceberg => "iceberg",
             Jars::JmxExporter => "jmx-exporter",

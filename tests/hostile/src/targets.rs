@@ -7,6 +7,7 @@ mod oauth;
 mod records;
 mod requests;
 mod sasl;
+mod schemas;
 mod settings;
 mod telemetry;
 mod wire;
@@ -37,6 +38,7 @@ pub const TARGETS: &[Target] = &[
     records::TARGET,
     telemetry::TARGET,
     settings::TARGET,
+    schemas::TARGET,
     requests::TARGET,
 ];
 

@@ -1,0 +1,119 @@
+//! A JSON value that keeps the order of keys and the spelling of numbers, and is printed as Jackson prints it.
+//!
+//! Canonical texts depend on both. serde_json can keep them too, but only through features that would change it for
+//! every crate of the workspace.
+
+mod number;
+mod parse;
+
+use std::fmt::{self, Write};
+
+use indexmap::IndexMap;
+
+pub(crate) use number::Number;
+pub(crate) use parse::{parse, parse_with_comments};
+
+/// The members of an object, in the order of the text. Equality ignores that order.
+pub(crate) type Object = IndexMap<String, Value>;
+
+/// A JSON value. It is displayed without whitespace. The parser bounds its depth, so functions may recurse into it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Value {
+    Null,
+    Bool(bool),
+    Number(Number),
+    String(String),
+    Array(Vec<Value>),
+    Object(Box<Object>),
+}
+
+impl Value {
+    /// Returns a member, if this is an object that has it.
+    pub(crate) fn get(&self, key: &str) -> Option<&Self> {
+        self.as_object()?.get(key)
+    }
+
+    pub(crate) fn as_str(&self) -> Option<&str> {
+        if let Self::String(text) = self { Some(text) } else { None }
+    }
+
+    pub(crate) fn as_number(&self) -> Option<&Number> {
+        if let Self::Number(number) = self { Some(number) } else { None }
+    }
+
+    pub(crate) fn as_array(&self) -> Option<&[Self]> {
+        if let Self::Array(items) = self { Some(items) } else { None }
+    }
+
+    pub(crate) fn as_object(&self) -> Option<&Object> {
+        if let Self::Object(members) = self { Some(members) } else { None }
+    }
+
+    /// Returns a copy in which the keys of all objects are sorted as Java sorts strings.
+    pub(crate) fn sorted(&self) -> Self {
+        match self {
+            Self::Array(items) => Self::Array(items.iter().map(Self::sorted).collect()),
+            Self::Object(members) => {
+                let mut members: Object = members.iter().map(|(key, value)| (key.clone(), value.sorted())).collect();
+                members.sort_by(|left, _, right, _| left.encode_utf16().cmp(right.encode_utf16()));
+                Self::Object(members.into())
+            }
+            other => other.clone(),
+        }
+    }
+
+    /// Appends the compact text. `spell` is [`Number::as_big_decimal`] or [`Number::as_double`].
+    pub(crate) fn write(&self, out: &mut String, spell: fn(&Number) -> String) {
+        match self {
+            Self::Null => out.push_str("null"),
+            Self::Bool(value) => out.push_str(if *value { "true" } else { "false" }),
+            Self::Number(number) => out.push_str(&spell(number)),
+            Self::String(text) => write_string(out, text),
+            Self::Array(items) => {
+                out.push('[');
+                for (index, item) in items.iter().enumerate() {
+                    out.push_str(if index == 0 { "" } else { "," });
+                    item.write(out, spell);
+                }
+                out.push(']');
+            }
+            Self::Object(members) => {
+                out.push('{');
+                for (index, (key, value)) in members.iter().enumerate() {
+                    out.push_str(if index == 0 { "" } else { "," });
+                    write_string(out, key);
+                    out.push(':');
+                    value.write(out, spell);
+                }
+                out.push('}');
+            }
+        }
+    }
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut text = String::new();
+        self.write(&mut text, Number::as_big_decimal);
+        formatter.write_str(&text)
+    }
+}
+
+/// Appends a string in quotes, with Jackson's escapes.
+pub(crate) fn write_string(out: &mut String, text: &str) {
+    out.push('"');
+    for character in text.chars() {
+        match character {
+            '"' => out.push_str("\\\""),
+            '\\' => out.push_str("\\\\"),
+            '\u{8}' => out.push_str("\\b"),
+            '\t' => out.push_str("\\t"),
+            '\n' => out.push_str("\\n"),
+            '\u{c}' => out.push_str("\\f"),
+            '\r' => out.push_str("\\r"),
+            ..' ' => write!(out, "\\u{:04X}", u32::from(character)).expect("a string accepts all text"),
+            _ => out.push(character),
+        }
+    }
+    out.push('"');
+}
