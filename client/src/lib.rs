@@ -60,15 +60,17 @@ pub use error::ClientError;
 pub use group::{GroupConsumer, GroupProtocol, GroupSettings, Membership, Subscription};
 pub use ottla_records::{Codec, Compression};
 pub use ottla_sasl::LoginError;
-pub use ottla_vocabulary::{LeaderEpoch, Login, NodeId, Offset, SaslMechanism, ScramMechanism, Secret, Timestamp, TopicId};
+pub use ottla_vocabulary::{
+    LeaderEpoch, Login, NodeId, Offset, SaslMechanism, ScramMechanism, Secret, Timestamp, TopicId,
+};
 pub use ottla_wire::ErrorCode;
 // The crates whose types appear in the API, so that a user needs no dependency on them.
-pub use {ottla_authorization as authorization, ottla_vocabulary as vocabulary, ottla_wire as wire};
 pub use producer::shared::{BufferFull, Outcome, Receipt, SharedProducer};
 pub use producer::{Acks, Producer, ProducerSettings, Written};
 pub use record::{Header, NewRecord, Record};
 pub use tls::{Tls, TlsError};
 pub use transaction::{ExclusiveProducer, TransactionProtocol, TransactionSettings, TransactionalProducer};
+pub use {ottla_authorization as authorization, ottla_vocabulary as vocabulary, ottla_wire as wire};
 
 /// Compiles the examples of the README.
 #[cfg(doctest)]

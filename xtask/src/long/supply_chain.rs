@@ -13,10 +13,12 @@ use crate::{packages, place, program};
 const CARGO_DENY_VERSION: &str = "0.19.0";
 
 /// The packages and binaries of a release.
-const BINARIES: [(&str, &str); 4] = [
+const BINARIES: [(&str, &str); 6] = [
     ("ottla-server", "ottla-broker"),
     ("ottla-operator", "ottla-operator"),
     ("ottla-connect", "ottla-connect"),
+    ("ottla-bridge", "ottla-bridge"),
+    ("ottla-registry", "ottla-registry"),
     ("ottla-cli", "ottla"),
 ];
 
@@ -42,6 +44,16 @@ pub(super) fn dependencies(advisories: bool) -> Result<Finding> {
         listen(deny(&["check"]).args(&checks), "dependencies", "dependencies against deny.toml", |_| true)?;
     let last = lines.last().cloned().unwrap_or_default();
     Ok(Finding { name: "dependencies", seeds: checks.join(" "), figures: last, failure })
+}
+
+/// Packages the client library and the crates that it needs. Cargo builds each from its package alone.
+pub(super) fn package() -> Result<Finding> {
+    let mut command = super::cargo(&["package"]);
+    for name in ["vocabulary", "wire", "records", "replicated", "authorization", "sasl", "client"] {
+        command.arg(format!("--package=ottla-{name}"));
+    }
+    let failure = program::run(&mut command).err().map(|error| format!("{error:#}"));
+    Ok(Finding { name: "package", seeds: "ottla-client".to_owned(), figures: "7 crates".to_owned(), failure })
 }
 
 /// Builds the binaries of a release here and in a clone with its own cargo home, and compares them.
