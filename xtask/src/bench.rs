@@ -1,6 +1,6 @@
 //! `cargo xtask bench`: builds the release binaries and runs `tests/performance`, which measures the broker beside
-//! Apache Kafka and the operator against an API server. It writes docs/performance.md. `OTTLA_BROKER` and `OTTLA_CONNECT` name
-//! binaries to measure instead of building them.
+//! Apache Kafka and the operator against an API server. It writes docs/performance.md. `OTTLA_BROKER`, `OTTLA_CONNECT`,
+//! `OTTLA_BRIDGE` and `OTTLA_REGISTRY` name binaries to measure instead of building them.
 
 use std::path::Path;
 use std::process::Command;
@@ -20,7 +20,7 @@ pub struct Arguments {
     brief: bool,
     /// Run only this scenario (load, idle, waiting, coordinators, stalled, replicated, moving, tls, acls, acl-changes, planner), and
     /// write no page. May be given several times. These slow ones run only when named: partitions, lag, scrape, recovery, kills,
-    /// restarts, compaction, connect. One round of connect takes about four minutes.
+    /// restarts, compaction, connect, bridge, registry. One round of connect takes about four minutes.
     #[arg(long = "scenario")]
     scenarios: Vec<String>,
     /// How many leaders the scenario `kills` kills. Each takes a few seconds.
@@ -60,6 +60,13 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     if arguments.scenarios.iter().any(|scenario| scenario == "connect") {
         packages::ensure(packages::CLIENTS)?;
         bench.env("OTTLA_CONNECT", build::connect_to_measure()?);
+    }
+    for (scenario, variable, package) in
+        [("bridge", "OTTLA_BRIDGE", "ottla-bridge"), ("registry", "OTTLA_REGISTRY", "ottla-registry")]
+    {
+        if arguments.scenarios.iter().any(|one| one == scenario) {
+            bench.env(variable, build::named_or_built(variable, package, package)?);
+        }
     }
     let is_whole = !arguments.brief && arguments.scenarios.is_empty();
     if is_whole {

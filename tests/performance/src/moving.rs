@@ -56,11 +56,11 @@ pub fn measure(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> 
     }
     let leader = leader_address(&mut cluster, "tail")?;
     until("the leader serves", || load::end_offset(&mut Connection::open(&leader)?, "tail", 0).map(Some))?;
-    let measure_tail = || tail(&leader, "tail", 0, extent.seconds);
+    let measure_tail = |seconds| tail(&leader, "tail", 0, seconds);
     // A warm-up, so that the JVM compiles its hot paths.
-    measure_tail()?;
+    measure_tail(extent.seconds)?;
     settle()?;
-    let calm = measure_tail()?;
+    let calm = measure_tail(extent.seconds)?;
     report.push(CALM, whose, calm);
 
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -73,7 +73,8 @@ pub fn measure(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> 
         let began = Instant::now();
         let (p99, bytes) = std::thread::scope(|scope| {
             let writer = scope.spawn(|| {
-                let p99 = measure_tail();
+                // At this load, brokers adapt their rate every two seconds. The measurement must cover several turns.
+                let p99 = measure_tail(4 * extent.seconds);
                 is_over.store(true, Ordering::Relaxed);
                 p99
             });

@@ -14,10 +14,10 @@ use crate::connect;
 use crate::connection::Connection;
 use crate::coordinators;
 use crate::crowd;
+use crate::http;
 use crate::lag;
 use crate::large;
 use crate::load;
-use crate::moves;
 use crate::moving;
 use crate::planner;
 use crate::replicated;
@@ -105,12 +105,14 @@ pub enum Scenario {
     Kills,
     /// 20 restarts of leaders, and as many deaths of active controllers.
     Restarts,
-    /// Produce latency while a replica moves.
-    Moves,
     /// Compaction of a large log.
     Compaction,
     /// A Connect worker, and the native mirror beside MirrorMaker.
     Connect,
+    /// The HTTP bridge beside Strimzi's.
+    Bridge,
+    /// The schema registry beside Karapace.
+    Registry,
 }
 
 impl Scenario {
@@ -156,8 +158,9 @@ impl Scenario {
             Scenario::Recovery => large::recovery(whose, extent, report),
             Scenario::Kills => large::kills(whose, extent, report),
             Scenario::Restarts => large::restarts(whose, extent, report),
-            Scenario::Moves => moves::measure(whose, extent, report),
             Scenario::Connect => connect::measure(whose, extent, report),
+            Scenario::Bridge => http::bridge(whose, folder, extent, report),
+            Scenario::Registry => http::registry(whose, folder, extent, report),
             Scenario::Compaction => compaction::measure(whose, folder, extent, report),
         }
     }
