@@ -22,6 +22,8 @@ public class Witness {
     static final Random random = new Random(1);
 
     public static void main(String[] arguments) throws Exception {
+        // Otherwise the decoder rejects a writer's default after it has applied the reader's aliases. The parser still checks.
+        Schema.setValidateDefaults(false);
         var json = new ObjectMapper();
         var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line; (line = input.readLine()) != null; ) {

@@ -31,7 +31,8 @@ fn cases(format: Format, generate: fn(Draw) -> String) -> Vec<Case> {
         assert_eq!(normalized.normalized().unwrap(), normalized.canonical());
         for same in [&stored, &normalized] {
             assert_eq!(reasons(same, &reader) + &reasons(&reader, same), "", "{}", texts[0]);
-            assert_eq!(reasons(same, &writer), reasons(&reader, &writer), "{texts:#?}");
+            let [found, expected] = [same, &reader].map(|schema| reasons(schema, &writer));
+            assert_eq!(BTreeSet::from_iter(found.split(", ")), BTreeSet::from_iter(expected.split(", ")), "{texts:#?}");
         }
         Case { texts, reader, writer }
     };
