@@ -76,6 +76,19 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`]. Errors for individual topics are in the returned map.
     pub async fn create_topics(&mut self, topics: &[NewTopic]) -> Result<Answers<()>, ClientError> {
+        self.request_topics(topics, false).await
+    }
+
+    /// Checks whether the brokers would create a topic now.
+    ///
+    /// # Errors
+    /// See [`Admin::create_topic`].
+    pub async fn check_new_topic(&mut self, topic: &NewTopic) -> Result<(), ClientError> {
+        let mut answers = self.request_topics(std::slice::from_ref(topic), true).await?;
+        answers.remove(&topic.name).ok_or_else(|| crate::admin::unanswered("CreateTopics"))?
+    }
+
+    async fn request_topics(&mut self, topics: &[NewTopic], validate_only: bool) -> Result<Answers<()>, ClientError> {
         let creatable = topics.iter().map(|topic| {
             let configs = topic.config.iter();
             let configs =
@@ -91,7 +104,7 @@ impl Admin {
         let request = CreateTopicsRequest {
             topics: creatable.collect(),
             timeout_ms: self.connection.server_timeout(),
-            ..Default::default()
+            validate_only,
         };
         let answer = self.connection.call(&request).await?;
         let response: CreateTopicsResponse<'_> = answer.read()?;

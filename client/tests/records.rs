@@ -203,6 +203,20 @@ async fn a_shared_producer_fails_only_the_bad_records_and_writes_the_others_once
 }
 
 #[tokio::test]
+async fn a_shared_producer_does_not_need_a_request_for_each_bad_record() {
+    let (_folder, _broker, bootstrap) = broker(&["log.cleanup.policy=compact"]);
+    let settings = ProducerSettings::default();
+    let traffic = std::sync::Arc::clone(&settings.connection.traffic);
+    let producer = SharedProducer::start(&bootstrap, settings, 1 << 20);
+    let records = (0..600).map(|number| record((number % 2 == 0).then_some("key"), "needs a key"));
+    let outcomes = producer.send("flights", records.collect()).unwrap().outcomes().await;
+    let offsets = outcomes.iter().map(|outcome| outcome.as_ref().ok().map(|written| written.offset.unwrap().0));
+    assert!(offsets.eq((0..600).map(|number| (number % 2 == 0).then_some(number / 2))), "{outcomes:?}");
+    let requests = traffic.produces.count.load(std::sync::atomic::Ordering::Relaxed);
+    assert!((2..100).contains(&requests), "{requests}");
+}
+
+#[tokio::test]
 async fn a_topic_is_created_only_where_brokers_do_that() {
     let (_folder, _broker, bootstrap) = broker(&["auto.create.topics.enable=false"]);
     let mut producer = Producer::connect(&bootstrap, ProducerSettings::default()).await.unwrap();

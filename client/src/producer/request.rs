@@ -51,7 +51,11 @@ pub(super) struct Sent {
     pub(super) connection: Connection,
     pub(super) batches: Batches,
     pub(super) answer: Result<Answers, ClientError>,
+    pub(super) culprits: BTreeMap<PartitionName, Culprits>,
 }
+
+/// The records for which a broker has rejected a batch, by their indexes in it.
+pub(super) type Culprits = BTreeMap<usize, ClientError>;
 
 /// The offset of each partition's batch, if the broker knows it.
 type Answers = BTreeMap<PartitionName, Result<Option<Offset>, ClientError>>;
@@ -86,11 +90,17 @@ pub(super) fn has_room(batches: &Batches) -> bool {
 /// Sends one request.
 pub(super) async fn produce(leader: NodeId, mut connection: Connection, batches: Batches, terms: Terms) -> Sent {
     connection.wait_until_unmuted(terms.delivery_max).await;
-    let answer = call(&mut connection, &batches, terms).await;
-    Sent { leader, connection, batches, answer }
+    let mut culprits = BTreeMap::new();
+    let answer = call(&mut connection, &batches, terms, &mut culprits).await;
+    Sent { leader, connection, batches, answer, culprits }
 }
 
-async fn call(connection: &mut Connection, batches: &Batches, terms: Terms) -> Result<Answers, ClientError> {
+async fn call(
+    connection: &mut Connection,
+    batches: &Batches,
+    terms: Terms,
+    culprits: &mut BTreeMap<PartitionName, Culprits>,
+) -> Result<Answers, ClientError> {
     let mut topics: BTreeMap<&str, Vec<PartitionProduceData<'_>>> = BTreeMap::new();
     for ((topic, index), batch) in batches {
         let data = PartitionProduceData { index: *index, records: Some(Records::Bytes(&batch.bytes)) };
@@ -114,13 +124,13 @@ async fn call(connection: &mut Connection, batches: &Batches, terms: Terms) -> R
     let (throttle_time_ms, answers) = {
         let answer = connection.call_up_to_version(version_max, &request).await?;
         let response: ProduceResponse<'_> = answer.read()?;
-        (response.throttle_time_ms, answers(&response))
+        (response.throttle_time_ms, answers(&response, culprits))
     };
     connection.on_throttle(throttle_time_ms);
     Ok(answers)
 }
 
-fn answers(response: &ProduceResponse<'_>) -> Answers {
+fn answers(response: &ProduceResponse<'_>, culprits: &mut BTreeMap<PartitionName, Culprits>) -> Answers {
     let mut answers = BTreeMap::new();
     for topic in &response.responses {
         for partition in &topic.partition_responses {
@@ -130,7 +140,16 @@ fn answers(response: &ProduceResponse<'_>) -> Answers {
                 _ => check("Produce", partition.error_code, partition.error_message.as_deref())
                     .map(|()| Some(Offset(partition.base_offset))),
             };
-            answers.insert((topic.name.to_string(), partition.index), outcome);
+            let name = (topic.name.to_string(), partition.index);
+            for record in &partition.record_errors {
+                let message = record.batch_index_error_message.as_deref();
+                if let (Ok(index), Err(error)) =
+                    (usize::try_from(record.batch_index), check("Produce", partition.error_code, message))
+                {
+                    culprits.entry(name.clone()).or_default().insert(index, error);
+                }
+            }
+            answers.insert(name, outcome);
         }
     }
     answers

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::Pending;
 use crate::error::ClientError;
 use crate::leaders::State;
-use crate::producer::request::Batch;
+use crate::producer::request::{Batch, Culprits};
 use crate::producer::{ProducerSettings, Written};
 
 /// How long records wait for a topic that was deleted. A broker that has just started may also not know it yet.
@@ -41,7 +41,7 @@ pub(super) struct Queue {
     batch: Option<Arc<Batch>>,
     /// Whether an earlier attempt may have written `batch`.
     is_in_doubt: bool,
-    /// The most records in the next batch. It is halved to find a record that the broker rejects.
+    /// The most records in the next batch. It is halved to find a record that the broker rejects without naming it.
     count_max: usize,
     /// Since when the brokers have not known the topic.
     absent_since: Option<Instant>,
@@ -89,6 +89,25 @@ impl Queue {
         }
         self.count_max = self.count_max.saturating_mul(2);
         (self.state, self.is_in_doubt, self.absent_since) = (State::Ready, false, None);
+    }
+
+    /// Fails the records that the broker has named, and keeps the others of the batch. Returns false if it has named none.
+    /// Halving would take a request for each of them, so that one sender's bad records could starve all other senders.
+    pub(super) fn on_culprits(&mut self, error: &Arc<ClientError>, mut culprits: Culprits) -> bool {
+        let count = self.batch.as_ref().map_or(0, |batch| batch.count);
+        if !is_about_a_record(error) || culprits.range(..count).next().is_none() {
+            return false;
+        }
+        self.state = State::Ready;
+        self.give_up(0, error);
+        let batch: Vec<Pending> = self.records.drain(..count).collect();
+        for (index, pending) in batch.into_iter().enumerate().rev() {
+            match culprits.remove(&index) {
+                Some(error) => pending.settle(Err(Arc::new(error))),
+                None => self.records.push_front(pending),
+            }
+        }
+        true
     }
 
     /// Prepares a retry, or fails the records for which the error is final.

@@ -237,7 +237,7 @@ impl Sender {
     }
 
     /// Processes a response.
-    fn process(&mut self, sent: Sent) {
+    fn process(&mut self, mut sent: Sent) {
         self.leaders.take_back(sent.leader, sent.connection);
         let mut answers = sent.answer.map_err(Arc::new);
         for name in sent.batches.keys() {
@@ -252,7 +252,9 @@ impl Sender {
                 Ok(offset) => queue.on_acknowledged(name.1, offset),
                 Err(error) => {
                     tracing::debug!(topic = name.0, partition = name.1, %error, "a batch was not acknowledged");
-                    queue.on_failure(&error, self.settings.delivery_max);
+                    if !queue.on_culprits(&error, sent.culprits.remove(name).unwrap_or_default()) {
+                        queue.on_failure(&error, self.settings.delivery_max);
+                    }
                 }
             }
         }
