@@ -47,6 +47,11 @@ impl Cors {
         Ok(Cors { origins: origins.collect::<Result<_>>()?, methods: header(methods)?, headers: header(headers)? })
     }
 
+    /// Returns whether `*` is among the origins. Browsers then send no credentials, except with a WebSocket.
+    pub fn allows_any(&self) -> bool {
+        self.origins.iter().any(|allowed| matches!(allowed, Allowed::Any))
+    }
+
     /// Answers a preflight or a foreign origin, and passes other requests to the handler.
     pub(crate) async fn apply(
         &self,

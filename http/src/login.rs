@@ -71,6 +71,8 @@ pub struct Logins<Clients> {
     new_clients: Box<dyn Fn(&Endpoint) -> Clients + Send + Sync>,
     sessions: Mutex<HashMap<Fingerprint, Entry<Clients>>>,
     checks: Semaphore,
+    /// The turns of callers that have a session, which a flood of wrong passwords must not use up.
+    rechecks: Semaphore,
 }
 
 struct Entry<Clients> {
@@ -103,8 +105,8 @@ impl<Clients: Send + Sync + 'static> Logins<Clients> {
         let clients = new_clients(&own);
         let own =
             Arc::new(Session { principal: String::new(), is_own: true, endpoint: own, clients, delegation: None });
-        let (new_clients, checks) = (Box::new(new_clients), Semaphore::new(CHECKS_MAX));
-        let logins = Arc::new(Logins { settings, own, new_clients, sessions: Mutex::default(), checks });
+        let (new_clients, [checks, rechecks]) = (Box::new(new_clients), [CHECKS_MAX; 2].map(Semaphore::new));
+        let logins = Arc::new(Logins { settings, own, new_clients, sessions: Mutex::default(), checks, rechecks });
         tokio::spawn(end_idle_sessions(Arc::downgrade(&logins)));
         logins
     }
@@ -119,8 +121,9 @@ impl<Clients: Send + Sync + 'static> Logins<Clients> {
         if let Some(session) = self.recent(fingerprint) {
             return Ok(session);
         }
+        let turns = if self.sessions.lock().contains_key(&fingerprint) { &self.rechecks } else { &self.checks };
         let checking = async {
-            let _turn = self.checks.acquire().await;
+            let _turn = turns.acquire().await;
             // Another request may have logged in meanwhile.
             match self.recent(fingerprint) {
                 Some(session) => Ok(session),
