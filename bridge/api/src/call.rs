@@ -21,6 +21,8 @@ const WAIT_DEFAULT: Duration = Duration::from_millis(100);
 pub const WAIT_MAX: Duration = Duration::from_secs(60);
 /// The size of a compiled topic pattern, which bounds the time to match one name.
 const PATTERN_BYTES_MAX: usize = 256 * 1024;
+/// The length of a topic pattern. Its syntax tree takes fifty times as much, before the limit above applies.
+const PATTERN_TEXT_BYTES_MAX: usize = 16 * 1024;
 /// The records of one request. Empty ones would otherwise take twenty times the memory of the body.
 const RECORDS_MAX: usize = 100_000;
 /// The topics or partitions that one request may name.
@@ -296,6 +298,13 @@ fn read_subscription(body: Json<'_>) -> Result<Action, Failure> {
                 false => Ok(Action::Subscribe(names)),
             }
         }
+        (None, Some(pattern)) if PATTERN_TEXT_BYTES_MAX < pattern.len() => Err(Failure::new(
+            422,
+            format!(
+                "topic_pattern: must have at most {PATTERN_TEXT_BYTES_MAX} bytes; got {}; list the topics",
+                pattern.len()
+            ),
+        )),
         (None, Some(pattern)) => {
             let compile = |text: &str| RegexBuilder::new(text).size_limit(PATTERN_BYTES_MAX).build();
             // On its own first, because `a)(b` would be valid within the anchors.

@@ -115,17 +115,14 @@ pub(crate) async fn respond(
     id: &ConsumerId,
     action: Result<Action, Failure>,
 ) -> Result<Response, Failure> {
-    let Some(consumer) = bridge.consumers.get(id) else {
+    // Others learn nothing about a consumer, except that its name is taken. Nor can they hide one behind a namesake.
+    let Some(consumer) = bridge.consumers.get(id).filter(|consumer| consumer.owner == session.principal) else {
         if Hop::of(request) != Hop::Client {
             return Ok(replicas::absent());
         }
         let wait = if let Ok(Action::Poll { wait, .. }) = action { wait } else { WAIT_MAX };
         return bridge.replicas.find(id, session, request, wait, &bridge.stop).await;
     };
-    // Others learn nothing about a consumer, except that its name is taken.
-    if consumer.owner != session.principal {
-        return Err(Failure::unknown_consumer());
-    }
     consumer.on_request();
     match action? {
         Action::Poll { wait, bytes_max } => reader::respond(bridge, consumer, session, request, wait, bytes_max).await,

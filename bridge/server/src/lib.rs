@@ -52,7 +52,8 @@ struct Bridge {
     config: Config,
     /// Whether known causes get their own status where Strimzi's bridge answers 500.
     is_precise: bool,
-    has_cors: bool,
+    /// Whether CORS decides which pages may open a WebSocket. With logins, `*` does not: any page could act as the user.
+    cors_guards_sockets: bool,
     logins: Arc<Logins<Clients>>,
     producers: Producers,
     consumers: Consumers,
@@ -80,7 +81,7 @@ async fn serve(properties: Properties, stop: Stop) -> Result<()> {
     let address = socket.local_addr()?;
     let bridge = Arc::new(Bridge {
         is_precise: config.is_precise.unwrap_or(logins.is_required()),
-        has_cors: server.cors.is_some(),
+        cors_guards_sockets: server.cors.as_ref().is_some_and(|cors| !(logins.is_required() && cors.allows_any())),
         producers: Producers::new(&endpoint),
         logins: Logins::start(logins, endpoint, |_| Clients::default()),
         consumers: Consumers::default(),

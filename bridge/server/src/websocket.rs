@@ -6,6 +6,8 @@
 use std::collections::VecDeque;
 use std::io::{self, Read, Write};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::Engine;
@@ -31,6 +33,8 @@ const GUID: &str = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 /// The largest message from a client, which is enough to commit a thousand partitions.
 const MESSAGE_BYTES_MAX: usize = 256 * 1024;
 const READ_BYTES: usize = 2048;
+/// The payload of a ping, which tells its pong from those that a client sends unasked.
+const PING: &[u8] = b"ottla";
 
 /// The bytes between the socket and tungstenite.
 #[derive(Default)]
@@ -44,10 +48,12 @@ struct Peer {
     bridge: Arc<Bridge>,
     consumer: Arc<Instance>,
     session: Arc<Session>,
+    /// Whether the last ping has its pong, which proves that the client has received everything before that ping.
+    has_answered: Arc<AtomicBool>,
 }
 
 /// Returns the response's headers, if the request asks for a WebSocket.
-pub(crate) fn handshake(request: &Request, has_cors: bool) -> Result<Option<Response>, Failure> {
+pub(crate) fn handshake(request: &Request, is_origin_checked: bool) -> Result<Option<Response>, Failure> {
     if !request.header(header::UPGRADE).is_some_and(|protocol| protocol.eq_ignore_ascii_case("websocket")) {
         return Ok(None);
     }
@@ -56,10 +62,10 @@ pub(crate) fn handshake(request: &Request, has_cors: bool) -> Result<Option<Resp
     else {
         return Err(Failure::new(400, "a WebSocket needs the headers Sec-WebSocket-Key and Sec-WebSocket-Version: 13"));
     };
-    // Browsers let any page open a WebSocket. With CORS, the server has checked the origin.
+    // Browsers let any page open a WebSocket, and add the user's certificate or password.
     let origin = request.header(header::ORIGIN).map(|origin| origin.rsplit("://").next());
-    if !has_cors && origin.is_some_and(|host| host != request.header(header::HOST)) {
-        return Err(Failure::new(403, "Origin: must be the bridge's own; allow others with http.cors.allowedOrigins"));
+    if !is_origin_checked && origin.is_some_and(|host| host != request.header(header::HOST)) {
+        return Err(Failure::new(403, "Origin: must be the bridge's own; name others in http.cors.allowedOrigins"));
     }
     let accept = STANDARD.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, format!("{key}{GUID}").as_bytes()));
     let mut response = Response::default();
@@ -76,9 +82,10 @@ pub(crate) fn open(
     bridge: &Arc<Bridge>,
     consumer: Arc<Instance>,
     session: &Arc<Session>,
+    has_answered: Arc<AtomicBool>,
     events: BoxStream<'static, Event>,
 ) -> Response {
-    let peer = Arc::new(Peer { bridge: Arc::clone(bridge), consumer, session: Arc::clone(session) });
+    let peer = Arc::new(Peer { bridge: Arc::clone(bridge), consumer, session: Arc::clone(session), has_answered });
     upgrade(&mut response, |stream| async move {
         if let Err(error) = speak(peer, stream, events).await {
             tracing::debug!(%error, "a WebSocket failed");
@@ -100,6 +107,7 @@ async fn speak(peer: Arc<Peer>, mut stream: Stream, mut events: BoxStream<'stati
                 Ok(message) if message.is_text() || message.is_binary() => {
                     commit.spawn(Arc::clone(&peer).commit(message));
                 }
+                Ok(Message::Pong(payload)) if payload == PING => peer.has_answered.store(true, Relaxed),
                 Ok(_) => {}
                 Err(Error::Io(error)) if error.kind() == io::ErrorKind::WouldBlock => break,
                 Err(error) => return Err(error.into()),
@@ -122,7 +130,8 @@ async fn speak(peer: Arc<Peer>, mut stream: Stream, mut events: BoxStream<'stati
             }
             event = events.next() => match event {
                 Some(Event::Records(array, _)) => socket.write(Message::text(String::from_utf8(array)?))?,
-                Some(Event::Silence) => socket.write(Message::Ping(Default::default()))?,
+                Some(Event::Silence) if peer.has_answered.swap(false, Relaxed) => socket.write(Message::Ping(PING.into()))?,
+                Some(Event::Silence) => {}
                 Some(Event::Failure(failure)) => socket.write(error(&failure))?,
                 None => socket.close(None)?,
             },

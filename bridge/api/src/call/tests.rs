@@ -89,6 +89,12 @@ fn a_pattern_matches_whole_names() {
     assert_eq!(["a", "b1", "ab1", "b12"].map(|name| pattern.is_match(name)), [true, true, false, false]);
 }
 
+#[test]
+fn a_long_pattern_is_refused_before_it_is_parsed() {
+    let line = format!(r#"POST …/subscription v2 {{"topic_pattern":"{}"}}"#, "a".repeat(20_000));
+    assert!(call(&line).unwrap_err().message.contains("at most 16384 bytes; got 20000"));
+}
+
 proptest! {
     #[test]
     fn a_damaged_body_fails_with_a_declared_status(at in 0usize..100, cut in 0usize..9, junk in r#"[\\"\[\]{},:0 n-]{0,3}"#) {

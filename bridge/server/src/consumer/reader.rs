@@ -1,9 +1,10 @@
 //! Polls and streams. Both wait for records without taking them, and take them in one step, so a reader can be dropped at any time.
 //!
 //! A poll's records are confirmed once its response is written and the client is back. A stream's are confirmed by a commit, by the
-//! id of the last event, or, with automatic commits, by the stream's staying open.
+//! id of the last event, or, with automatic commits, by the stream's staying open. A WebSocket must also answer pings.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use ottla_bridge_api::cursor::Limits;
 use ottla_bridge_api::{EVENT_STREAM, Failure, Offsets, events};
 use ottla_client::ClientError;
 use ottla_http::header::{ACCEPT, CACHE_CONTROL};
+use ottla_http::login::LoginFailure;
 use ottla_http::{Body, Bytes, HeaderValue, Request, Response, StatusCode, Stop, response, when_written};
 use tokio::sync::{Notify, OwnedMutexGuard};
 use tokio::time::{Instant, sleep_until};
@@ -34,7 +36,7 @@ const STREAM_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) enum Event {
     /// A JSON array of records, and the positions after it.
     Records(Vec<u8>, Offsets),
-    /// No records have arrived for a while.
+    /// It is time for a sign of life.
     Silence,
     /// The last item of a stream that has failed.
     Failure(Failure),
@@ -48,6 +50,17 @@ struct Reader {
     stop: Stop,
 }
 
+/// The client of a stream.
+struct Listener {
+    bridge: Arc<Bridge>,
+    /// The request without its body. The stream ends when its credentials are no longer good.
+    request: Request,
+    /// Whether a WebSocket has answered its last ping. Server-sent events have no answers.
+    has_answered: Option<Arc<AtomicBool>>,
+    /// The end of the current interval.
+    due: Instant,
+}
+
 /// Responds to a request for records.
 pub(crate) async fn respond(
     bridge: &Arc<Bridge>,
@@ -58,7 +71,7 @@ pub(crate) async fn respond(
     bytes_max: usize,
 ) -> Result<Response, Failure> {
     let accepts = |media_type| names_media_type(request.header(ACCEPT), media_type);
-    let handshake = websocket::handshake(request, bridge.has_cors)?;
+    let handshake = websocket::handshake(request, bridge.cors_guards_sockets)?;
     let (media_type, is_stream) = (consumer.format.media_type(), handshake.is_some() || accepts(EVENT_STREAM));
     let last_event = request.header("last-event-id").filter(|_| is_stream).map(events::read_id).transpose()?;
     let number = {
@@ -74,9 +87,19 @@ pub(crate) async fn respond(
     };
     let limits = Limits { records_max: consumer.records_max, bytes_max };
     let reader = Reader { consumer: Arc::clone(&consumer), number, limits, stop: bridge.stop.clone() };
+    let listener = |has_answered| Listener {
+        bridge: Arc::clone(bridge),
+        request: Request { body: Bytes::new(), ..request.clone() },
+        has_answered,
+        due: Instant::now() + STREAM_INTERVAL,
+    };
     Ok(match handshake {
-        Some(response) => websocket::open(response, bridge, consumer, session, reader.stream()),
-        None if is_stream => send_events(reader.stream(), bridge.is_precise),
+        Some(response) => {
+            let has_answered = Arc::new(AtomicBool::new(true));
+            let events = reader.stream(listener(Some(Arc::clone(&has_answered))));
+            websocket::open(response, bridge, consumer, session, has_answered, events)
+        }
+        None if is_stream => send_events(reader.stream(listener(None)), bridge.is_precise),
         None => reader.poll(wait, Hop::of(request)).await?,
     })
 }
@@ -112,19 +135,24 @@ impl Reader {
         Ok(response)
     }
 
-    fn stream(self) -> BoxStream<'static, Event> {
-        let step = |going: Option<(Reader, Instant)>| async move {
-            let (reader, mut due) = going?;
-            match Box::pin(reader.next_event(&mut due)).await {
-                Ok(event) => Some((event?, Some((reader, due)))),
+    fn stream(self, listener: Listener) -> BoxStream<'static, Event> {
+        let step = |going: Option<(Reader, Listener)>| async move {
+            let (reader, mut listener) = going?;
+            match Box::pin(reader.next_event(&mut listener)).await {
+                Ok(event) => Some((event?, Some((reader, listener)))),
                 Err(failure) => Some((Event::Failure(failure), None)),
             }
         };
-        futures::stream::unfold(Some((self, Instant::now() + STREAM_INTERVAL)), step).boxed()
+        futures::stream::unfold(Some((self, listener)), step).boxed()
     }
 
-    /// Returns a stream's next event, or `None` if the bridge stops. `due` is the end of the current interval.
-    async fn next_event(&self, due: &mut Instant) -> Result<Option<Event>, Failure> {
+    /// Returns a stream's next event, or `None` if the bridge stops.
+    async fn next_event(&self, listener: &mut Listener) -> Result<Option<Event>, Failure> {
+        let Listener { bridge, request, has_answered, due } = listener;
+        bridge.logins.session(request).await.map_err(|failure| match failure {
+            LoginFailure::Refused(why) => Failure::new(401, why),
+            LoginFailure::Unavailable(why) => Failure::new(503, why),
+        })?;
         let replaced = || Failure::new(409, "a newer poll or stream of the consumer has replaced this one");
         let mut state = self.wait(*due).await?.ok_or_else(replaced)?;
         if self.stop.is_requested() {
@@ -132,8 +160,12 @@ impl Reader {
         }
         if *due <= Instant::now() {
             *due = Instant::now() + STREAM_INTERVAL;
-            if state.config.auto_commit {
+            // A socket takes bytes for many minutes after its client has vanished.
+            if state.config.auto_commit && has_answered.as_ref().is_none_or(|answered| answered.load(Relaxed)) {
                 state.cursor.confirm_older();
+            }
+            if has_answered.is_some() {
+                return Ok(Some(Event::Silence));
             }
         }
         if !state.cursor.has_records() {

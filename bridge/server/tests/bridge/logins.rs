@@ -8,7 +8,8 @@ use ottla_harness::certificates::Certificates;
 use ottla_harness::ports;
 use ottla_http::{Bytes, Origin, Peers};
 
-use crate::rig::{Bridge, DEADLINE, Rig, TEXT, offsets, until};
+use crate::rig::{Bridge, DEADLINE, Rig, TEXT, offsets, read_head, until};
+use crate::streams::UPGRADE;
 
 const BROKER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:alice;User:ANONYMOUS
@@ -20,7 +21,8 @@ username=\"alice\" password=\"a\" user_alice=\"a\" user_bob=\"b\";";
 const BRIDGE: &str = "bridge.http.authentication=basic
 bridge.http.authentication.allow.plaintext=true
 kafka.security.protocol=SASL_PLAINTEXT
-kafka.sasl.mechanism=PLAIN";
+kafka.sasl.mechanism=PLAIN
+http.cors.enabled=true";
 
 fn log_in(bridge: &mut Bridge, credentials: &str) {
     bridge.headers = format!("authorization: Basic {}\r\n", STANDARD.encode(credentials));
@@ -61,8 +63,19 @@ fn the_brokers_apply_each_callers_rights_and_a_consumer_belongs_to_its_creator()
     let own = other.consumer(r#"{"format":"text"}"#, "t");
     until("bob is refused", || other.call_as(TEXT, &format!("GET {own}/records"), "").0 == 403);
 
-    log_in(&mut other, "alice:a");
+    // Bob pretends to be a replica, and so gets a consumer of the same name on the one that does not have Alice's.
+    let as_replica = "content-type: application/vnd.kafka.v2+json\r\nottla-forwarded: true\r\n";
+    for bridge in [&mut owner, &mut other] {
+        log_in(bridge, "bob:b");
+        read_head(&mut bridge.open("POST /consumers/g", as_replica, r#"{"name":"c"}"#));
+        log_in(bridge, "alice:a");
+        bridge.expect(200, &format!("GET {path}/subscription"), "");
+    }
     assert_eq!(offsets(&other.read(TEXT, &path, "", 2)), [0, 1]);
+
+    let foreign = format!("{UPGRADE}origin: https://elsewhere.example\r\n");
+    let (status, _) = read_head(&mut other.open(&format!("GET {path}/records"), &foreign, ""));
+    assert_eq!(status, 403, "the origin * does not let any page use the browser's credentials");
 }
 
 #[tokio::main(flavor = "current_thread")]

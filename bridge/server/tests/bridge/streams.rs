@@ -12,7 +12,7 @@ use crate::rig::{Bridge, Rig, offsets, position, read_head};
 
 const MANUAL: &str = r#"{"format":"text","enable.auto.commit":false}"#;
 /// The key of the example in RFC 6455.
-const UPGRADE: &str = "upgrade: websocket\r\nconnection: upgrade\r\nsec-websocket-version: 13\r\n\
+pub(crate) const UPGRADE: &str = "upgrade: websocket\r\nconnection: upgrade\r\nsec-websocket-version: 13\r\n\
     sec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
 
 fn listen(bridge: &Bridge, consumer: &str, headers: &str) -> BufReader<TcpStream> {
@@ -89,4 +89,24 @@ fn a_websocket_delivers_records_and_takes_commits() {
     other.expect(204, &format!("DELETE {consumer}"), "");
     assert_eq!(next_message(&mut socket)["error_code"], 404);
     assert!(socket.read().unwrap().is_close());
+}
+
+#[test]
+fn automatic_commits_cover_only_what_a_websocket_has_acknowledged() {
+    let rig = Rig::start("");
+    let bridge = rig.bridge("");
+    bridge.send("t", [0]);
+    let [(silent, _unread), (answering, mut socket)] = ["silent", "answering"].map(|group| {
+        let consumer = format!("/consumers/{group}/instances/c");
+        bridge.expect(200, &format!("POST /consumers/{group}"), r#"{"name":"c","format":"text"}"#);
+        bridge.expect(204, &format!("POST {consumer}/assignments"), r#"{"partitions":[{"topic":"t","partition":0}]}"#);
+        let mut socket = connect(&bridge, &consumer);
+        assert_eq!(next_message(&mut socket)[0]["offset"], 0);
+        (consumer, socket)
+    });
+    // Two intervals pass, for both sockets.
+    assert!(socket.read().unwrap().is_ping() && socket.read().unwrap().is_ping());
+    bridge.send("t", [1]);
+    let next = |consumer: &str| next_message(&mut connect(&bridge, consumer))[0]["offset"].clone();
+    assert_eq!([next(&silent), next(&answering)], [0, 1]);
 }
