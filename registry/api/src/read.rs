@@ -141,18 +141,17 @@ pub(crate) fn by_guid(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
     let not_found = || Code::SchemaNotFound.because(format!("Schema {} not found", excerpt(text)));
     let guid = Guid::parse(text).ok_or_else(not_found)?;
     let index = exchange.index;
-    let uses: Vec<(&str, i32)> = index.contexts().flat_map(|context| index.uses_of_guid(context, guid)).collect();
-    let &(subject, number) = uses.first().ok_or_else(not_found)?;
-    let version = index.version(subject, number).expect("the index lists only versions that exist");
-    // References can mean other schemas in other contexts, so only the versions of this context give access.
-    let is_plain = version.schema.references.is_empty();
-    let same = uses.iter().copied().filter(|&(other, number)| {
-        (is_plain || subject::context(other) == subject::context(subject))
-            && index.version(other, number).is_some_and(|other| other.schema == version.schema)
+    let mut firsts = index.contexts().filter_map(|context| index.uses_of_guid(context, guid).next()).peekable();
+    firsts.peek().ok_or_else(not_found)?;
+    // References can mean other schemas in other contexts, so the answer is from the first context that the caller may read.
+    let readable = firsts.find_map(|(subject, number)| {
+        let version = index.version(subject, number)?;
+        let same = index.uses_of_guid(subject::context(subject), guid).filter(|&(other, number)| {
+            index.version(other, number).is_some_and(|other| other.schema == version.schema)
+        });
+        exchange.guard.may_read_schema(same).then_some((subject, version))
     });
-    if !exchange.guard.may_read_schema(same) {
-        return Err(forbidden_schema());
-    }
+    let (subject, version) = readable.ok_or_else(forbidden_schema)?;
     Ok(Reply::json(&View::new(exchange, subject, guid, &version.schema)?))
 }
 

@@ -1,12 +1,18 @@
 //! From the head of an HTTP request to a [`Call`]: the route, its parameters, and the media type of the response. The
 //! request's body is read later, as a [`Body`].
 
+use std::borrow::Cow;
+
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use crate::response::{Code, Failure, MEDIA_TYPES, Response, excerpt};
 use crate::routes::{Kind, ROUTES, Route};
+
+/// The number of names and values in a body, of which 1,000 references need 7,000. As a tree, small values take up to a
+/// hundred times the memory of their text.
+const PARTS_MAX: usize = 65_536;
 
 /// The head of an HTTP request.
 #[derive(Clone, Copy, Debug, Default)]
@@ -52,8 +58,9 @@ pub fn route(request: &Request<'_>) -> Result<Call, Response> {
         None
     };
     let route = find_route(request.method, &segments)?;
-    let media_type =
-        negotiate(request.accept).ok_or_else(|| Response::error(Code::NotAcceptable, "HTTP 406 Not Acceptable"))?;
+    // Health checks send any Accept header, and read only the status.
+    let media_type = negotiate(request.accept).or((route.kind == Kind::Public).then_some(MEDIA_TYPES[0]));
+    let media_type = media_type.ok_or_else(|| Response::error(Code::NotAcceptable, "HTTP 406 Not Acceptable"))?;
     if route.body.is_some() && !request.content_type.is_none_or(is_readable) {
         return Err(Response::error(Code::UnsupportedMediaType, "HTTP 415 Unsupported Media Type"));
     }
@@ -141,15 +148,20 @@ impl Body {
     pub(crate) fn parse(bytes: &[u8]) -> Result<Body, Failure> {
         let utf16 = |units: &[u8], unit: fn([u8; 2]) -> u16| {
             let units: Vec<u16> = units.as_chunks::<2>().0.iter().map(|pair| unit(*pair)).collect();
-            serde_json::from_str(&String::from_utf16_lossy(&units))
+            Cow::Owned(String::from_utf16_lossy(&units).into_bytes())
         };
-        let value = match bytes {
-            [] => Ok(Value::Null),
+        let text: Cow<'_, [u8]> = match bytes {
+            [] => Cow::Borrowed(b"null".as_slice()),
             [0xFF, 0xFE, units @ ..] => utf16(units, u16::from_le_bytes),
             [0xFE, 0xFF, units @ ..] => utf16(units, u16::from_be_bytes),
-            [0xEF, 0xBB, 0xBF, text @ ..] | text => serde_json::from_slice(text),
+            [0xEF, 0xBB, 0xBF, text @ ..] | text => Cow::Borrowed(text),
         };
-        match value {
+        if PARTS_MAX < count_parts(&text) {
+            return Err(Code::BadRequest.because(format!(
+                "The request body exceeds the limit of {PARTS_MAX} JSON names and values; send less metadata or fewer rules"
+            )));
+        }
+        match serde_json::from_slice(&text) {
             Ok(Value::Object(fields)) => Ok(Body(fields)),
             Ok(other) => {
                 let found = excerpt(&other.to_string());
@@ -177,6 +189,20 @@ impl Body {
         }
         Ok(())
     }
+}
+
+/// Counts the names and values in JSON text, by the signs that follow them.
+fn count_parts(text: &[u8]) -> usize {
+    let (mut count, mut is_in_string, mut bytes) = (0, false, text.iter());
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_in_string = !is_in_string,
+            b'\\' => _ = bytes.next(),
+            b',' | b':' | b']' | b'}' if !is_in_string => count += 1,
+            _ => {}
+        }
+    }
+    count
 }
 
 /// Returns the context that a path names. Its leading dot and the colons around it are optional.

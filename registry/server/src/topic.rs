@@ -54,6 +54,16 @@ async fn create(admin: &mut Admin, topic: &TopicConfig, brokers: usize) -> Resul
     config.extend(topic.overrides.clone());
     let name = topic.name.clone();
     let new = NewTopic { name, partitions: Some(1), replication_factor: Some(replication_factor), config };
+    if replication_factor < topic.replication_factor {
+        // The other brokers may still be starting, and the topic would keep its few replicas for good.
+        let usual = admin.check_new_topic(&NewTopic { replication_factor: None, ..new.clone() }).await;
+        if usual.is_err_and(|error| error.code() == Some(ErrorCode::InvalidReplicationFactor)) {
+            return Err(Obstacle::Temporary(format!(
+                "kafkastore.topic: waiting for more brokers to create the topic, because their default.replication.factor \
+                 exceeds the {brokers} that are running; start them, or lower kafkastore.topic.replication.factor"
+            )));
+        }
+    }
     admin.create_topic(&new).await.map_err(|error| refused("create", topic, &error))?;
     tracing::info!(topic = topic.name, "created the topic for the schemas");
     if replication_factor < topic.replication_factor {

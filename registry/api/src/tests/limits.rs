@@ -80,6 +80,15 @@ fn deeply_nested_bodies_and_schemas_are_refused() {
 }
 
 #[test]
+fn a_body_has_a_bounded_number_of_values_outside_its_strings() {
+    let many = json!(vec![json!({"": 0}); 30_000]);
+    let body = json!({"schema": "\"int\"", "unknown": many});
+    assert_error(&register(&mut Bench::default(), &body), 400, "limit of 65536 JSON names and values");
+    let schema = json!({"type": "int", "x": many}).to_string();
+    assert_eq!(register(&mut Bench::default(), &json!({"schema": schema})).status, 200);
+}
+
+#[test]
 fn media_types_are_negotiated() {
     const V1: &str = "application/vnd.schemaregistry.v1+json";
     let cases = [
@@ -100,6 +109,20 @@ fn media_types_are_negotiated() {
     let response = Bench::default().exchange(&Request { method: "PUT", path: "/mode", ..Request::default() }, &utf16);
     assert_eq!(body_of(&response), json!({"mode": "READONLY"}));
     assert_eq!(Bench::default().send("PATCH", "/config", "").allow.unwrap(), "GET, PUT, DELETE");
+}
+
+#[test]
+fn a_guid_in_one_context_does_not_hide_that_in_another() {
+    let mut bench = Bench::default();
+    let [_, guid] = ["a", "b"].map(|name| {
+        bench.send("POST", &format!("/subjects/:.{name}:types/versions"), &json!({"schema": fixed(1)}).to_string());
+        let body = json!({"schema": r#"["T1"]"#, "references": [reference(1)]}).to_string();
+        body_of(&bench.send("POST", &format!("/subjects/:.{name}:{name}-value/versions"), &body))["guid"].clone()
+    });
+    for (topic, status) in [("a", 200), ("b", 200), ("c", 403)] {
+        bench.acls = Some([(topic.to_owned(), crate::Access::Read)].into());
+        assert_eq!(bench.send("GET", &format!("/schemas/guids/{}", guid.as_str().unwrap()), "").status, status);
+    }
 }
 
 #[test]

@@ -69,6 +69,14 @@ async fn a_topic_that_would_lose_schemas_is_refused() {
 }
 
 #[tokio::test]
+async fn the_topic_is_not_created_while_most_brokers_are_missing() {
+    let (rig, [url]) = (Rig::start("default.replication.factor=3"), urls("http"));
+    let registry = rig.spawn(&url, "");
+    eventually(async || registry.probe("/ready"), |text| text.contains("waiting for more brokers")).await;
+    rig.registry("kafkastore.topic.replication.factor=1").await;
+}
+
+#[tokio::test]
 async fn ten_thousand_idle_connections_need_little_memory() {
     const CONNECTIONS: u64 = 10_000;
     ottla_http::program::raise_file_limit();
