@@ -169,6 +169,7 @@ impl Candidate {
             parser.parse(subject, &version.schema, Validation::Stored).is_ok_and(|parsed| {
                 let is_inlined = version.schema.references != ours.references;
                 parsed.canonical() == ours.text
+                    || parsed.is_sorted_copy(&version.schema.text, &ours.text, &exchange.settings.limits)
                     || (is_inlined && parsed.render(Output::Resolved).is_ok_and(|text| text == ours.text))
             })
         })
