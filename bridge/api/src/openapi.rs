@@ -7,7 +7,7 @@ use crate::shape::{self, Shape};
 use crate::{EVENT_STREAM, V2_JSON};
 
 /// The meaning of each status.
-const MEANINGS: [(u16, &str); 15] = [
+const MEANINGS: [(u16, &str); 16] = [
     (101, "A WebSocket is open."),
     (200, "Success."),
     (201, "The topic was created."),
@@ -21,6 +21,7 @@ const MEANINGS: [(u16, &str); 15] = [
     (409, "The request conflicts with the current state."),
     (413, "The body is too large."),
     (422, "The request matches its schema but cannot be carried out."),
+    (431, "The request line and the headers are too large."),
     (500, "Kafka has refused or failed. With bridge.http.precise.errors, known causes have statuses of their own."),
     (503, "The function is disabled, the bridge is overloaded, or the brokers cannot be reached."),
 ];

@@ -69,7 +69,7 @@ pub struct Target {
 }
 
 /// The statuses with which any request may fail.
-pub const COMMON_FAILURES: [u16; 8] = [400, 401, 403, 404, 408, 413, 500, 503];
+pub const COMMON_FAILURES: [u16; 9] = [400, 401, 403, 404, 408, 413, 431, 500, 503];
 
 const V2: &[&str] = &[V2_JSON];
 const FORMATS: &[&str] = &[BINARY, JSON, TEXT];

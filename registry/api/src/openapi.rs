@@ -68,11 +68,12 @@ fn render_responses(route: &Route) -> Value {
         ("401", is_private, "The login has failed."),
         ("403", is_private, "The caller lacks a permission."),
         ("404", is_private, "The subject, version, schema or setting does not exist."),
-        ("406", true, "The header Accept allows no JSON."),
+        ("406", is_private, "The header Accept allows no JSON."),
         ("409", route.response == "Registered", "The schema is incompatible with an earlier version."),
         ("413", has_body, "The body is too large."),
         ("415", has_body, "The body is not declared as JSON."),
         ("422", is_private, "A value is invalid, exceeds a limit, or is not allowed in the current state."),
+        ("431", true, "The request line and the headers are too large."),
         ("500", is_private, "Kafka or the leader cannot be reached. Try again."),
         ("503", true, "The server is overloaded or not ready. Try again."),
     ];

@@ -8,6 +8,7 @@ use crate::rig::Rig;
 #[ignore = "run it with `cargo xtask long schemathesis`"]
 fn schemathesis_finds_nothing() {
     let rig = Rig::start("");
-    let bridge = rig.bridge("");
+    // By default, the bridge answers 500 wherever Strimzi's does, for example to an invalid topic name.
+    let bridge = rig.bridge("bridge.http.precise.errors=true");
     println!("result: bridge: {}", schemathesis::run(&format!("http://127.0.0.1:{}", bridge.port), &[]).unwrap());
 }
