@@ -5,6 +5,7 @@
 //! reproduces the failure.
 
 mod hostile;
+mod http;
 mod supply_chain;
 
 use std::fmt::Write as _;
@@ -105,6 +106,24 @@ enum Run {
     Scanners,
     /// Logins and permissions against a real Keycloak, which is fetched from Maven.
     Keycloak,
+    /// Serializers of five languages exchange records through the schema registry while their schemas evolve.
+    Serializers,
+    /// The registry tests of AxonOps and Karapace from their checkouts, and Strimzi's bridge beside ours.
+    PublicSuites(http::Suites),
+    /// schemathesis against the OpenAPI documents of the registry and the bridge.
+    Schemathesis {
+        /// The number of random requests for each operation.
+        #[arg(long, default_value_t = 200)]
+        examples: u32,
+        /// Their seed. By default, one that no earlier run has used.
+        #[arg(long)]
+        seed: Option<u64>,
+    },
+    /// A registry joins a running Karapace, takes over from it, and is removed again.
+    Takeover {
+        /// A program that takes the brokers' address and a port, and runs Karapace's registry there on 127.0.0.1.
+        karapace: PathBuf,
+    },
     /// Check all dependencies against deny.toml with cargo-deny, which is installed if it is missing.
     Dependencies {
         /// Also check security advisories. This downloads their database.
@@ -113,6 +132,8 @@ enum Run {
     },
     /// Build the release binaries here and in a clone with another cargo home, and compare them.
     Reproducible,
+    /// Package the client library and the crates that it needs as for publishing, and build it from those packages.
+    Package,
 }
 
 /// The version that `upgrade` starts from: the first that ran three brokers on Kubernetes.
@@ -159,8 +180,13 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             hostile::attack("scanners", "scanners")?
         }
         Run::Keycloak => keycloak()?,
+        Run::Serializers => http::serializers()?,
+        Run::PublicSuites(suites) => http::public_suites(suites)?,
+        Run::Schemathesis { examples, seed } => http::schemathesis(*examples, *seed)?,
+        Run::Takeover { karapace } => http::takeover(karapace)?,
         Run::Dependencies { advisories } => supply_chain::dependencies(*advisories)?,
         Run::Reproducible => supply_chain::reproducible()?,
+        Run::Package => supply_chain::package()?,
     };
     note(&finding, &commit)?;
     match finding.failure {

@@ -65,7 +65,7 @@ fn ignored_test(name: &str) -> Command {
 }
 
 /// Runs a test, and returns its results and its failure, if any.
-fn results(command: &mut Command, name: &str) -> Result<(Vec<String>, Option<String>)> {
+pub(super) fn results(command: &mut Command, name: &str) -> Result<(Vec<String>, Option<String>)> {
     let (lines, failure) =
         listen(command, name, name, |line| line.contains(RESULT) && !line.starts_with("test result"))?;
     ensure!(!lines.is_empty() || failure.is_some(), "{command:?} ran no test");

@@ -3,6 +3,7 @@
 
 // In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
+#![allow(clippy::print_stdout, reason = "long runs record the results")]
 
 mod failures;
 mod karapace;
