@@ -108,14 +108,6 @@ impl Schema {
         print::print(self, Style::Resolved, limits)
     }
 
-    pub(crate) fn record_names(&self) -> Vec<String> {
-        let branches = match &self.types[self.root].kind {
-            Kind::Union(branches) => branches,
-            _ => std::slice::from_ref(&self.root),
-        };
-        branches.iter().filter_map(|id| self.types[*id].name()).map(|name| name.0.clone()).collect()
-    }
-
     pub(crate) fn field_names(&self) -> Vec<String> {
         match &self.types[self.root].kind {
             Kind::Record { fields, .. } => fields.keys().cloned().collect(),

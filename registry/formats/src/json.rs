@@ -59,10 +59,6 @@ impl Schema {
         self.document.sorted().to_string()
     }
 
-    pub(crate) fn record_names(&self) -> Vec<String> {
-        self.document.get("title").and_then(Value::as_str).map(str::to_owned).into_iter().collect()
-    }
-
     pub(crate) fn field_names(&self) -> Vec<String> {
         let properties = self.document.get("properties").and_then(Value::as_object);
         properties.into_iter().flat_map(|properties| properties.keys().cloned()).collect()

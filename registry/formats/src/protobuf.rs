@@ -97,23 +97,6 @@ impl Schema {
         Ok(text)
     }
 
-    /// Returns the full names of the messages in the order of the text, as far as they fit into the limit.
-    pub(crate) fn record_names(&self, limits: &Limits) -> Vec<String> {
-        let (mut names, mut bytes) = (Vec::new(), 0);
-        let mut levels = vec![(self.file.package.clone(), self.file.declarations.messages.iter())];
-        while let Some((scope, messages)) = levels.last_mut().filter(|_| bytes < limits.total_bytes_max) {
-            let Some(message) = messages.find(|message| message.map_entry().is_none()) else {
-                levels.pop();
-                continue;
-            };
-            let name = scope.as_ref().map_or_else(|| message.name.clone(), |scope| format!("{scope}.{}", message.name));
-            bytes += name.len();
-            names.push(name.clone());
-            levels.push((Some(name), message.declarations.messages.iter()));
-        }
-        names
-    }
-
     pub(crate) fn field_names(&self) -> Vec<String> {
         let fields = self.file.declarations.messages.iter().flat_map(Message::all_fields);
         fields.map(|(field, _)| field.name.clone()).collect()

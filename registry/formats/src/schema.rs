@@ -186,16 +186,6 @@ impl Schema {
         }
     }
 
-    /// Returns the full names that the record name strategies can give a record of this schema, the default first: an
-    /// Avro type's name or those of a union's branches, a JSON Schema's title, or a Protobuf file's messages.
-    pub fn record_names(&self) -> Vec<String> {
-        match &self.parsed {
-            Parsed::Avro(schema) => schema.record_names(),
-            Parsed::Json(schema) => schema.record_names(),
-            Parsed::Protobuf(schema) => schema.record_names(&self.limits),
-        }
-    }
-
     /// Returns the names of the top-level fields, to which `confluent:reserved` applies.
     pub fn field_names(&self) -> Vec<String> {
         match &self.parsed {

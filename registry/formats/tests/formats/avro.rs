@@ -137,5 +137,4 @@ fn a_referenced_type_is_named_in_the_canonical_text_and_defined_in_the_resolved_
     assert_eq!(schema.render(Output::Resolved).unwrap(), expand(&text.replacen(r#""a.F""#, &fixed(1), 1)));
     assert_eq!(reasons(&parse(text, &[&fixed(2)]), &schema), "FIXED_SIZE_MISMATCH /fields/0/type/size");
     assert_eq!(schema.field_names(), ["f", "g"]);
-    assert_eq!(parse(r#"["null","a.F",R()]"#, &[&fixed(1)]).record_names(), ["a.F", "R"]);
 }

@@ -151,7 +151,6 @@ fn a_long_prefix_is_not_multiplied_without_bound() {
     let schema = parse(Protobuf, &format!("package {prefix}; {messages}"), &[]);
     assert_eq!(reasons(&schema, &schema), "");
     assert_eq!([limit(schema.normalized()), limit(schema.render(Output::Serialized))], [Some(Limit::Steps); 2]);
-    assert!(schema.record_names().concat().len() < 2 * Limits::default().total_bytes_max);
 
     let ranges = joined(5000, ",", |index| (index + 1).to_string());
     let schema = parse(Protobuf, &format!("message M {{ extensions {ranges} [(a) = {prefix}]; }}"), &[]);

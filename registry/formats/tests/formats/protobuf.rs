@@ -237,7 +237,6 @@ fn a_file_has_its_canonical_and_normalized_forms() {
     let schema = parse(ORDER, &[]);
     assert_eq!(schema.canonical(), CANONICAL.replace('~', ""));
     assert_eq!(schema.normalized().unwrap(), NORMALIZED.replace('~', ""));
-    assert_eq!(schema.record_names(), ["shop.Order", "shop.Order.Line", "shop.Order.Line.Part"]);
     assert_eq!(schema.field_names(), ["lines", "total", "state", "card", "token"]);
 }
 
@@ -263,7 +262,6 @@ fn a_descriptor_from_protoc_is_stored_as_text() {
     let schema = parse(COMPILED, &[]);
     assert!(schema.canonical().contains("  repeated .p.M.ByNameEntry by_name = 1;\n"), "{}", schema.canonical());
     assert_eq!(schema.normalized(), parse(COMPILED_SOURCE, &[]).normalized());
-    assert_eq!(schema.record_names(), ["p.M"]);
 }
 
 #[test]

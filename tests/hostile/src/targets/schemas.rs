@@ -15,7 +15,7 @@ fn check(input: &[u8]) -> bool {
         let parse = |text: &str, validation| Schema::parse(format, text, &dependencies, validation, &limits);
         let reads = |reader: &Schema, writer: &Schema| reader.reads(writer, Policy::Strict, &mut Budget::new(&limits));
         let Ok(new) = parse(&texts[0], Validation::Stored) else { continue };
-        let _ = (new.record_names(), new.field_names());
+        let _ = new.field_names();
         let forms = [Output::Resolved, Output::Serialized, Output::IgnoreExtensions].map(|output| new.render(output));
         let normalized = new.normalized();
         if let Some(Ok(old)) = texts.get(1).map(|text| parse(text, Validation::Stored)) {

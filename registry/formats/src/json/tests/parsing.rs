@@ -9,7 +9,7 @@ fn canonical_text_keeps_the_order_of_keys_and_normalizing_sorts_them() {
     assert_eq!(schema.canonical(), r#"{"title":"Café","properties":{"b":{"maximum":1.50},"a":{"enum":[2,1]}}}"#);
     let normalized = r#"{"properties":{"a":{"enum":[2,1]},"b":{"maximum":1.50}},"title":"Café"}"#;
     assert_eq!(schema.normalized().unwrap(), normalized);
-    assert_eq!([schema.record_names(), schema.field_names()], [&["Café"][..], &["b", "a"]]);
+    assert_eq!(schema.field_names(), ["b", "a"]);
 }
 
 #[test]
