@@ -112,8 +112,8 @@ impl BatchReader {
 
 #[cfg(test)]
 mod tests {
-    use ottla_records::control::ControlRecordType;
     use super::*;
+    use ottla_records::control::ControlRecordType;
     use ottla_records::control::control_batch;
     use ottla_records::{BatchBuilder, BatchOptions};
     use ottla_vocabulary::{ProducerEpoch, Timestamp};

@@ -29,8 +29,8 @@ use tokio::time::MissedTickBehavior;
 
 pub(crate) use explain::{explain, is_departure};
 pub(crate) use listener::{ActiveTls, Tls};
-pub use ottla_keystores::distinguished_name;
 pub(crate) use node_ids::node_ids;
+pub use ottla_keystores::distinguished_name;
 pub(crate) use services::for_service;
 
 /// Interval between checks for changed stores. Kubernetes itself takes up to a minute to update a mounted Secret.
