@@ -8,7 +8,7 @@ use hyper::{Method, Request};
 use ottla_crds::SchemaResource;
 use ottla_http::{Origin, Peers};
 use ottla_http_plan::RegistryApi;
-use ottla_http_plan::schema::{Call, Pass, REFUSED, REGISTRY_NOT_READY};
+use ottla_http_plan::schema::{Call, OUT_OF_TURN, Pass, REFUSED, REGISTRY_NOT_READY};
 use ottla_plan::World;
 use ottla_plan::status::condition;
 use ottla_vocabulary::Timestamp;
@@ -42,13 +42,16 @@ pub async fn reconcile(
     for _ in 0..ROUNDS_MAX {
         for &index in &open {
             statuses[index] = match Pass::start(resources[index], &resources[..index], world, now()) {
-                Ok(pass) => drive(pass, &mut registry, now).await,
+                Ok(mut pass) => {
+                    pass.follow(&resources[..index], &statuses);
+                    drive(pass, &mut registry, now).await
+                }
                 Err(status) => status,
             };
         }
         // A reference of a refused Schema may have been registered after it.
         let has_progressed = open.iter().any(|&index| condition(&statuses[index], "Ready").is_some());
-        open.retain(|&index| has_reason(&statuses[index], REFUSED));
+        open.retain(|&index| [REFUSED, OUT_OF_TURN].iter().any(|reason| has_reason(&statuses[index], reason)));
         if open.is_empty() || !has_progressed {
             break;
         }

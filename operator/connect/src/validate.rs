@@ -29,6 +29,7 @@ use ottla_plan::model::Probes;
 use ottla_plan::platform::Platform;
 use ottla_plan::validate::{self as shared, rack, template};
 
+pub use conflict::{Address, precedes};
 pub use connector::connector;
 pub use runtime::RUNTIME;
 

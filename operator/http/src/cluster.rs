@@ -9,6 +9,7 @@ use ottla_plan::finding::{Findings, Reason};
 use ottla_plan::model::Metadata;
 use ottla_plan::question::Inquiry;
 use ottla_plan::status::condition;
+use ottla_plan::validate::manages_acls;
 use ottla_plan::{Object, ObjectKind, is_up_to_date, names, parts};
 use serde_json::{Value, json};
 
@@ -148,7 +149,7 @@ fn trust(all: &mut Properties, prefix: &str, listener: &ClientListener) {
 fn render_user(servers: &Servers, wanted: &Attachment, kafka: &Kafka, authentication: &str) -> Object {
     let Attachment { topic, group, .. } = wanted;
     let mut spec = json!({"authentication": {"type": authentication}});
-    if kafka.spec["kafka"]["authorization"]["type"] == "simple" {
+    if manages_acls(&kafka.spec["kafka"]["authorization"]) {
         let acl = |kind: &str, name: &str, operations: &[&str]| json!({"resource": {"type": kind, "name": name}, "operations": operations});
         let acls = [
             acl("topic", topic, &["Create", "Describe", "DescribeConfigs", "Read", "Write"]),

@@ -106,6 +106,9 @@ pub(crate) fn properties_file(servers: &Servers, shared: &Properties, [api, mana
         ]
     } else {
         let host = if api.ip().is_unspecified() { format!("${{strimzienv:{POD_IP}}}") } else { api.ip().to_string() };
+        // Unlike the bridge, the registry takes 0.0.0.0 literally. Without a host it also accepts IPv6.
+        let [api, management] = [api, management]
+            .map(|one| if one.ip().is_unspecified() { format!(":{}", one.port()) } else { one.to_string() });
         [
             ("listeners", format!("{}://{api}", servers.scheme())),
             ("management.listener", format!("http://{management}")),

@@ -5,7 +5,7 @@
 //! Reading order:
 //!
 //! - [`plan`] is the pipeline on one page.
-//! - `validate` builds the `model` from a KafkaBridge or a SchemaRegistry.
+//! - `validate` builds the `model` from a KafkaBridge or a SchemaRegistry, and `conflict` compares registries.
 //! - `cluster` connects a registry to the Kafka that its label names.
 //! - `configuration` builds the files that a server reads, `render` the objects, and `status` the report.
 //! - [`schema`] decides the calls that register one Schema.
@@ -15,6 +15,7 @@ pub mod schema;
 
 mod cluster;
 mod configuration;
+mod conflict;
 mod model;
 mod render;
 mod status;

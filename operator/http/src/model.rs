@@ -39,6 +39,8 @@ pub(crate) struct Role {
     pub(crate) connection: Connection,
     /// The cluster from which `connection` has yet to be completed.
     pub(crate) attachment: Option<Attachment>,
+    /// The topic and the group of a registry.
+    pub(crate) storage: Option<(String, String)>,
     /// The port of the API.
     pub(crate) port: u16,
     pub(crate) https: Option<Https>,

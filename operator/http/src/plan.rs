@@ -3,6 +3,7 @@
 //!
 //! On Kubernetes a Deployment replaces outdated pods. On a machine the plan restarts them one at a time.
 
+use ottla_connect_plan::names::WORKER_GROUP;
 use ottla_connect_plan::references::{self, References};
 use ottla_connect_plan::trouble::{self, Trouble};
 use ottla_connect_plan::validate::WORKERS;
@@ -20,7 +21,7 @@ use serde_json::{Value, json};
 use crate::configuration::{self, CERTIFICATE_FILE, TOKEN_FILE};
 use crate::model::Servers;
 use crate::status::{self, Report};
-use crate::{cluster, render, validate};
+use crate::{cluster, conflict, render, validate};
 
 /// The interval between plans while something is awaited that no watch reports: a Kafka, a KafkaUser, a Secret or a
 /// condition of the Deployment.
@@ -31,6 +32,8 @@ const POLL_MS: i64 = 3000;
 pub struct Inputs<'a> {
     /// The resource.
     pub resource: &'a ServerResource,
+    /// The SchemaRegistries of all namespaces. They may include the resource itself, and bridges.
+    pub others: &'a [&'a ServerResource],
     /// The Kafka that [`crate::kafka_of`] names, if it exists.
     pub kafka: Option<&'a Kafka>,
     /// The observed objects of the resource's namespace, and the answers to questions.
@@ -104,6 +107,9 @@ fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> ServersPlan {
         return ServersPlan { plan: Plan { status, ..Plan::default() }, ..ServersPlan::default() };
     }
     let (mut servers, mut findings) = validate::servers(resource, &world.platform, inputs.settings);
+    if servers.is_some() {
+        conflict::check(resource, inputs.others, &mut findings);
+    }
     let decided = servers.as_mut().map(|servers| decide(inputs, servers, inquiry, &mut findings));
     // After a refusal, the running servers are left as they are.
     let (mut planned, obstacle) = decided.filter(|_| findings.refusals.is_empty()).unwrap_or_default();
@@ -144,11 +150,15 @@ fn decide(
     let configuration = configuration::build(servers, token.as_deref(), &world.platform, &mut references, findings);
     references.report(findings);
     let template = render::pod_template(servers, &configuration, settings);
-    objects.extend(render::objects(servers, &configuration, &template, settings));
+    let must_stop = has_other_storage(servers, &template, world);
+    let started = if must_stop { 0 } else { servers.replicas };
+    objects.extend(render::objects(servers, &configuration, &template, started, settings));
     inspect::check(&servers.workload(), &objects, None, inquiry, findings);
 
     let difference::Changes { mut actions, mut waits } = difference::changes(&objects, world);
-    if world.platform.machine().is_some() {
+    if must_stop {
+        waits.push(Wait::WorkersStopped("the topic or the group has changed".to_owned()));
+    } else if world.platform.machine().is_some() {
         let (restart, awaited) = roll::decide_restart(&servers.workload(), &template, actions.is_empty(), world);
         actions.extend(restart);
         waits.extend(awaited);
@@ -159,15 +169,25 @@ fn decide(
     if actions.is_empty() && waits.is_empty() {
         actions = prune(servers, &objects, inquiry);
     }
-    let is_served =
-        !servers.is_bridge() && roll::pods(servers.names(), world).into_iter().any(|(_, pod)| roll::is_up(pod));
+    let is_up = roll::pods(servers.names(), world).into_iter().any(|(_, pod)| roll::is_up(pod));
+    let is_served = is_up && !must_stop && !servers.is_bridge();
     let certificate = configuration.credentials.get(CERTIFICATE_FILE).cloned();
     let planned = ServersPlan {
-        processes: render::processes(servers, &configuration, &template, &world.platform),
+        processes: render::processes(servers, &configuration, &template, started, &world.platform),
         api: is_served.then(|| RegistryApi { url: status::url(servers, world), token, certificate }),
         plan: Plan { objects, actions, waits, ..Plan::default() },
     };
     (planned, status::trouble_of_pods(servers, &template, world, inputs.now))
+}
+
+/// Returns whether servers with another topic or group still exist. They must end before new ones start: see
+/// [`conflict`]. Besides, one Service would answer from two topics.
+fn has_other_storage(servers: &Servers, template: &Value, world: &World) -> bool {
+    let deployment = world.named(ObjectKind::Deployment, &servers.names().component());
+    let pods = roll::pods(servers.names(), world).into_iter().map(|(_, pod)| pod).filter(|pod| !status::has_ended(pod));
+    // The old template counts too, because Kubernetes may create a pod from it at any time.
+    let mut old = pods.chain(deployment.map(|deployment| &deployment["spec"]["template"]));
+    old.any(|pod| world::annotation(pod, WORKER_GROUP) != world::annotation(template, WORKER_GROUP))
 }
 
 /// Returns the operator's token, if the servers are a registry with a login. It is generated once.

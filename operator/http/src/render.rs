@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::apps::v1::{Deployment, DeploymentSpec, DeploymentStrategy, RollingUpdateDeployment};
-use k8s_openapi::api::core::v1::{Container, Service, ServicePort, ServiceSpec};
+use k8s_openapi::api::core::v1::{
+    Container, Lifecycle, LifecycleHandler, Service, ServicePort, ServiceSpec, SleepAction,
+};
 use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicyPeer, NetworkPolicySpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use ottla_connect_plan::credentials::LOCAL_DIRECTORY;
@@ -24,6 +26,9 @@ use crate::configuration::{self, Configuration, POD_IP, PROPERTIES_FILE};
 use crate::model::{MANAGEMENT_PORT_NAME, Servers, management_port};
 
 const HEALTH: Health = Health { port: MANAGEMENT_PORT_NAME, liveness: "/healthy", readiness: "/ready" };
+/// How long a deleted pod goes on accepting connections, because Services and proxies learn of its end only afterwards.
+/// With the 25 s that a bridge may need to stop, it fits the default grace period.
+const DRAIN_SECONDS: i64 = 3;
 
 /// Renders the pod template, with the fingerprints by which outdated pods are recognized.
 pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, settings: &Settings) -> Value {
@@ -38,6 +43,7 @@ pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, set
         command: Some(vec![format!("/ottla-{}", program(servers)), "--config-file".to_owned(), file]),
         env: Some(variables).filter(|variables| !variables.is_empty()),
         ports: Some(ports(servers).map(|(name, port)| parts::container_port(name, port)).into()),
+        lifecycle: drain(servers),
         ..base
     };
     let spec = json!(workload.pod_spec(container, Extras::default(), settings));
@@ -49,14 +55,17 @@ pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, set
         (shared::CONFIGURATION_HASH, &configuration.fingerprint),
         (shared::REVISION, &revision),
     ]));
+    let storage = servers.role.storage.iter();
+    annotations.extend(storage.map(|(topic, group)| (names::WORKER_GROUP.to_owned(), format!("{group} {topic}"))));
     json!({"metadata": {"labels": labels, "annotations": annotations}, "spec": spec})
 }
 
-/// Renders all objects, in the order in which they are applied.
+/// Renders all objects, in the order in which they are applied. The Deployment gets `started` replicas.
 pub(crate) fn objects(
     servers: &Servers,
     configuration: &Configuration,
     template: &Value,
+    started: i32,
     settings: &Settings,
 ) -> Vec<Object> {
     let workload = servers.workload();
@@ -65,7 +74,7 @@ pub(crate) fn objects(
     objects.extend(servers.is_bridge().then(|| peers_service(servers)));
     objects.extend(servers.role.callers.clone().map(|callers| policy(servers, callers, settings)));
     objects.extend(settings.disruption_budgets.then(|| workload.disruption_budget()));
-    objects.push(deployment(servers, template));
+    objects.push(deployment(servers, template, started));
     objects.iter_mut().for_each(parts::mark);
     objects
 }
@@ -76,11 +85,12 @@ pub(crate) fn missing_ports(servers: &Servers, machine: &Machine) -> BTreeSet<So
     (0..servers.replicas).flat_map(of_server).filter(|socket| !machine.ports.contains_key(socket)).collect()
 }
 
-/// Returns the servers as local processes, or `None` on Kubernetes.
+/// Returns the first `started` servers as local processes, or `None` on Kubernetes.
 pub(crate) fn processes(
     servers: &Servers,
     configuration: &Configuration,
     template: &Value,
+    started: i32,
     platform: &Platform,
 ) -> Option<Vec<WantedWorker>> {
     let machine = platform.machine()?;
@@ -121,7 +131,15 @@ pub(crate) fn processes(
             document,
         }
     };
-    Some((0..servers.replicas).map(process).collect())
+    Some((0..started).map(process).collect())
+}
+
+/// Returns the hook that delays the signal to stop. It takes at most a tenth of the user's grace period.
+fn drain(servers: &Servers) -> Option<Lifecycle> {
+    let grace = servers.templates.pod_spec.spec.termination_grace_period_seconds;
+    let seconds = grace.map_or(DRAIN_SECONDS, |grace| DRAIN_SECONDS.min(grace / 10));
+    let hook = LifecycleHandler { sleep: Some(SleepAction { seconds }), ..LifecycleHandler::default() };
+    (0 < seconds).then(|| Lifecycle { pre_stop: Some(hook), ..Lifecycle::default() })
 }
 
 /// Returns the subcommand of `ottla` that runs a server. In the image, the program has it as a suffix.
@@ -191,14 +209,14 @@ fn policy(servers: &Servers, mut callers: Vec<NetworkPolicyPeer>, settings: &Set
     Object::new(ObjectKind::NetworkPolicy, &NetworkPolicy { metadata, spec: Some(spec) })
 }
 
-fn deployment(servers: &Servers, template: &Value) -> Object {
+fn deployment(servers: &Servers, template: &Value, started: i32) -> Object {
     // An old server stops only once a new one is ready, so a bad change takes nothing down.
     let rolling =
         RollingUpdateDeployment { max_surge: Some(IntOrString::Int(1)), max_unavailable: Some(IntOrString::Int(0)) };
     let (kind, rolling_update) =
         if servers.templates.recreates { ("Recreate", None) } else { ("RollingUpdate", Some(rolling)) };
     let spec = DeploymentSpec {
-        replicas: Some(servers.replicas),
+        replicas: Some(started),
         selector: parts::selector(servers.names().selector()),
         strategy: Some(DeploymentStrategy { type_: Some(kind.to_owned()), rolling_update }),
         ..DeploymentSpec::default()

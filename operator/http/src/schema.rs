@@ -21,6 +21,8 @@ use serde_json::{Value, json};
 pub const REGISTRY_NOT_READY: &str = "RegistryNotReady";
 /// The reason of a Schema that the registry has refused for anything but its compatibility, such as a missing reference.
 pub const REFUSED: &str = "SchemaRefused";
+/// The reason of a Schema that waits for an older one of its subject.
+pub const OUT_OF_TURN: &str = "OlderSchemaPending";
 
 /// The most characters of a refusal that a condition repeats. The registry quotes whole schemas.
 const MESSAGE_LENGTH_MAX: usize = 2000;
@@ -54,6 +56,8 @@ pub struct Pass<'a> {
     wanted_level: Option<String>,
     /// The level that the subject has from this resource.
     level: Value,
+    /// An older Schema of the subject that has never been registered.
+    awaited: Option<String>,
     has_registered: bool,
     warnings: Vec<Finding>,
 }
@@ -139,9 +143,19 @@ impl<'a> Pass<'a> {
             resource,
             wanted_level,
             level,
+            awaited: None,
             has_registered: false,
             warnings: findings.warnings,
         })
+    }
+
+    /// Makes the Schema wait for the older ones of its subject, given with their current statuses. Versions are numbered in
+    /// the order of their registration, which cannot be corrected afterwards.
+    pub fn follow(&mut self, earlier: &[&SchemaResource], statuses: &[Value]) {
+        let subject = self.subject.as_str();
+        let mut all = earlier.iter().zip(statuses);
+        let pending = all.find(|(other, status)| subject_of(other) == subject && status["subject"] != subject);
+        self.awaited = pending.map(|(other, _)| other.name().to_owned());
     }
 
     /// Takes the reply to [`Pass::call`]. Returns the status once the pass is over, and otherwise sets the next call.
@@ -163,7 +177,13 @@ impl<'a> Pass<'a> {
                 Call::LookUp
             }
             (Call::LookUp, Some(found)) => return Some(self.registered(&found, now)),
-            (Call::LookUp, None) => Call::Register,
+            (Call::LookUp, None) => match &self.awaited {
+                None => Call::Register,
+                Some(older) => {
+                    let why = format!("the older Schema {older} of this subject comes first; correct it, or delete it");
+                    return Some(self.status(unready(false, OUT_OF_TURN, &why), now));
+                }
+            },
             // Older registries answer with the id alone.
             (Call::Register, _) => {
                 self.has_registered = true;
@@ -190,6 +210,10 @@ impl<'a> Pass<'a> {
             RestError::Refused { status: 400 | 413 | 422, message } => (REFUSED, message),
             _ => {
                 let why = format!("SchemaRegistry {} cannot be asked: {error}", registry_of(self.resource));
+                // The registry lacks this text. The generation does not show that a ConfigMap has changed.
+                if self.call == Call::Register || self.has_registered {
+                    return self.status(unready(false, REGISTRY_NOT_READY, &why), now);
+                }
                 return unserved(self.resource, &why, now);
             }
         };

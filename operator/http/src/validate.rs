@@ -4,7 +4,8 @@
 mod bridge;
 mod registry;
 
-use ottla_connect_plan::model::Authentication;
+use ottla_connect_plan::client;
+use ottla_connect_plan::model::{Authentication, Connection, Properties};
 use ottla_connect_plan::validate::{WORKERS, check_name, connection, process, replicas, templates, unread};
 use ottla_crds::{Kind, ServerResource};
 use ottla_plan::Settings;
@@ -15,9 +16,13 @@ use ottla_plan::platform::Platform;
 use ottla_plan::validate::unread::report_with;
 use ottla_plan::validate::{self as shared, template};
 
+pub(crate) use self::registry::storage;
 use crate::model::{Https, Servers, management_port};
 
 const NO_PODS: &str = "the servers are processes of this machine, not pods";
+
+/// The SASL mechanisms of the servers' Kafka client.
+const MECHANISMS: [&str; 3] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
 
 /// Parts of the names of images with Strimzi's bridge, including mirrored ones and Red Hat's.
 const JAVA_IMAGES: [&str; 4] = ["strimzi/", "/kafka-bridge", "amq-streams", "amq7/"];
@@ -59,11 +64,7 @@ pub(crate) fn servers(
         Kind::KafkaBridge => bridge::read(resource.name(), &spec, findings),
         _ => registry::read(resource, &spec, platform, settings, findings),
     };
-    if matches!(role.connection.authentication, Some(Authentication::OAuth(_))) {
-        let message = "spec.authentication.type: the servers cannot get tokens from an OAuth provider yet (got oauth); use tls, \
-                       scram-sha-512, scram-sha-256 or plain";
-        findings.refuse_as(WORKERS, Reason::NotSupported, message.to_owned());
-    }
+    check_mechanism(&role.connection, findings);
     let servers = Servers {
         kind,
         name: resource.name().to_owned(),
@@ -84,10 +85,49 @@ pub(crate) fn servers(
     }
     let mut reasons = [unread::REASONS, &REASONS].concat();
     if !has_pods {
+        if servers.templates.pod_spec.spec.volumes.is_some() {
+            let message = format!(
+                "spec.template.pod.volumes has no effect: {NO_PODS}; read a Secret with ${{strimzisecrets:SECRET:KEY}}"
+            );
+            findings.warn(WORKERS, Reason::UnsupportedFields, message);
+        }
         reasons.extend(unread::OF_PODS.into_iter().chain(["spec.http.networkPolicyPeers"]).map(|path| (path, NO_PODS)));
     }
     report_with(&document, &reasons, &INAPPLICABLE, WORKERS, findings);
     (Some(servers), all)
+}
+
+/// Refuses an authentication that the servers' Kafka client does not have.
+fn check_mechanism(connection: &Connection, findings: &mut Findings) {
+    let is_unknown = |name: &&String| {
+        !name.contains("${") && !MECHANISMS.iter().any(|known| known.eq_ignore_ascii_case(name.trim()))
+    };
+    let message = match &connection.authentication {
+        Some(Authentication::OAuth(_)) => {
+            "spec.authentication.type: the servers cannot get tokens from an OAuth provider \
+                                           yet (got oauth); use tls, scram-sha-512, scram-sha-256 or plain"
+                .to_owned()
+        }
+        Some(Authentication::Custom { uses_sasl: true, config }) => {
+            let Some(name) = config.get("sasl.mechanism").filter(is_unknown) else { return };
+            format!("spec.authentication.config: sasl.mechanism must be one of {} (got {name})", MECHANISMS.join(", "))
+        }
+        _ => return,
+    };
+    findings.refuse_as(WORKERS, Reason::NotSupported, message);
+}
+
+/// Refuses a login that no broker could check. `key` is the setting that turns it on.
+fn check_login(key: &str, all: &Properties, connection: &Connection, findings: &mut Findings) {
+    let own = client::properties(connection, None);
+    let protocol = all.get(&format!("{key}.kafka.security.protocol")).unwrap_or(&own["security.protocol"]);
+    if !protocol.contains("${") && !protocol.trim().to_ascii_uppercase().starts_with("SASL") {
+        let message = format!(
+            "spec: the brokers check the logins of callers, which needs a listener with SASL (got {protocol}); use such a \
+             listener, or set {key}.kafka.bootstrap.servers and {key}.kafka.security.protocol in spec.config"
+        );
+        findings.refuse_as(WORKERS, Reason::InvalidResource, message);
+    }
 }
 
 fn image(place: &Place<'_>, findings: &mut Findings) -> Option<String> {

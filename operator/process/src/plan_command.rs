@@ -95,12 +95,14 @@ impl Documents {
             printed.text.extend(workers.iter().flat_map(|workers| &workers.connectors).map(configuration));
             plans.push(printed);
         }
+        let others = &Vec::from_iter(&self.servers);
         for resource in &self.servers {
             let is_named =
                 |kafka: &&Kafka| kafka.namespace() == resource.namespace() && Some(kafka.name()) == kafka_of(resource);
             let (kafka, password) = (self.kafkas.iter().find(is_named), ottla_pki::random_password);
             let plan = |world: &World| {
-                plan_servers(&ottla_http_plan::Inputs { resource, kafka, world, settings, now: now(), password }).plan
+                let inputs = ottla_http_plan::Inputs { resource, others, kafka, world, settings, now: now(), password };
+                plan_servers(&inputs).plan
             };
             let printed = self.plan(resource.into(), &plan)?;
             // A registry that waits for its Kafka has no objects yet.

@@ -60,10 +60,12 @@ pub(crate) async fn run(
     let servers = Servers { context, caches, resources, queue: RefCell::default(), apis: RefCell::default() };
     let (mut stop, mut passes) = (std::pin::pin!(stop), FuturesUnordered::new());
     loop {
-        while let Some(item) = servers.start_next() {
+        // Which of two conflicting registries may run is known only once all have been listed.
+        let has_started = servers.resources().has_started();
+        while has_started && let Some(item) = servers.start_next() {
             passes.push(servers.pass(item));
         }
-        let next = servers.queue.borrow().next();
+        let next = servers.queue.borrow().next().filter(|_| has_started);
         tokio::select! {
             () = &mut stop => break,
             Some((source, news)) = news.next() => {
@@ -170,9 +172,14 @@ impl Servers<'_> {
             Some(name) => kafkas.get_opt(name).await.attempt(|| format!("read Kafka {name}"))?,
             None => None,
         };
+        let registries: Vec<ServerResource> = match resource.kind {
+            kind @ Kind::SchemaRegistry => self.resources().of_kind(kind).map(|(_, one)| one.workers(kind)).collect(),
+            _ => Vec::new(),
+        };
+        let others = &Vec::from_iter(&registries);
         for _ in 0..ROUNDS_MAX {
             let (kafka, settings) = (kafka.as_ref(), &context.settings.plan);
-            let plan = plan_servers(&Inputs { resource, kafka, world, settings, now: now(), password });
+            let plan = plan_servers(&Inputs { resource, others, kafka, world, settings, now: now(), password });
             if plan.plan.questions.is_empty() {
                 return Ok(plan);
             }

@@ -267,6 +267,7 @@ impl Pod {
     fn relocate(&self, original: &str) -> String {
         let mut moved = original.replace("0.0.0.0:", &format!("{}:", self.address));
         moved = moved.replace("=http://:", &format!("=http://{}:", self.address));
+        moved = moved.replace("=https://:", &format!("=https://{}:", self.address));
         moved = moved.replace("http.host=0.0.0.0", &format!("http.host={}", self.address));
         for prefix in ["/etc/ottla", "/var/lib/kafka", "/opt/kafka"] {
             moved = moved.replace(prefix, &self.path(prefix).to_string_lossy());

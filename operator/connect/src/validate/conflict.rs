@@ -11,7 +11,7 @@ use ottla_crds::WorkerResource;
 use ottla_plan::document::Document;
 use ottla_plan::finding::{Findings, Reason};
 
-use self::address::Address;
+pub use self::address::Address;
 use self::flow::Flow;
 use super::{Role, WORKERS};
 
@@ -52,7 +52,8 @@ pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerRes
     }
 }
 
-fn precedes(other: &WorkerResource, resource: &WorkerResource) -> bool {
+/// Returns whether `other` is another resource, and wins a conflict with `resource`.
+pub fn precedes(other: &WorkerResource, resource: &WorkerResource) -> bool {
     let is_same =
         (other.kind, other.namespace(), other.name()) == (resource.kind, resource.namespace(), resource.name());
     !is_same && precedence(other) < precedence(resource)

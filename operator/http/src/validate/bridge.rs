@@ -13,6 +13,8 @@ use crate::model::Role;
 const PORT: u16 = 8080;
 /// The setting that makes callers log in.
 const LOGIN: &str = "bridge.http.authentication";
+/// What may follow [`LOGIN`] in a key, besides the properties of a Kafka client under `.kafka.`.
+const OF_LOGIN: [&str; 3] = ["", ".allow.plaintext", ".principal.mapping.rules"];
 /// The sections for Kafka's clients, each with the prefix of its settings.
 const CLIENTS: [(&str, &str); 3] =
     [("consumer", "kafka.consumer."), ("producer", "kafka.producer."), ("adminClient", "kafka.admin.")];
@@ -49,15 +51,36 @@ pub(super) fn read(name: &str, spec: &Place<'_>, findings: &mut Findings) -> Rol
     let metrics = add_metrics(&mut all, spec, findings);
 
     let https = super::https(&http, findings);
-    let has_login = all.get(LOGIN).is_some_and(|methods| methods.trim() != "none");
+    let has_login = read_login(&all, &spec.field("config"), findings);
     let consent = format!("{LOGIN}.allow.plaintext");
     if has_login && https.is_none() && all.get(&consent).is_none_or(|value| value != "true") {
         super::refuse_plaintext(&http, &format!("{consent}: true in spec.config"), findings);
     }
     let connection = connection::read(spec, findings);
+    if has_login {
+        super::check_login(LOGIN, &all, &connection, findings);
+    }
     check(&all, findings);
     let port = super::port(Kind::KafkaBridge, &http, PORT, findings);
     Role { connection, port, https, has_login, properties: all, metrics, ..Role::default() }
+}
+
+/// Returns whether callers must log in. A mistyped key is refused, because ignoring it would leave the bridge open.
+fn read_login(all: &Properties, config: &Place<'_>, findings: &mut Findings) -> bool {
+    let is_unknown = |rest: &str| !OF_LOGIN.contains(&rest) && !rest.starts_with(".kafka.");
+    for key in all.keys().filter(|key| key.strip_prefix(LOGIN).is_some_and(is_unknown)) {
+        let rule =
+            format!("is not a setting of the bridge; to make callers log in, set {LOGIN} to basic, bearer or mtls");
+        findings.refuse(WORKERS, &config.path().field(key), rule);
+    }
+    let methods = all.get(LOGIN).map_or_else(|| "none".to_owned(), |methods| methods.trim().to_ascii_lowercase());
+    let has_trust =
+        ["location", "certificates"].iter().any(|key| all.contains_key(&format!("http.ssl.truststore.{key}")));
+    if methods.split(',').any(|method| method.trim() == "mtls") && !has_trust {
+        let rule = "has mtls, which needs the CAs of callers; set ssl.truststore.certificates in spec.http.tls.config";
+        findings.refuse(WORKERS, &config.path().field(LOGIN), rule);
+    }
+    methods != "none"
 }
 
 /// Adds a map of the user's settings under a prefix. Those without effect are dropped with a warning.
@@ -87,10 +110,14 @@ fn add(
 fn add_switches(all: &mut Properties, spec: &Place<'_>) {
     let mut set = |key: &str, value: Option<String>| all.extend(value.map(|value| (key.to_owned(), value)));
     let cors = spec.field("http").field("cors");
-    set("http.cors.enabled", Some(cors.is_present().to_string()));
+    let mut is_enabled = true;
     for list in ["allowedOrigins", "allowedMethods"] {
-        set(&format!("http.cors.{list}"), cors.field(list).take().and_then(ottla_plan::document::setting_text));
+        let text = cors.field(list).take().and_then(ottla_plan::document::setting_text);
+        // The bridge would take an empty list for its default, which allows everything.
+        is_enabled &= text.as_ref().is_some_and(|text| !text.trim().is_empty());
+        set(&format!("http.cors.{list}"), text);
     }
+    set("http.cors.enabled", Some(is_enabled.to_string()));
     for half in ["consumer", "producer"] {
         set(&format!("http.{half}.enabled"), spec.field(half).field("enabled").flag().map(|flag| flag.to_string()));
     }

@@ -4,7 +4,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use ottla_connect_plan::model::{Connection, Properties};
 use ottla_connect_plan::validate::{WORKERS, connection, settings};
 use ottla_crds::{Kind, ServerResource};
-use ottla_plan::document::Place;
+use ottla_plan::document::{Place, setting_text};
 use ottla_plan::finding::{Findings, Reason};
 use ottla_plan::platform::Platform;
 use ottla_plan::validate::read_peer;
@@ -17,6 +17,19 @@ use crate::model::{Attachment, Https, Role};
 const PORT: u16 = 8081;
 const TOPIC: &str = "_schemas";
 const GROUP: &str = "schema-registry";
+
+/// The setting that makes callers log in.
+const LOGIN: &str = "authentication.method";
+/// Confluent's keys that keep callers out. Dropping one with a warning would leave the registry open.
+const OF_ACCESS: [&str; 7] = [
+    LOGIN,
+    "resource.extension.class",
+    "resource.extension.classes",
+    "rest.servlet.initializor.classes",
+    "schema.registry.resource.extension.class",
+    "ssl.client.auth",
+    "ssl.client.authentication",
+];
 
 /// The keys that `spec.config` may have. One that ends in a dot is a prefix.
 const OF_USERS: &[&str] = &[
@@ -77,20 +90,27 @@ pub(super) fn read(
     let http = spec.field("http").enter();
     let mut https = super::https(&http, findings);
     let login = add_login(&mut all, &http, https.as_mut(), findings);
+    if login.is_none() {
+        refuse_access_control(&spec.field("config"), findings);
+    }
 
     let attachment = kafka_of(resource).map(|kafka| Attachment {
         kafka: kafka.to_owned(),
         listener: spec.field("listener").text().map(str::to_owned),
         authentication: spec.field("authentication").field("type").text().map(str::to_owned),
         login: login.map(str::to_owned),
-        topic,
-        group,
+        topic: topic.clone(),
+        group: group.clone(),
     });
     let connection = if attachment.is_some() {
         let authentication = connection::authentication(&spec.field("authentication"), findings);
         Connection { authentication, ..Connection::default() }
     } else if spec.field("bootstrapServers").is_present() {
-        connection::read(spec, findings)
+        let connection = connection::read(spec, findings);
+        if login.is_some() {
+            super::check_login(LOGIN, &all, &connection, findings);
+        }
+        connection
     } else {
         let message = format!(
             "the label {} must name a Kafka resource in this namespace; add it, or set spec.bootstrapServers",
@@ -104,6 +124,7 @@ pub(super) fn read(
     Role {
         connection,
         attachment,
+        storage: Some((topic, group)),
         port,
         https,
         has_login: login.is_some(),
@@ -124,9 +145,21 @@ fn forbidden(key: &str) -> Option<&'static str> {
     Some(remedy.map_or("the registry has no such setting, or the operator sets it", |(_, why)| why))
 }
 
+/// Refuses the keys of [`OF_ACCESS`], unless they are off.
+fn refuse_access_control(config: &Place<'_>, findings: &mut Findings) {
+    let is_on = |text: String| !["", "none", "false"].contains(&text.trim().to_ascii_lowercase().as_str());
+    for place in OF_ACCESS.map(|key| config.field(key)) {
+        if place.peek().and_then(setting_text).is_some_and(is_on) {
+            let rule =
+                "has no effect, so the registry would admit everybody; set spec.http.authentication, or remove it";
+            findings.refuse(WORKERS, place.path(), rule);
+        }
+    }
+}
+
 /// Reads the topic and the group. All servers of one topic must share a group, and those of different topics must not,
 /// so the default group is derived from the topic.
-fn storage(spec: &Place<'_>, findings: &mut Findings) -> (String, String) {
+pub(crate) fn storage(spec: &Place<'_>, findings: &mut Findings) -> (String, String) {
     let (topic_place, group_place) = (spec.field("topic"), spec.field("groupId"));
     let topic = topic_place.text().unwrap_or(TOPIC);
     if TopicName::new(topic).is_err() {
@@ -156,7 +189,7 @@ fn add_login<'a>(
 ) -> Option<&'a str> {
     let section = http.field("authentication");
     let method = section.field("type").text()?;
-    all.insert("authentication.method".to_owned(), method.to_owned());
+    all.insert(LOGIN.to_owned(), method.to_owned());
     let allows_plaintext = section.field("allowPlaintext").flag() == Some(true);
     if method == "mtls" {
         let place = http.field("tls").field("trustedCertificates");

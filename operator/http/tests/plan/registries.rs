@@ -142,3 +142,65 @@ fn the_operators_token_is_generated_once_and_is_only_in_the_secret() {
     assert_eq!(namespace.plan(&registry).api, planned.api);
     assert!(!format!("{planned:?}{}", planned.plan).contains(&token));
 }
+
+#[test]
+fn the_user_has_acls_under_every_authorizer_that_reads_them() {
+    let (mut namespace, mut registry) = (with_kafka(&["tls"], true, true), resource(Kind::SchemaRegistry, json!({})));
+    let authorization = json!({"type": "keycloak", "delegateToKafkaAcls": true});
+    namespace.kafka.as_mut().unwrap().spec["kafka"]["authorization"] = authorization;
+    start(&mut namespace, &mut registry);
+    assert!(namespace.get(ObjectKind::KafkaUser, "my-registry")["spec"]["authorization"]["acls"].is_array());
+}
+
+#[test]
+fn registries_of_one_cluster_share_both_topic_and_group_or_neither() {
+    let afar = |brokers: &str| json!({"bootstrapServers": brokers, "groupId": "g"});
+    for (spec, harm) in [
+        (json!({"groupId": "g"}), Some("the same id")),
+        (afar("c-kafka-bootstrap.streams.svc:9093"), Some("the same id")),
+        (json!({"topic": "t", "groupId": "schema-registry"}), Some("its own topic")),
+        (json!({}), None),
+        (json!({"topic": "t"}), None),
+        (json!({"groupId": "g", "replicas": 0}), None),
+        (afar("d-kafka-bootstrap:9092"), None),
+    ] {
+        let (mut namespace, mut other) = (with_kafka(&["none"], false, false), resource(Kind::SchemaRegistry, spec));
+        (other.metadata.name, other.status) = (Some("running".to_owned()), json!({"observedGeneration": 1}));
+        namespace.other = Some(other);
+        let mut registry = resource(Kind::SchemaRegistry, json!({}));
+        assert_eq!(namespace.reconcile(&mut registry).plan.actions.is_empty(), harm.is_some());
+        let state = if harm.is_some() { "NotReady ResourceConflict" } else { "NotReady Creating" };
+        assert_state(&registry.status, state, harm.unwrap_or_default());
+    }
+}
+
+#[test]
+fn servers_of_another_group_end_before_new_ones_start() {
+    let (mut namespace, mut registry) =
+        (with_kafka(&["none"], false, false), resource(Kind::SchemaRegistry, json!({})));
+    let properties = start(&mut namespace, &mut registry);
+    assert!(properties.contains("listeners=http://:8081"), "pods may have only IPv6 addresses:\n{properties}");
+    namespace.start_pod("first", ready());
+    registry.spec["groupId"] = json!("other");
+    let mut replicas = |namespace: &mut Namespace| {
+        assert_eq!(namespace.reconcile(&mut registry).api, None);
+        namespace.get(ObjectKind::Deployment, "my-registry")["spec"]["replicas"].clone()
+    };
+    assert_eq!([replicas(&mut namespace), replicas(&mut namespace)], [0, 0]);
+    namespace.world.remove(&ObjectKind::Pod.named("first"));
+    assert_eq!(replicas(&mut namespace), 1);
+}
+
+#[test]
+fn access_control_that_would_not_work_is_refused() {
+    let basic = json!({"authentication": {"type": "basic", "allowPlaintext": true}});
+    for (spec, part) in [
+        (json!({"config": {"authentication.method": "BASIC"}}), "would admit everybody"),
+        (json!({"config": {"ssl.client.auth": true}}), "would admit everybody"),
+        (json!({"bootstrapServers": "kafka:9092", "http": basic}), "a listener with SASL (got PLAINTEXT)"),
+    ] {
+        let mut registry = resource(Kind::SchemaRegistry, spec);
+        assert_eq!(with_kafka(&["none"], false, false).reconcile(&mut registry).plan.actions, []);
+        assert_state(&registry.status, "NotReady InvalidResourceException", part);
+    }
+}

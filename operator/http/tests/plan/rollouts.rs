@@ -101,6 +101,7 @@ fn the_status_says_why_a_new_pod_is_down() {
 #[test]
 fn a_refused_or_paused_resource_changes_nothing() {
     let oauth = json!({"type": "oauth", "accessToken": {"secretName": "my-user", "key": "password"}});
+    let custom = json!({"type": "custom", "sasl": true, "config": {"sasl.mechanism": "OAUTHBEARER"}});
     for (fields, reason, part) in [
         (json!({"http": {"port": 8081}}), "InvalidResourceException", "spec.http.port must not be 8081"),
         (json!({"producer": {"config": {"acks": 7}}}), "InvalidResourceException", "kafka.producer.acks"),
@@ -115,6 +116,13 @@ fn a_refused_or_paused_resource_changes_nothing() {
             "Secret absent",
         ),
         (json!({"authentication": oauth}), "NotSupported", "spec.authentication.type"),
+        (json!({"authentication": custom}), "NotSupported", "(got OAUTHBEARER)"),
+        (
+            json!({"config": {"bridge.http.authentication.type": "basic"}}),
+            "InvalidResourceException",
+            "is not a setting",
+        ),
+        (json!({"config": {"bridge.http.authentication": "mtls"}}), "InvalidResourceException", "the CAs of callers"),
     ] {
         let (mut namespace, mut bridge) = running();
         bridge.spec.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
@@ -144,7 +152,9 @@ fn on_a_machine_servers_know_their_peers_and_restart_one_at_a_time() {
     namespace.world.platform =
         Platform::Machine(Machine { host: LOOPBACK, folder: "/state".to_owned(), ports: BTreeMap::new() });
     bridge.spec["replicas"] = json!(2);
+    bridge.spec["template"] = json!({"pod": {"volumes": [{"name": "v", "secret": {"secretName": "server"}}]}});
     let processes = namespace.reconcile(&mut bridge).processes.unwrap();
+    assert!(bridge.status.to_string().contains("spec.template.pod.volumes has no effect"), "{}", bridge.status);
     let file = String::from_utf8(processes[1].files["application.properties"].0.clone()).unwrap();
     for line in ["bridge.peers=127.0.0.1:20000,127.0.0.1:20002", "http.host=127.0.0.1", "http.port=20002"] {
         assert!(file.lines().any(|present| present == line), "{line}:\n{file}");
@@ -157,4 +167,26 @@ fn on_a_machine_servers_know_their_peers_and_restart_one_at_a_time() {
         matches!(&namespace.reconcile(&mut bridge).plan.actions[..], [Action::RestartPod { pod, .. }] if pod == "my-bridge-0")
     );
     assert_eq!(changed(&mut namespace, &mut bridge), []);
+}
+
+#[test]
+fn an_empty_list_of_origins_allows_none() {
+    let (mut namespace, mut bridge) = (Namespace::new(), bridge());
+    for (origins, is_enabled) in [(json!([]), false), (json!(["https://a.example"]), true)] {
+        bridge.spec["http"]["cors"] = json!({"allowedOrigins": origins, "allowedMethods": ["GET"]});
+        namespace.reconcile(&mut bridge);
+        let config = namespace.get(ObjectKind::ConfigMap, "my-bridge-config").to_string();
+        assert!(config.contains(&format!("http.cors.enabled={is_enabled}")), "{config}");
+    }
+}
+
+#[test]
+fn a_deleted_pod_accepts_connections_for_a_part_of_its_grace_period() {
+    let (mut namespace, mut bridge) = (Namespace::new(), bridge());
+    for (grace, seconds) in [(300, json!(3)), (10, json!(1)), (2, Value::Null)] {
+        bridge.spec["template"] = json!({"pod": {"terminationGracePeriodSeconds": grace}});
+        namespace.reconcile(&mut bridge);
+        let pod = &namespace.get(ObjectKind::Deployment, "my-bridge")["spec"]["template"]["spec"];
+        assert_eq!(pod["containers"][0]["lifecycle"]["preStop"]["sleep"]["seconds"], seconds);
+    }
 }

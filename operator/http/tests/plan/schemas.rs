@@ -96,3 +96,27 @@ fn the_text_comes_from_one_place_and_a_subject_has_one_level() {
         "spec.compatibility",
     );
 }
+
+#[test]
+fn a_schema_that_the_registry_is_known_to_lack_is_not_ready() {
+    let mut schema = schema(&json!({}));
+    run(&mut schema, &[found()]);
+    run(&mut schema, &[(Call::LookUp, json!(404)), (Call::Register, json!(500))]);
+    assert_state(&schema.status, "NotReady RegistryNotReady", "its words");
+}
+
+#[test]
+fn a_schema_does_not_overtake_an_older_one_of_its_subject() {
+    let newer = schema(&json!({}));
+    for (older, status, waits) in [
+        (schema(&json!({})), json!({}), true),
+        (schema(&json!({})), json!({"subject": "orders-value"}), false),
+        (schema(&json!({"subject": "other"})), json!({}), false),
+    ] {
+        let mut pass = Pass::start(&newer, &[&older], &Namespace::new().world, NOW).unwrap();
+        pass.follow(&[&older], &[status]);
+        let status = pass.on_reply(Err(RestError::Refused { status: 404, message: String::new() }), NOW);
+        assert_eq!((status.is_some(), pass.call == Call::Register), (waits, !waits));
+        status.iter().for_each(|status| assert_state(status, "NotReady OlderSchemaPending", "comes first"));
+    }
+}

@@ -78,7 +78,8 @@ impl Supervisor {
         };
         for _ in 0..ROUNDS_MAX {
             let (kafka, settings, password) = (kafka.as_ref(), &self.settings, ottla_pki::random_password);
-            let mut plan = plan_servers(&Inputs { resource, kafka, world: &world, settings, now: now(), password });
+            let (others, now) = (&Vec::from_iter(&self.manifests.servers), now());
+            let mut plan = plan_servers(&Inputs { resource, others, kafka, world: &world, settings, now, password });
             if plan.plan.questions.is_empty() {
                 return Ok(plan);
             }

@@ -50,7 +50,7 @@ pub(super) fn read(
 }
 
 /// Returns whether the ACLs of KafkaUsers are managed under this `spec.kafka.authorization`.
-pub(super) fn manages_acls(authorization: &Value) -> bool {
+pub fn manages_acls(authorization: &Value) -> bool {
     match authorization["type"].as_str() {
         Some("simple") => true,
         Some("keycloak") => authorization["delegateToKafkaAcls"] == true,

@@ -8,17 +8,17 @@ const SERVICES: [&str; 2] = ["-kafka-bootstrap", "-kafka-brokers"];
 
 /// The bootstrap addresses of a cluster, in a form that does not depend on the namespace of the client.
 #[derive(Clone, Debug)]
-pub(super) struct Address(BTreeSet<String>);
+pub struct Address(BTreeSet<String>);
 
 impl Address {
     /// Normalizes the addresses that a resource in `namespace` gives.
-    pub(super) fn new(bootstrap_servers: &str, namespace: &str) -> Address {
+    pub fn new(bootstrap_servers: &str, namespace: &str) -> Address {
         let known = bootstrap_servers.split(',').filter(|address| !address.contains("${"));
         Address(known.filter_map(|address| normalize(&address.trim().to_lowercase(), namespace)).collect())
     }
 
     /// Returns whether the two lists have an address in common.
-    pub(super) fn is_same_cluster(&self, other: &Address) -> bool {
+    pub fn is_same_cluster(&self, other: &Address) -> bool {
         !self.0.is_disjoint(&other.0)
     }
 }
