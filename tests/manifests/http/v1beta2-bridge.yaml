@@ -51,7 +51,7 @@ spec:
       configMapKeyRef: {name: bridge-metrics, key: metrics-config.yml}
   rack:
     topologyKey: topology.kubernetes.io/zone
-  clientRackInitImage: quay.io/strimzi/operator:0.45.0
+  clientRackInitImage: strimzi/operator:0.45.0
   template:
     deployment:
       metadata: {annotations: {owner: web}}
