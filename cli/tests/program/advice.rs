@@ -189,12 +189,21 @@ fn why_finds_what_limits_a_group_that_reads() {
 #[test]
 fn status_follows_a_cluster_from_health_to_the_loss_of_its_quorum() {
     let mut cluster = Cluster::start(Shape::Combined(3)).unwrap();
+    // A broker that is still fenced would lead nothing of the new topic, which is a skew.
+    for id in cluster.ids() {
+        let probe = || ottla_harness::http::get(cluster.metrics_address(id), "/readyz");
+        until("the node is ready", || Ok(probe()?.starts_with("HTTP/1.1 200").then_some(()))).unwrap();
+    }
     cluster.create("safe", 3, 3, 2).unwrap();
     let shell = Shell::new(&cluster.brokers()[&1]);
     until("all is checked", || {
         let report: Value = serde_json::from_str(&shell.run("ottla status --output json"))?;
         // This machine's disk may really be full.
-        Ok(report["findings"].as_array().unwrap().iter().all(|one| one["kind"] == "disk-full").then_some(()))
+        anyhow::ensure!(
+            report["findings"].as_array().unwrap().iter().all(|one| one["kind"] == "disk-full"),
+            "{report}"
+        );
+        Ok(Some(()))
     })
     .unwrap();
 

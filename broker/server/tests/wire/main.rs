@@ -382,6 +382,8 @@ async fn changing_a_log_level_takes_effect_at_once() {
         stream.write_all(b"\0\r\n\r\n").await.unwrap();
         let own = format!("peer={}\n", stream.local_addr().unwrap());
         let _ = stream.read_to_end(&mut Vec::new()).await;
+        // The server logs after it has closed the connection. It has one thread, so it is done before it answers this.
+        get(broker.http, "/healthz");
         own
     };
     let before = wrong().await;
