@@ -131,8 +131,11 @@ impl Cluster {
         assert_eq!(self.get("kafkarebalance", NAME)["metadata"]["finalizers"], json!(["strimzi.io/auto-rebalancing"]));
         self.kubectl(&format!("delete kafkarebalance {NAME} --timeout 120s"));
         await_proposal();
+        let uid = self.get("kafkarebalance", NAME)["metadata"]["uid"].to_string();
         self.kubectl(&format!("annotate kafkarebalance {NAME} strimzi.io/rebalance=approve"));
-        eventually("it has ended and is gone", || !exists() && self.on_volume(0, 0) + self.on_volume(0, 1) < 6);
+        // The partitions that have just moved rest, so some imbalance remains, and a new proposal takes the name at once.
+        let is_gone = || !self.kubectl("get kafkarebalances --output json").contains(&uid);
+        eventually("it has ended and is gone", || is_gone() && self.on_volume(0, 0) + self.on_volume(0, 1) < 6);
     }
 
     fn is_reported_as_skewed(&self) -> bool {
