@@ -183,15 +183,6 @@ impl<F: Files> Replicas<F> {
         configured.max(partition.is_throttled_move().then(|| self.moves.receiving.throttle.pause(now)).flatten())
     }
 
-    /// Returns the most that a fetch should get, if the throttle of moves applies to all its partitions.
-    fn move_step_bytes(&self, wanted: &BTreeMap<Key, (Arc<Partition<F>>, Wanted)>) -> u32 {
-        if !wanted.values().all(|(partition, _)| partition.is_throttled_move()) {
-            return u32::MAX;
-        }
-        let step = self.moves.receiving.throttle.step_bytes(self.disks.runtime().now().instant);
-        u32::try_from(step).unwrap_or(u32::MAX)
-    }
-
     /// Sends one fetch, and appends what arrives.
     async fn fetch_once(
         self: &Arc<Self>,
@@ -209,7 +200,7 @@ impl<F: Files> Replicas<F> {
             replica_state: ReplicaState { replica_id: self.view.identity.node_id.0, replica_epoch: epoch.0 },
             max_wait_ms: i32::try_from(wait_max.as_millis()).unwrap_or(i32::MAX),
             min_bytes: bytes(replication.fetch_bytes_min),
-            max_bytes: bytes(replication.fetch_response_bytes_max.min(self.move_step_bytes(wanted))),
+            max_bytes: bytes(replication.fetch_response_bytes_max),
             ..session.request(wanted, bytes(replication.fetch_bytes_max))
         };
         let answer = self.peers.send(from, &request, replication.socket_timeout).await?;

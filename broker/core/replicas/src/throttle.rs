@@ -11,10 +11,6 @@ use ottla_waiting::{Lock, ranks};
 /// Copying may be this far ahead of its rate. Otherwise timers and round trips would keep it below the rate.
 const BURST: Duration = Duration::from_millis(50);
 
-/// While copying keeps up with its rate, one step copies this much time's worth. Producers wait behind a step, so its size
-/// decides their tail latency.
-const STEP: Duration = Duration::from_millis(4);
-
 /// The throttles that Kafka's configuration keys control.
 #[derive(Debug, Default)]
 pub(crate) struct Throttles {
@@ -85,11 +81,9 @@ impl Throttle {
         self.bytes.load(Ordering::Relaxed)
     }
 
-    /// Returns the most that one step should copy. Steps grow only if they fall behind the rate, as with long round trips.
-    pub(crate) fn step_bytes(&self, now: Instant) -> u64 {
-        let Some(rate) = self.rate() else { return u64::MAX };
-        let unused = bytes_in(BURST, rate).saturating_sub(self.debt.with(|debt| debt.left(rate, now)));
-        unused.saturating_add(bytes_in(STEP, rate)).max(1)
+    /// Returns the most that one step should copy, so that a low rate does not alternate bursts and long pauses.
+    pub(crate) fn step_bytes(&self) -> u64 {
+        self.rate().map_or(u64::MAX, |rate| bytes_in(2 * BURST, rate))
     }
 
     /// Returns the bytes per second, unless they are unlimited.
@@ -134,20 +128,6 @@ mod tests {
         throttle.set_rate(0);
         throttle.on_copied(1, at(6000));
         assert!(throttle.pause(at(1 << 40)).is_some(), "a rate of 0 stops everything");
-    }
-
-    #[test]
-    fn steps_are_as_small_as_the_round_trip_allows() {
-        for (round_trip_ms, step_expected) in [(1, 5000), (30, 30_000)] {
-            let (throttle, mut now, mut step) = (Throttle::default(), Instant::default(), 0);
-            throttle.set_rate(1_000_000);
-            for _ in 0..100 {
-                step = throttle.step_bytes(now);
-                throttle.on_copied(step, now);
-                now = now + throttle.pause(now).unwrap_or_default().max(Duration::from_millis(round_trip_ms));
-            }
-            assert_eq!(step, step_expected);
-        }
     }
 
     #[test]
