@@ -44,7 +44,7 @@ pub struct Origin {
     pub host: String,
     /// Its port.
     pub port: u16,
-    /// Whether it uses TLS.
+    /// True for `https`.
     pub is_tls: bool,
 }
 

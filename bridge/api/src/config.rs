@@ -80,7 +80,7 @@ pub enum Metrics {
 /// The settings of producers, from `kafka.producer.*`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProducerConfig {
-    /// Whether all in-sync replicas acknowledge a record, or only the leader.
+    /// True for `acks=all`. Otherwise only the leader acknowledges a record.
     pub waits_for_all: bool,
     /// The name of the codec.
     pub compression: &'static str,

@@ -10,9 +10,9 @@ const EXCERPT_CHARS_MAX: usize = 60;
 pub struct Failure {
     /// The status that fits the cause.
     pub status: u16,
-    /// Whether Strimzi's bridge answers 500 instead, which programs written for it may expect.
+    /// True if Strimzi's bridge answers 500 in this case. Its clients may rely on that.
     pub is_500_in_strimzi: bool,
-    /// What went wrong, and what to do.
+    /// The error message, with its remedy.
     pub message: String,
     /// The violations of the body's schema.
     pub violations: Vec<String>,

@@ -48,7 +48,7 @@ struct Peer {
     bridge: Arc<Bridge>,
     consumer: Arc<Instance>,
     session: Arc<Session>,
-    /// Whether the last ping has its pong, which proves that the client has received everything before that ping.
+    /// True once the client has answered the last ping. It has then received everything that was sent earlier.
     has_answered: Arc<AtomicBool>,
 }
 

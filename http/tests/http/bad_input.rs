@@ -99,7 +99,7 @@ async fn slow_clients_give_up_their_memory_to_others() {
     tokio::time::timeout(PATIENCE, served).await.unwrap();
     assert_eq!(rig.next_event().await, "lost");
 
-    // Of these bodies, only two fit.
+    // The buffer has room for only two of the bodies.
     let rig = Rig::limited(Limits { buffered_bytes_max: 100_000, ..without_time_limits() });
     let mut writers = Vec::new();
     for _ in 0..10 {

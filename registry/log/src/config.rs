@@ -84,7 +84,7 @@ pub struct Config {
     /// Whether the field names in the property `confluent:reserved` are refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub validate_fields: Option<bool>,
-    /// Whether the names and defaults of new schemas are checked strictly.
+    /// Turns on strict checks of the names and defaults in new schemas.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub validate_new_schemas: Option<bool>,
     /// Whether a registry that runs rules checks their expressions. Stored for such registries in the same group.

@@ -1,4 +1,4 @@
-//! What holds after any sequence of requests.
+//! Property tests with random sequences of requests.
 
 use std::collections::BTreeMap;
 
