@@ -1,6 +1,8 @@
 //! Turns an access token into a user: verifies the token by its signature or by introspection, then checks its claims.
 
 mod claims;
+pub mod client;
+pub mod code_flow;
 pub mod jwt;
 mod keys;
 

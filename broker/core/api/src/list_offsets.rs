@@ -6,8 +6,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
-use ottla_replicas::partition::{Isolation, ListedOffset, OffsetSpec, Partition};
-use ottla_vocabulary::{LeaderEpoch, PartitionIndex, Timestamp};
+use ottla_replicas::partition::{Isolation, ListedOffset, OffsetSpec};
+use ottla_vocabulary::{Duration, LeaderEpoch, PartitionIndex, Timestamp};
+use ottla_waiting::{MaybeReady, before};
 use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_wire::{Budget, ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
 
@@ -21,6 +22,8 @@ use crate::work::{Job, PartitionWork, TopicWork};
 
 /// The first version whose responses include the leader epoch.
 const EPOCHS: i16 = 4;
+/// The least time that a disk gets. Kafka applies the timeout only to tiered storage, so clients may send a tiny one.
+const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
 /// The query for one partition: the client's current leader epoch, and the offset to look up.
 type Question = (LeaderEpoch, OffsetSpec);
@@ -67,8 +70,25 @@ pub(crate) fn handle<'a, F: Files>(
         });
     }
     let isolation = Isolation::of(request.isolation_level);
-    let look_up = move |partition: &Partition<F>, (known, spec)| partition.list_offset(isolation, known, spec);
-    apis.run_on_partitions(context, topics, look_up, answer)
+    // Versions before 10 have no timeout.
+    let timeout = u64::try_from(request.timeout_ms).ok().filter(|millis| 0 < *millis).map(Duration::from_millis);
+    let deadline = timeout.map(|timeout| context.now.instant + timeout.max(TIMEOUT_MIN));
+    let results = topics.into_iter().map(|topic| {
+        topic.map(|id, index, job: Job<Question>| {
+            let found = match job {
+                Ok((known, spec)) => apis.node.replicas.list_offset((id, index), isolation, known, spec),
+                Err(code) => MaybeReady::Now(Err(code)),
+            };
+            match (found, deadline) {
+                (MaybeReady::Later(found), Some(deadline)) => {
+                    let found = before(apis.node.runtime().sleep_until(deadline), found);
+                    MaybeReady::Later(Box::pin(async { found.await.unwrap_or(Err(ErrorCode::RequestTimedOut)) }))
+                }
+                (found, _) => found,
+            }
+        })
+    });
+    apis.answer_partitions(context, results.collect(), answer)
 }
 
 /// Interprets a requested timestamp. Negative values have special meanings, each from a certain version on; any other

@@ -53,6 +53,14 @@ pub enum Operation {
     TwoPhaseCommit,
 }
 
+impl Operation {
+    /// Returns the operation of a rule by its name, such as `DescribeConfigs`, in any case.
+    pub fn named(name: &str) -> Option<Operation> {
+        let of_rules = Operation::ALL.iter().filter(|one| ![Operation::Unknown, Operation::Any].contains(one));
+        of_rules.copied().find(|operation| format!("{operation:?}").eq_ignore_ascii_case(name))
+    }
+}
+
 impl Code for Operation {
     const ALL: &'static [Operation] = &[
         Operation::Unknown,

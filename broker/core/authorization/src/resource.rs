@@ -23,6 +23,19 @@ pub enum Resource<'a> {
 }
 
 impl<'a> Resource<'a> {
+    /// Returns the resource of a type with a name; `None` for the types that occur only in filters.
+    pub const fn new(kind: ResourceType, name: &'a str) -> Option<Resource<'a>> {
+        match kind {
+            ResourceType::Topic => Some(Resource::Topic(name)),
+            ResourceType::Group => Some(Resource::Group(name)),
+            ResourceType::Cluster => Some(Resource::Cluster),
+            ResourceType::TransactionalId => Some(Resource::TransactionalId(name)),
+            ResourceType::DelegationToken => Some(Resource::DelegationToken(name)),
+            ResourceType::User => Some(Resource::User(name)),
+            ResourceType::Unknown | ResourceType::Any => None,
+        }
+    }
+
     /// Returns the resource's type.
     pub const fn kind(self) -> ResourceType {
         match self {

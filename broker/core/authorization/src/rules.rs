@@ -58,6 +58,11 @@ impl Rules {
         self.by_id.iter().map(|(id, rule)| (*id, rule))
     }
 
+    /// Returns the rules that name exactly this principal, sorted by content.
+    pub fn of_principal<'r>(&'r self, principal: &str) -> impl Iterator<Item = &'r Rule> + use<'r> {
+        self.entries(principal).iter().map(|(rule, _)| rule.as_ref())
+    }
+
     /// Returns the rules that a filter selects, sorted by content.
     pub fn matching(&self, filter: &Filter) -> Vec<(Uuid, &Arc<Rule>)> {
         let mut found: Vec<(Uuid, &Arc<Rule>)> = match self.candidates(filter) {

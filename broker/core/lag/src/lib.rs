@@ -12,6 +12,7 @@ mod tracker;
 mod trend;
 
 pub use report::{GroupLag, PartitionLag, Report, Status, TopicLag};
+pub use timeline::Timeline;
 pub use tracker::{Answer, Lookup, Tracker};
 
 #[cfg(test)]

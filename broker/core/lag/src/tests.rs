@@ -297,6 +297,9 @@ fn groups_beyond_the_limit_are_counted_and_excluded_ones_are_not() {
     let report = bench.round();
     assert_eq!(report.groups.iter().map(|group| group.id.as_str()).collect::<Vec<_>>(), ["a", "c"]);
     assert_eq!(report.omitted_groups, 2);
+    bench.commit_on("d", 0, 0).members = 1;
+    let ids: Vec<_> = bench.round().groups.into_iter().map(|group| group.id).collect();
+    assert_eq!(ids, ["a", "d"].map(GroupId::new), "a group with members goes first");
     bench.groups.clear();
     bench.round();
     assert_eq!(bench.tracker.timeline_sizes().len(), 0);

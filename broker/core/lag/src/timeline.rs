@@ -22,13 +22,13 @@ struct Point {
 
 /// The history of a partition's end. Offsets rise strictly from point to point, and times never fall.
 #[derive(Debug, Default)]
-pub(crate) struct Timeline {
+pub struct Timeline {
     points: Vec<Point>,
 }
 
 impl Timeline {
     /// Records the current end. Points beyond it belong to records that were truncated.
-    pub(crate) fn on_end(&mut self, end: Offset, now: Timestamp) {
+    pub fn on_end(&mut self, end: Offset, now: Timestamp) {
         self.points.truncate(self.after(end));
         // The wall clock may have been set back.
         for point in &mut self.points {
@@ -39,12 +39,7 @@ impl Timeline {
 
     /// Returns the time to search for, and the offset whose age that narrows down. `slack` is the precision that needs
     /// no search.
-    pub(crate) fn next_search(
-        &self,
-        commits: &[Offset],
-        now: Timestamp,
-        slack: Duration,
-    ) -> Option<(Timestamp, Offset)> {
+    pub fn next_search(&self, commits: &[Offset], now: Timestamp, slack: Duration) -> Option<(Timestamp, Offset)> {
         let (oldest, first) = (*commits.first()?, self.points.first()?);
         if oldest < first.end {
             return Some((Timestamp(0), oldest));
@@ -65,7 +60,7 @@ impl Timeline {
     }
 
     /// Records the result of a search for `time`: the first record at or after it, if there is one.
-    pub(crate) fn on_found(&mut self, (time, commit): (Timestamp, Offset), found: Option<(Offset, Timestamp)>) {
+    pub fn on_found(&mut self, (time, commit): (Timestamp, Offset), found: Option<(Offset, Timestamp)>) {
         let place = self.after(commit);
         let Some(after) = self.points.get(place).copied() else { return };
         let found = found.filter(|(offset, _)| *offset < after.end);
@@ -88,7 +83,7 @@ impl Timeline {
     }
 
     /// Returns how long the record at an offset has waited: zero if there is none yet, and `None` if that is unknown.
-    pub(crate) fn age(&self, offset: Offset, now: Timestamp) -> Option<Duration> {
+    pub fn age(&self, offset: Offset, now: Timestamp) -> Option<Duration> {
         if self.points.last()?.end <= offset {
             return Some(Duration::ZERO);
         }
@@ -99,7 +94,7 @@ impl Timeline {
     }
 
     /// Drops the points that all groups have passed, and thins out the rest. `commits` must be sorted.
-    pub(crate) fn thin(&mut self, commits: &[Offset], now: Timestamp) {
+    pub fn thin(&mut self, commits: &[Offset], now: Timestamp) {
         let passed = commits.first().map_or(0, |oldest| self.after(*oldest).saturating_sub(1));
         self.points.drain(..passed);
         let age = |time: i64| now.0.saturating_sub(time).max(1) as f64;

@@ -82,7 +82,8 @@ impl Tracker {
     /// Begins a round with all groups that are coordinated here, each with its partition of `__consumer_offsets`.
     pub fn begin(&mut self, mut groups: Vec<(PartitionIndex, GroupProgress)>) {
         groups.retain(|(_, group)| self.config.groups.admits(group.id.as_str()));
-        groups.sort_by(|(_, one), (_, other)| one.id.cmp(&other.id));
+        // Abandoned groups must not take the room of those that are in use.
+        groups.sort_by(|(_, one), (_, other)| (one.members == 0, &one.id).cmp(&(other.members == 0, &other.id)));
         let (mut room, selected, mut admitted) = (self.config.offsets_max, groups.len(), BTreeMap::new());
         groups.retain_mut(|(_, group)| {
             group.topics.retain_mut(|topic| {
@@ -98,6 +99,7 @@ impl Tracker {
             room = left.unwrap_or(room);
             left.is_some()
         });
+        groups.sort_by(|(_, one), (_, other)| one.id.cmp(&other.id));
         for partition in self.partitions.values_mut() {
             (partition.commits, partition.is_current, partition.search) = (Vec::new(), false, None);
         }

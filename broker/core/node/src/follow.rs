@@ -15,20 +15,19 @@ use crate::reconfigure::{Dynamic, InForce, in_force};
 
 /// The delay before replay is retried after a disk error.
 const FOLLOW_AGAIN: Duration = Duration::from_secs(1);
+/// After this many errors in a row, the node reports that it has failed, because it serves outdated metadata.
+const ERRORS_MAX: u32 = 60;
 
 impl<F: Files> Broker<F> {
     /// Replays new metadata until the task is dropped.
     pub(crate) async fn follow(self: Arc<Self>) {
         // The replay position. Records of an open transaction are published later.
-        let mut end = Offset::ZERO;
+        let (mut end, mut errors) = (Offset::ZERO, 0);
         loop {
             self.controller.committed_beyond(end).await;
             let this = Arc::clone(&self);
             let followed = self.disks.later(METADATA_DISK, Work::Serve, move || this.catch_up()).await;
-            let failure = match &followed {
-                Err(error @ MetadataLogError::Damaged(..)) => Some(error.to_string()),
-                _ => None,
-            };
+            let failure = failure_after(followed.as_ref().err(), &mut errors);
             if self.life.read(|life| life.failure != failure) {
                 self.change(|life| life.failure = failure);
             }
@@ -128,5 +127,29 @@ impl<F: Files> Broker<F> {
                 tracing::error!("the dynamic configuration is inconsistent; keeping the previous one: {errors}");
             }
         }
+    }
+}
+
+/// Counts the errors in a row, and returns why the node has failed, if it has.
+fn failure_after(error: Option<&MetadataLogError>, errors: &mut u32) -> Option<String> {
+    *errors = if error.is_some() { errors.saturating_add(1) } else { 0 };
+    error
+        .filter(|error| matches!(error, MetadataLogError::Damaged(..)) || ERRORS_MAX <= *errors)
+        .map(ToString::to_string)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn damage_fails_a_node_at_once_and_other_errors_when_they_last() {
+        let (unreadable, mut errors) = (MetadataLogError::Unreadable("log".into()), 0);
+        for _ in 0..2 {
+            let first = (1..=100).find(|_| failure_after(Some(&unreadable), &mut errors).is_some());
+            assert_eq!(first, Some(ERRORS_MAX));
+            assert_eq!(failure_after(None, &mut errors), None);
+        }
+        assert!(failure_after(Some(&MetadataLogError::Damaged("log".into(), String::new())), &mut errors).is_some());
     }
 }

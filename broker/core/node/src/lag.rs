@@ -158,7 +158,8 @@ impl<F: Files> Broker<F> {
         let request = ListOffsetsRequest {
             // Apache's brokers would tell a replica the log end instead of the high watermark.
             replica_id: NodeId::NONE.0,
-            timeout_ms: WAIT_MAX.as_millis() as i32,
+            // A leader with a hanging disk must have time to send the answers of its other disks.
+            timeout_ms: WAIT_MAX.as_millis() as i32 * 3 / 4,
             topics: topics.collect(),
             ..ListOffsetsRequest::default()
         };

@@ -197,7 +197,7 @@ fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
 
 /// Applies retention to a log. Without `expires`, only the size limit applies.
 fn retain<F: Files>(partition: &Partition<F>, expires: bool, now: Now) {
-    let Some((retained, work)) = partition.with_log(|log| {
+    let Some((retained, work)) = partition.trim(|log| {
         let retained = log.retain(expires, now);
         log.rest();
         (retained, log.begin_removal(now))

@@ -90,6 +90,10 @@ pub(crate) struct PartitionStatus {
     pub(crate) role: Role,
     pub(crate) phase: Phase,
     pub(crate) log_start: Offset,
+    /// The epoch of the record at the log start.
+    pub(crate) start_epoch: Option<LeaderEpoch>,
+    /// A copy of [`LogState::found_end`].
+    found_end: Offset,
     /// The lowest log start offset of all in-sync replicas.
     pub(crate) start_in_sync: Offset,
     pub(crate) last_stable: Offset,
@@ -252,6 +256,8 @@ impl<F: Files> Partition<F> {
             role,
             phase: Phase::Opening,
             log_start: Offset::ZERO,
+            start_epoch: None,
+            found_end: Offset::ZERO,
             start_in_sync: Offset::ZERO,
             last_stable: Offset::ZERO,
             log_end: Offset::ZERO,
@@ -425,17 +431,17 @@ impl<F: Files> Partition<F> {
     /// A failed log may end with rejected records, which are not exposed. Neither are records that must be synced
     /// before they are acknowledged, so that nothing that was read can be lost.
     fn show(&self, state: &mut LogState<F>) -> (bool, Woken) {
-        let log = &mut state.log;
+        let (log, found_end) = (&mut state.log, state.found_end);
         let is_due = self.is_sync_due(log);
         let before = self.status();
         let mut accepted = log.log_end();
         if before.role.is_leader {
             let accepted_end = match log.failure() {
-                Some(_) => state.found_end,
+                Some(_) => found_end,
                 None if is_due => log.recovery_point(),
                 None => log.log_end(),
             };
-            accepted = accepted_end.max(state.found_end);
+            accepted = accepted_end.max(found_end);
             let in_sync_min = self.settings.load().in_sync_min;
             if let Some(committed) = self.followers.with(|followers| followers.committed(accepted, in_sync_min)) {
                 log.advance_high_watermark(committed);
@@ -446,6 +452,8 @@ impl<F: Files> Partition<F> {
         let take = |status: &mut PartitionStatus| {
             replicas = status.role.replicas;
             status.log_start = log.log_start();
+            status.start_epoch = log.epoch_of(log.log_start());
+            status.found_end = found_end;
             status.start_in_sync = start_in_sync;
             status.last_stable = log.last_stable_offset();
             status.log_end = log.log_end();

@@ -19,7 +19,7 @@ use ottla_metadata::Image;
 use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
 use ottla_records::Decompressor;
-use ottla_vocabulary::{Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
+use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
 use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Work, all, before, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::{Mutex, RwLock};
@@ -31,7 +31,7 @@ use crate::directory::{Directory, FoundDirectory, SILENCE_MAX};
 use crate::fetcher::Fetchers;
 use crate::moves::Moves;
 use crate::new_leaderships::NewLeaderships;
-use crate::partition::{Followers, Partition, Phase};
+use crate::partition::{Followers, Isolation, ListedOffset, OffsetSpec, Partition, Phase};
 use crate::refusal_log::RefusalLog;
 use crate::relocations::Relocations;
 use crate::schema_log::SchemaLog;
@@ -196,6 +196,20 @@ impl<F: Files> Replicas<F> {
         match self.get(topic, index) {
             Ok(partition) => partition.soon(&self.disks, act),
             Err(code) => MaybeReady::Now(Err(code)),
+        }
+    }
+
+    /// Looks up an offset for a client whose leader epoch is `known`. The start and the end of a log need no disk.
+    pub fn list_offset(
+        &self,
+        (topic, index): (TopicId, PartitionIndex),
+        isolation: Isolation,
+        known: LeaderEpoch,
+        spec: OffsetSpec,
+    ) -> MaybeReady<Result<ListedOffset, ErrorCode>> {
+        match self.get(topic, index).ok().and_then(|partition| partition.published_offset(isolation, known, spec)) {
+            Some(found) => MaybeReady::Now(Ok(found)),
+            None => self.with_partition(topic, index, move |partition| partition.list_offset(isolation, known, spec)),
         }
     }
 

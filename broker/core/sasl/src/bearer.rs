@@ -6,7 +6,13 @@ use crate::error::SaslError;
 
 /// Returns the client's only message.
 pub fn message(token: &Secret) -> Vec<u8> {
-    format!("n,,\x01auth=Bearer {}\x01\x01", token.reveal()).into_bytes()
+    message_with(token, &[])
+}
+
+/// Returns the client's only message, with extensions (KIP-342).
+pub fn message_with(token: &Secret, extensions: &[(String, String)]) -> Vec<u8> {
+    let extensions: Vec<String> = extensions.iter().map(|(name, value)| format!("{name}={value}\x01")).collect();
+    format!("n,,\x01auth=Bearer {}\x01{}\x01", token.reveal(), extensions.concat()).into_bytes()
 }
 
 /// The content of a client's message. Extensions (KIP-342) are skipped, as Kafka's own validator skips them.
@@ -49,6 +55,7 @@ mod tests {
     fn a_message_has_one_token_and_may_have_an_identity_and_extensions() {
         let token = Secret::new("a.b.c");
         assert_eq!(Bearer::read(&message(&token)), Ok(Bearer { identity: None, token: token.clone() }));
+        assert_eq!(message_with(&token, &[("a".into(), "1".into())]), b"n,,\x01auth=Bearer a.b.c\x01a=1\x01\x01");
         let full = Bearer::read(b"n,a=x=2Cy,\x01host=h\x01auth=bearer  a.b.c\x01trace=1\x01\x01");
         assert_eq!(full, Ok(Bearer { identity: Some("x,y".to_owned()), token }));
         for wrong in ["", "\x01", "n,,\x01\x01", "n,,\x01auth=Bearer a\x01auth=Bearer b\x01\x01"] {

@@ -69,6 +69,7 @@ pub enum Next {
 pub struct PendingLogin {
     login: Login,
     is_token: bool,
+    extensions: Vec<(String, String)>,
     random: [u8; 17],
     asked: Asked,
     state: State,
@@ -103,7 +104,8 @@ impl PendingLogin {
         let version = version.ok_or(LoginError::Unserved(SaslHandshakeRequest::NAME))?;
         let request = SaslHandshakeRequest { mechanism: login.mechanism.name().into() };
         let (frame, asked) = exchange.frame(&request, version)?;
-        Ok((frame, PendingLogin { login: login.clone(), is_token: false, random, asked, state: State::Handshake }))
+        let (login, state) = (login.clone(), State::Handshake);
+        Ok((frame, PendingLogin { login, is_token: false, extensions: Vec::new(), random, asked, state }))
     }
 
     /// Declares the SCRAM credentials to be those of a delegation token. Call this before the first response.
@@ -112,12 +114,18 @@ impl PendingLogin {
         PendingLogin { is_token: true, ..self }
     }
 
+    /// Adds extensions to the message of OAUTHBEARER. Call this before the first response.
+    #[must_use]
+    pub fn with_extensions(self, extensions: Vec<(String, String)>) -> PendingLogin {
+        PendingLogin { extensions, ..self }
+    }
+
     /// Handles the response to the last frame.
     ///
     /// # Errors
     /// If the login failed. The connection is then unusable.
     pub fn next(self, exchange: &mut Exchange, answer: &[u8]) -> Result<Next, LoginError> {
-        let PendingLogin { login, is_token, random, asked, state } = self;
+        let PendingLogin { login, is_token, extensions, random, asked, state } = self;
         let (message, state) = if let State::Handshake = state {
             check_handshake(&login, &asked.read(answer)?)?;
             match login.mechanism {
@@ -127,7 +135,7 @@ impl PendingLogin {
                     let (message, begun) = begin(scram, &login, &random_text(random));
                     (message, State::Begun(begun))
                 }
-                SaslMechanism::OAuthBearer => (bearer::message(&login.password), State::Bearer),
+                SaslMechanism::OAuthBearer => (bearer::message_with(&login.password, &extensions), State::Bearer),
                 SaslMechanism::Gssapi => {
                     return Err(LoginError::Unsupported(login.mechanism));
                 }
@@ -155,7 +163,7 @@ impl PendingLogin {
         let version = exchange.version::<SaslAuthenticateRequest<'_>>(i16::MAX);
         let version = version.ok_or(LoginError::Unserved(SaslAuthenticateRequest::NAME))?;
         let (frame, asked) = exchange.frame(&SaslAuthenticateRequest { auth_bytes: message.into() }, version)?;
-        Ok(Next::Send(frame, PendingLogin { login, is_token, random, asked, state }))
+        Ok(Next::Send(frame, PendingLogin { login, is_token, extensions, random, asked, state }))
     }
 }
 

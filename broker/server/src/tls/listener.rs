@@ -11,17 +11,14 @@ use ottla_config::broker::tls::{
     ClientAuth, KEYSTORE_FINGERPRINT, Store, TRUSTSTORE_FINGERPRINTS, TlsConfig, TlsVersion,
 };
 use ottla_keystores::distinguished_name;
+use ottla_keystores::services::AnyHost;
 use ottla_keystores::store::{self, Identity};
 use parking_lot::Mutex;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{Resumption, WebPkiServerVerifier, verify_server_cert_signed_by_trust_anchor};
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
-use rustls::{
-    ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureAlgorithm, SignatureScheme,
-    SupportedProtocolVersion, version,
-};
+use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
+use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureAlgorithm, SupportedProtocolVersion, version};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
@@ -384,49 +381,4 @@ fn check_succession(old: &CertificateDer<'_>, new: &CertificateDer<'_>, tls: &Tl
 fn alternative_names(certificate: &X509Certificate<'_>) -> Result<Vec<String>> {
     let extension = certificate.subject_alternative_name()?;
     Ok(extension.iter().flat_map(|names| &names.value.general_names).map(ToString::to_string).collect())
-}
-
-/// Verifies certificates but not host names, for an empty `ssl.endpoint.identification.algorithm`.
-#[derive(Debug)]
-pub(super) struct AnyHost {
-    pub(super) authorities: Arc<RootCertStore>,
-    pub(super) signatures: Arc<WebPkiServerVerifier>,
-}
-
-impl ServerCertVerifier for AnyHost {
-    fn verify_server_cert(
-        &self,
-        own: &CertificateDer<'_>,
-        issuers: &[CertificateDer<'_>],
-        _host: &ServerName<'_>,
-        _ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        let own = ParsedCertificate::try_from(own)?;
-        let algorithms = aws_lc_rs::default_provider().signature_verification_algorithms.all;
-        verify_server_cert_signed_by_trust_anchor(&own, &self.authorities, issuers, now, algorithms)?;
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.signatures.verify_tls12_signature(message, certificate, signature)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.signatures.verify_tls13_signature(message, certificate, signature)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.signatures.supported_verify_schemes()
-    }
 }

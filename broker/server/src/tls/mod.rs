@@ -10,7 +10,6 @@
 mod explain;
 mod listener;
 mod node_ids;
-mod services;
 #[cfg(test)]
 mod store_tests;
 #[cfg(test)]
@@ -31,7 +30,7 @@ pub(crate) use explain::{explain, is_departure};
 pub(crate) use listener::{ActiveTls, Tls};
 pub(crate) use node_ids::node_ids;
 pub use ottla_keystores::distinguished_name;
-pub(crate) use services::for_service;
+pub(crate) use ottla_keystores::services::for_service;
 
 /// Interval between checks for changed stores. Kubernetes itself takes up to a minute to update a mounted Secret.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);

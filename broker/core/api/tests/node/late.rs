@@ -5,11 +5,13 @@ use ottla_vocabulary::{NodeId, PartitionIndex};
 use ottla_waiting::{Disk, Work};
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::frame::request_frame;
+use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::metadata_request::MetadataRequestTopic;
 use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::{
     CreateTopicsRequest, DeleteTopicsRequest, DeleteTopicsResponse, DescribeGroupsRequest, ErrorCode,
-    FindCoordinatorRequest, InitProducerIdRequest, InitProducerIdResponse, MetadataRequest, ProduceRequest, Records,
+    FindCoordinatorRequest, InitProducerIdRequest, InitProducerIdResponse, ListOffsetsRequest, ListOffsetsResponse,
+    MetadataRequest, ProduceRequest, Records,
 };
 
 use crate::nearest::Racks;
@@ -208,4 +210,36 @@ fn only_a_produce_whose_batches_are_appended_overlaps_with_the_next_request() {
     assert_eq!([overlaps("flights", 0), overlaps("unknown", -1)], [[false; 2]; 2]);
     world.runtime.hang(Disk(1), Work::Serve, true);
     assert_eq!(overlaps("flights", -1), [false; 2]);
+}
+
+/// Asks for one timestamp in each partition of `orders`, with a timeout of two seconds.
+fn list(world: &mut World, timestamps: [i64; 2]) -> Came {
+    let partitions = (0..).zip(timestamps).map(|(partition_index, timestamp)| ListOffsetsPartition {
+        partition_index,
+        current_leader_epoch: -1,
+        timestamp,
+    });
+    let topics = vec![ListOffsetsTopic { name: "orders".into(), partitions: partitions.collect() }].into();
+    world.send(&ListOffsetsRequest { replica_id: -1, isolation_level: 0, topics, timeout_ms: 2000 }, 10)
+}
+
+fn listed(bytes: &[u8]) -> Vec<(ErrorCode, i64)> {
+    let topic = read::<ListOffsetsResponse<'_>>(bytes, 10).topics.iter().next().unwrap();
+    topic.partitions.iter().map(|one| (ErrorCode::from_code(one.error_code), one.offset)).collect()
+}
+
+#[test]
+fn a_hanging_disk_withholds_only_searches_by_time_and_only_until_the_timeout() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    assert_eq!(world.create("orders", 2), 0);
+    assert_eq!(world.produce("orders", &batch(&["a"], None), -1), Some((ErrorCode::None, 0)));
+    world.runtime.hang(Disk(1), Work::Serve, true);
+    assert_eq!(listed(&reply(list(&mut world, [-1, -2]))), [(ErrorCode::None, 1), (ErrorCode::None, 0)]);
+    assert_eq!(world.runtime.queued(Disk(1), Work::Serve), 0, "polling leaves nothing behind");
+    let token = later(&list(&mut world, [-1, 5]));
+    world.pass(1999);
+    assert_eq!(world.late(token), None);
+    world.pass(2);
+    assert_eq!(listed(&world.late(token).unwrap()), [(ErrorCode::None, 1), (ErrorCode::RequestTimedOut, -1)]);
 }

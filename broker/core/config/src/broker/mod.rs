@@ -11,6 +11,7 @@ mod keys;
 mod limits;
 pub mod listeners;
 pub mod oauth;
+pub mod oauth_client;
 pub mod policy;
 mod rules;
 pub mod sasl;

@@ -196,7 +196,7 @@ impl Keys<'_> {
     }
 }
 
-fn options_of(module: Option<&LoginModule>, prefix: &'static str) -> Options {
+pub(super) fn options_of(module: Option<&LoginModule>, prefix: &'static str) -> Options {
     let given = module.into_iter().flat_map(|module| &module.options);
     Options::new(prefix, given.map(|(name, value)| (name.as_str(), value.reveal())))
 }

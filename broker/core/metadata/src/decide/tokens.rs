@@ -7,7 +7,7 @@ use ottla_wire::{ErrorCode, RemoveDelegationTokenRecord};
 
 use super::place::Random;
 use super::{Context, Outcome, Record, Refusal, draw_id, outcome};
-use crate::image::Token;
+use crate::image::{Token, Tokens};
 
 /// The maximum number of tokens per requester. Creating a token needs no permission, and every node keeps it in memory.
 const TOKENS_PER_REQUESTER_MAX: usize = 10_000;
@@ -45,14 +45,15 @@ pub fn decide_create_token(
     new: NewToken,
     now: Timestamp,
 ) -> Outcome<(Token, Vec<u8>)> {
-    outcome(check(context, &new).and_then(|()| enabled(context)).map(|config| {
+    let room = check(&new).and_then(|()| make_room(&context.image.tokens, &new.requester, now));
+    outcome(room.and_then(|removed| Ok((removed, enabled(context)?))).map(|(removed, config)| {
         let NewToken { owner, requester, renewers, lifetime_ms_max } = new;
         let expires_max = after(now, lifetime_ms_max, config.lifetime_max);
         let expires = after(now, i64::MAX, config.validity).min(expires_max);
         let id = draw_id(random, |id| context.image.tokens.get(&id.to_string()).is_none()).to_string();
         let token = Token { id, owner, requester, renewers, issued: now, expires, expires_max };
         let hmac = TokenKey::new(&config.secret_key).hmac(&token.id);
-        (vec![token.to_record().into()], (token, hmac))
+        (removed.into_iter().chain([token.to_record().into()]).collect(), (token, hmac))
     }))
 }
 
@@ -82,17 +83,27 @@ pub fn decide_sweep_tokens(context: Context<'_>, now: Timestamp) -> Vec<Record> 
     context.image.tokens.iter().filter(|(_, token)| token.has_expired(now)).map(|(_, token)| removal(token)).collect()
 }
 
-fn check(context: Context<'_>, new: &NewToken) -> Result<(), Refusal> {
+fn check(new: &NewToken) -> Result<(), Refusal> {
     // A record joins type and name with a colon, so a type with a colon would be read back as another principal.
     if new.owner.kind().contains(':') || new.renewers.iter().any(|renewer| renewer.kind() != "User") {
         return Err(Refusal::of(ErrorCode::InvalidPrincipalType));
     }
     let bytes: usize = new.renewers.iter().chain([&new.owner]).map(|one| one.kind().len() + one.name().len()).sum();
-    let requested = context.image.tokens.iter().filter(|(_, token)| token.requester == new.requester);
-    if PRINCIPALS_BYTES_MAX < bytes || TOKENS_PER_REQUESTER_MAX <= requested.count() {
+    if PRINCIPALS_BYTES_MAX < bytes {
         return Err(Refusal::of(ErrorCode::PolicyViolation));
     }
     Ok(())
+}
+
+/// Returns the removal of an expired token if the requester is at the limit. Merely not counting expired tokens would
+/// leave their number without a bound until the next sweep.
+fn make_room(tokens: &Tokens, requester: &Principal, now: Timestamp) -> Result<Option<Record>, Refusal> {
+    let requested = || tokens.iter().map(|(_, token)| token).filter(|token| token.requester == *requester);
+    if requested().count() < TOKENS_PER_REQUESTER_MAX {
+        return Ok(None);
+    }
+    let expired = requested().find(|token| token.has_expired(now));
+    expired.map(|token| Some(removal(token))).ok_or_else(|| Refusal::of(ErrorCode::PolicyViolation))
 }
 
 fn enabled(context: Context<'_>) -> Result<&TokenConfig, Refusal> {
@@ -130,4 +141,27 @@ fn expiring_at(token: &Token, time: Timestamp) -> (Vec<Record>, Timestamp) {
 
 fn removal(token: &Token) -> Record {
     RemoveDelegationTokenRecord { token_id: token.id.clone().into() }.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use ottla_wire::DelegationTokenRecord;
+
+    use super::*;
+
+    #[test]
+    fn at_the_limit_a_new_token_replaces_an_expired_one() {
+        let (mut tokens, blank) = (Tokens::default(), Token::from_record(&DelegationTokenRecord::default()));
+        for number in 0..TOKENS_PER_REQUESTER_MAX {
+            let (id, expires) = (number.to_string(), Timestamp(100 + number as i64));
+            tokens.insert(id.clone(), Arc::new(Token { id, expires, expires_max: expires, ..blank.clone() }));
+        }
+        let room = |requester, now| make_room(&tokens, requester, Timestamp(now)).map_err(|refusal| refusal.code);
+        let other = Principal::new("User", "other");
+        assert_eq!(room(&blank.requester, 99), Err(ErrorCode::PolicyViolation));
+        assert_eq!(room(&blank.requester, 100), Ok(Some(RemoveDelegationTokenRecord { token_id: "0".into() }.into())));
+        assert_eq!(room(&other, 100), Ok(None));
+    }
 }

@@ -265,6 +265,32 @@ impl<F: Files> Partition<F> {
         })
     }
 
+    /// Answers like [`Partition::list_offset`] for the start or the end of a healthy log, without locking it. Returns
+    /// `None` if the log must be asked.
+    pub(crate) fn published_offset(
+        &self,
+        isolation: Isolation,
+        known: LeaderEpoch,
+        spec: OffsetSpec,
+    ) -> Option<ListedOffset> {
+        let (status, Seen { mark: high_watermark, .. }) = self.read_and_mark();
+        let role = status.role;
+        if status.phase != Phase::Open || status.has_failed || role.check(known).is_err() {
+            return None;
+        }
+        let (offset, epoch) = match spec {
+            OffsetSpec::Latest if !status.knows_end(status.found_end, high_watermark) => return None,
+            OffsetSpec::Latest if isolation == Isolation::ReadCommitted => (status.last_stable, role.epoch),
+            OffsetSpec::Latest => (high_watermark, role.epoch),
+            OffsetSpec::Earliest | OffsetSpec::EarliestLocal => {
+                let of_empty_log = (status.log_start == status.log_end).then_some(role.epoch);
+                (status.log_start, status.start_epoch.or(of_empty_log).unwrap_or(LeaderEpoch::NONE))
+            }
+            _ => return None,
+        };
+        Some(ListedOffset { offset, epoch, ..ListedOffset::NOTHING })
+    }
+
     /// Looks up an offset for a client whose leader epoch is `known`.
     ///
     /// # Errors
@@ -283,10 +309,7 @@ impl<F: Files> Partition<F> {
                 Isolation::ReadCommitted => log.last_stable_offset(),
             };
             let at = |offset: Offset, epoch: LeaderEpoch| ListedOffset { offset, epoch, ..ListedOffset::NOTHING };
-            // A new or restarted leader may have a lower high watermark than the one that clients have already seen
-            // (KIP-207).
-            let led_from = self.status().led_from().map(|led_from| led_from.max(found_end));
-            let knows_end = 1 == role.replicas || led_from.is_some_and(|led_from| led_from <= log.high_watermark());
+            let knows_end = self.status().knows_end(found_end, log.high_watermark());
             let of_record = |log: &Log<F>, found: Option<ottla_commit_log::TimestampOffset>| match found {
                 Some(found) if found.offset < end => Ok(ListedOffset {
                     offset: found.offset,
@@ -347,6 +370,12 @@ impl<F: Files> Partition<F> {
 }
 
 impl PartitionStatus {
+    /// Returns whether clients may be told the end. A new or restarted leader may have a lower high watermark than the
+    /// one that they have already seen (KIP-207).
+    fn knows_end(&self, found_end: Offset, high_watermark: Offset) -> bool {
+        1 == self.role.replicas || self.led_from().is_some_and(|led_from| led_from.max(found_end) <= high_watermark)
+    }
+
     /// Returns a read without records.
     fn empty(&self, high_watermark: Offset) -> Read {
         Read { high_watermark, last_stable: self.last_stable, log_start: self.log_start, ..Read::default() }

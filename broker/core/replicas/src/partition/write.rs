@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_commit_log::{AppendError, DeleteRecordsError, FileError, Files, NewBatch, Origin, ProducerRefusal};
+use ottla_commit_log::{AppendError, DeleteRecordsError, FileError, Files, Log, NewBatch, Origin, ProducerRefusal};
 use ottla_records::validate::Problem;
 use ottla_records::{
     BatchError, Decompressor, HEADER_BYTES, ProduceRules, Refusal, Rejection, validate_inspected, validate_produce,
@@ -228,6 +228,18 @@ impl<F: Files> Partition<F> {
             });
         }
         Ok(appended)
+    }
+
+    /// Runs a function that may advance the log start, and publishes the new start before the log is unlocked.
+    pub(crate) fn trim<T>(&self, act: impl FnOnce(&mut Log<F>) -> T) -> Option<T> {
+        let (result, woken) = self.log.with(|slot| {
+            let state = slot.as_mut()?;
+            let start = state.log.log_start();
+            let result = act(&mut state.log);
+            Some((result, (start != state.log.log_start()).then(|| self.show(state).1)))
+        })?;
+        drop(woken);
+        Some(result)
     }
 
     /// Advances the log start offset to `before`, or to the high watermark for −1, and returns it.
