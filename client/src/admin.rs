@@ -16,9 +16,11 @@ mod elections;
 pub mod features;
 pub mod groups;
 pub mod members;
-mod partitions;
+pub mod partitions;
 pub mod quotas;
+pub mod reset;
 mod routing;
+mod share;
 pub mod transactions;
 
 use std::collections::BTreeMap;
@@ -49,6 +51,8 @@ pub struct Settings {
     pub login: Option<Login>,
     /// Whether the SCRAM credentials in `login` are the id and password of a delegation token.
     pub is_token_login: bool,
+    /// The source of access tokens for OAUTHBEARER. It is used if there is no `login`.
+    pub tokens: Option<std::sync::Arc<dyn crate::TokenSource>>,
     /// The counters of all connections with these settings.
     pub traffic: std::sync::Arc<crate::traffic::Traffic>,
 }
@@ -63,6 +67,7 @@ impl Default for Settings {
             tls: None,
             login: None,
             is_token_login: false,
+            tokens: None,
             traffic: std::sync::Arc::default(),
         }
     }
@@ -288,7 +293,11 @@ impl Admin {
     }
 }
 
-pub(crate) fn check(request: &'static str, code: i16, message: Option<&str>) -> Result<(), ClientError> {
+/// Turns the error code of a response into a result.
+///
+/// # Errors
+/// [`ClientError::Refused`] unless the code is 0.
+pub fn check(request: &'static str, code: i16, message: Option<&str>) -> Result<(), ClientError> {
     if code == 0 {
         return Ok(());
     }

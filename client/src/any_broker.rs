@@ -20,7 +20,7 @@ const FAILURE_PENALTY: Duration = Duration::from_secs(30);
 
 /// The candidate brokers, each with its connection.
 #[derive(Debug)]
-pub(crate) struct AnyBroker {
+pub struct AnyBroker {
     bootstrap: Vec<String>,
     settings: Settings,
     /// In the order in which they are tried.
@@ -35,14 +35,14 @@ struct Candidate {
 
 impl AnyBroker {
     /// Starts with the bootstrap addresses as the only candidates.
-    pub(crate) fn new(bootstrap: &[String], settings: Settings) -> AnyBroker {
+    pub fn new(bootstrap: &[String], settings: Settings) -> AnyBroker {
         let mut any = AnyBroker { bootstrap: bootstrap.to_vec(), settings, candidates: Vec::new() };
         any.learn(&[]);
         any
     }
 
     /// Tries the brokers in turn until one responds.
-    pub(crate) async fn call<'a, Request: Message<'a>, T>(
+    pub async fn call<'a, Request: Message<'a>, T>(
         &mut self,
         version_max: i16,
         request: &Request,
@@ -74,7 +74,7 @@ impl AnyBroker {
     }
 
     /// Replaces the candidates with these brokers and the bootstrap addresses.
-    pub(crate) fn learn(&mut self, brokers: &[String]) {
+    pub fn learn(&mut self, brokers: &[String]) {
         let addresses = || brokers.iter().chain(&self.bootstrap);
         self.candidates.retain(|one| addresses().any(|address| one.connection.addresses() == [&**address]));
         for address in addresses() {

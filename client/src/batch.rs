@@ -144,6 +144,23 @@ impl Admin {
     /// # Errors
     /// See [`ClientError`]. Errors for individual topics are in the returned map.
     pub async fn create_partitions_of(&mut self, topics: &[(&str, i32)]) -> Result<Answers<()>, ClientError> {
+        self.request_partitions(topics, false).await
+    }
+
+    /// Checks whether the brokers would grow a topic to this many partitions now.
+    ///
+    /// # Errors
+    /// See [`Admin::create_partitions`].
+    pub async fn check_partitions(&mut self, name: &str, count: i32) -> Result<(), ClientError> {
+        let mut answers = self.request_partitions(&[(name, count)], true).await?;
+        answers.remove(name).ok_or_else(|| crate::admin::unanswered("CreatePartitions"))?
+    }
+
+    async fn request_partitions(
+        &mut self,
+        topics: &[(&str, i32)],
+        validate_only: bool,
+    ) -> Result<Answers<()>, ClientError> {
         let topics = topics.iter().map(|(name, count)| CreatePartitionsTopic {
             name: (*name).into(),
             count: *count,
@@ -152,7 +169,7 @@ impl Admin {
         let request = CreatePartitionsRequest {
             topics: topics.collect(),
             timeout_ms: self.connection.server_timeout(),
-            validate_only: false,
+            validate_only,
         };
         let answer = self.connection.call(&request).await?;
         let response: CreatePartitionsResponse<'_> = answer.read()?;

@@ -15,7 +15,7 @@ use crate::socket::{Bounds, Socket};
 
 /// A connection to the first of some addresses that answers.
 #[derive(Debug)]
-pub(crate) struct Connection {
+pub struct Connection {
     addresses: Vec<String>,
     settings: Settings,
     socket: Option<Socket>,
@@ -25,12 +25,12 @@ pub(crate) struct Connection {
 
 impl Connection {
     /// Creates the connection without opening it.
-    pub(crate) fn new(addresses: Vec<String>, settings: Settings) -> Connection {
+    pub fn new(addresses: Vec<String>, settings: Settings) -> Connection {
         Connection { addresses, settings, socket: None, muted_until: None }
     }
 
     /// Returns the addresses to try, in order.
-    pub(crate) fn addresses(&self) -> &[String] {
+    pub fn addresses(&self) -> &[String] {
         &self.addresses
     }
 
@@ -86,7 +86,7 @@ impl Connection {
 
     /// Sends an idempotent request, and retries once if the socket was already open: the broker may have closed it as
     /// idle. The timeout includes connecting.
-    pub(crate) async fn call_idempotent<'a, Request: Message<'a>>(
+    pub async fn call_idempotent<'a, Request: Message<'a>>(
         &mut self,
         bounds: Bounds,
         request: &Request,
@@ -157,13 +157,15 @@ impl Connection {
 }
 
 /// A received response. Dropping it frees the buffer of a large response.
-pub(crate) struct Answer<'s> {
+#[derive(Debug)]
+pub struct Answer<'s> {
     socket: &'s mut Socket,
     asked: Asked,
 }
 
 impl Answer<'_> {
-    pub(crate) fn read<'a, Response: Message<'a>>(&'a self) -> Result<Response, ClientError> {
+    /// Decodes the response. Its arrays are decoded while they are iterated.
+    pub fn read<'a, Response: Message<'a>>(&'a self) -> Result<Response, ClientError> {
         self.socket.answer(self.asked)
     }
 }

@@ -35,6 +35,8 @@ pub struct ConsumerSettings {
     /// Where to continue if the position is out of range or the group has no committed offset. `None` makes that an
     /// error.
     pub reset: Option<Edge>,
+    /// The consumer's rack. Brokers with a replica selector then name the nearest replica to read from (KIP-392).
+    pub rack: Option<String>,
     /// The bytes for which a broker waits before it answers a fetch.
     pub fetch_bytes_min: usize,
     /// How long it waits for them. A partition that moves to another leader waits up to this long for the fetch in flight there.
@@ -56,6 +58,7 @@ impl Default for ConsumerSettings {
             isolation: Isolation::ReadUncommitted,
             // Prefers reading records twice to skipping them.
             reset: Some(Edge::Beginning),
+            rack: None,
             fetch_bytes_min: 1,
             fetch_wait_max: Duration::from_millis(500),
             fetch_bytes_max: 8 * 1024 * 1024,

@@ -37,6 +37,9 @@ pub enum ClientError {
         /// The cause.
         error: LoginError,
     },
+    /// The source of access tokens has none. Retriable.
+    #[error("cannot get an access token: {0}")]
+    NoToken(String),
     /// The connection broke during a request, which may have taken effect. Check before retrying.
     #[error("the connection to {address} broke: {error}")]
     Broken {
@@ -166,7 +169,10 @@ impl ClientError {
     /// Returns whether the same call may succeed later without intervention.
     pub fn is_retriable(&self) -> bool {
         match self {
-            ClientError::Unreachable { .. } | ClientError::Broken { .. } | ClientError::Timeout { .. } => true,
+            ClientError::Unreachable { .. }
+            | ClientError::NoToken(_)
+            | ClientError::Broken { .. }
+            | ClientError::Timeout { .. } => true,
             ClientError::Garbled { .. }
             | ClientError::TooOld { .. }
             | ClientError::NoCommonVersion { .. }

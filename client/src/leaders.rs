@@ -25,14 +25,14 @@ use crate::metadata::{Leader, Metadata, Missing, Partitions, Topic, look_up};
 /// only delay the error for a misspelled name.
 pub(crate) const APPEARANCE_MAX: Duration = Duration::from_secs(3);
 /// The age at which a topic is looked up again, because partitions may have been added. Kafka's `metadata.max.age.ms`.
-const AGE_MAX: Duration = Duration::from_secs(300);
+pub(crate) const AGE_MAX: Duration = Duration::from_secs(300);
 /// How long a request may be in flight before the leaders are refreshed: the broker may hang and have lost its
 /// partitions. Longer than a fetch waits for records.
-const SILENCE_MAX: Duration = Duration::from_secs(2);
+pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(2);
 
 /// How long a partition may return no records before its leader is refreshed: a leader that is cut off from its cluster
 /// keeps sending empty responses.
-const QUIET_MAX: Duration = Duration::from_secs(10);
+pub(crate) const QUIET_MAX: Duration = Duration::from_secs(10);
 
 /// The state of a partition that is read or written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -265,6 +265,11 @@ impl Leaders {
     /// Returns whether a request to this broker is in flight.
     pub(crate) fn is_lent(&self, broker: NodeId) -> bool {
         self.lent.contains_key(&broker)
+    }
+
+    /// Returns whether a request to this broker has been in flight for at least this long.
+    pub(crate) fn is_lent_for(&self, broker: NodeId, time: Duration) -> bool {
+        self.lent.get(&broker).is_some_and(|since| time <= since.elapsed())
     }
 
     /// Lends out the connection to a broker returned by [`Leaders::leader`].

@@ -7,7 +7,7 @@
 //! Responses are untrusted input: frames are bounded and arrays are decoded lazily.
 //!
 //! Reading order: [`admin`], [`batch`]; [`record`], [`producer`], [`consumer`], [`group`], [`transaction`]; below them
-//! `coordinators`, `leaders`, `metadata`, `any_broker`, `connection`, [`socket`], [`tls`] and [`error`].
+//! `coordinators`, `leaders`, `metadata`, [`any_broker`], [`connection`], [`socket`], [`tls`] and [`error`].
 //!
 //! ```no_run
 //! use ottla_client::{Consumer, Edge, GroupConsumer, NewRecord, Producer};
@@ -35,10 +35,10 @@
 //! ```
 
 pub mod admin;
-mod any_broker;
+pub mod any_broker;
 pub mod backoff;
 pub mod batch;
-mod connection;
+pub mod connection;
 pub mod consumer;
 mod coordinators;
 pub mod error;
@@ -50,6 +50,7 @@ pub mod record;
 pub mod relay;
 pub mod socket;
 pub mod tls;
+mod tokens;
 pub mod traffic;
 pub mod transaction;
 
@@ -58,6 +59,7 @@ pub use batch::Answers;
 pub use consumer::{Consumer, ConsumerSettings, Edge, Isolation, OffsetQuery, Offsets, Start};
 pub use error::ClientError;
 pub use group::{GroupConsumer, GroupProtocol, GroupSettings, Membership, Subscription};
+pub use metadata::address;
 pub use ottla_records::{Codec, Compression};
 pub use ottla_sasl::LoginError;
 pub use ottla_vocabulary::{
@@ -65,10 +67,12 @@ pub use ottla_vocabulary::{
 };
 pub use ottla_wire::ErrorCode;
 // The crates whose types appear in the API, so that a user needs no dependency on them.
+pub use producer::partitioner::partition_for_key;
 pub use producer::shared::{BufferFull, Outcome, Receipt, SharedProducer};
 pub use producer::{Acks, Producer, ProducerSettings, Written};
 pub use record::{Header, NewRecord, Record};
 pub use tls::{Tls, TlsError};
+pub use tokens::{AccessToken, PendingToken, TokenSource};
 pub use transaction::{ExclusiveProducer, TransactionProtocol, TransactionSettings, TransactionalProducer};
 pub use {ottla_authorization as authorization, ottla_vocabulary as vocabulary, ottla_wire as wire};
 

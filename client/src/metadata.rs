@@ -97,7 +97,7 @@ fn read(answer: &Answer<'_>) -> Result<Metadata, ClientError> {
 }
 
 /// Formats an advertised address as `host:port`.
-pub(crate) fn address(host: &str, port: i32) -> String {
+pub fn address(host: &str, port: i32) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 

@@ -111,7 +111,25 @@ impl Relay {
         isolation: Isolation,
     ) -> BTreeMap<PartitionName, Result<Offset, ClientError>> {
         let wanted = partitions.into_iter().map(|name| (name.clone(), OffsetQuery::Edge(edge))).collect();
-        offsets::find_once(&mut self.leaders, &wanted, isolation).await
+        self.offsets(&wanted, isolation).await
+    }
+
+    /// Asks each leader once for these offsets, like [`Relay::edges`]. The offset for a time after the last record is -1.
+    pub async fn offsets(
+        &mut self,
+        wanted: &BTreeMap<PartitionName, OffsetQuery>,
+        isolation: Isolation,
+    ) -> BTreeMap<PartitionName, Result<Offset, ClientError>> {
+        offsets::find_once(&mut self.leaders, wanted, isolation).await
+    }
+
+    /// Returns the id and the partition count of a topic as of the last lookup.
+    ///
+    /// # Errors
+    /// If the topic does not exist, or may not be described.
+    pub fn topic(&self, name: &str) -> Result<(TopicId, usize), ClientError> {
+        let partitions = self.leaders.known(name).ok_or_else(|| self.leaders.absence(name, 0))?;
+        Ok((self.leaders.topic_id(name).unwrap_or_default(), partitions.len()))
     }
 
     /// Returns an unused producer id, whose epoch is 0.

@@ -1,10 +1,11 @@
 //! One connection to a broker, in plaintext or over TLS, with an optional SASL login. Each exchange has a timeout and a
 //! limit on the response size.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_sasl::{Next, PendingLogin};
-use ottla_vocabulary::Login;
+use ottla_vocabulary::{Login, SaslMechanism};
 use ottla_wire::Message;
 use rustix::net::sockopt;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -13,6 +14,7 @@ use tokio::time::Instant;
 
 use crate::admin::Settings;
 use crate::error::ClientError;
+use crate::tokens::{AccessToken, TokenSource};
 use crate::traffic::Counted;
 use ottla_wire::exchange::{Asked, Exchange, ReadError};
 
@@ -49,6 +51,7 @@ pub struct Socket {
     answer: Vec<u8>,
     login: Option<Login>,
     is_token_login: bool,
+    tokens: Option<Arc<dyn TokenSource>>,
     /// When the login has to be renewed.
     renew_at: Option<Instant>,
     /// The certificates that the broker presented, in DER.
@@ -80,6 +83,7 @@ impl Socket {
             answer,
             login,
             is_token_login: settings.is_token_login,
+            tokens: settings.tokens.clone(),
             renew_at,
             certificates,
             counted,
@@ -95,7 +99,24 @@ impl Socket {
 
     /// Logs in, or renews the login, if the settings have one.
     async fn log_in(&mut self) -> Result<(), ClientError> {
-        let Some(login) = self.login.clone() else { return Ok(()) };
+        let source = match (self.login.clone(), self.tokens.clone()) {
+            (Some(login), _) => return self.authenticate(&login, Vec::new()).await,
+            (None, Some(source)) => source,
+            (None, None) => return Ok(()),
+        };
+        let late = |_| Err(format!("none arrived within {} ms", self.timeout.as_millis()));
+        let fetched = tokio::time::timeout(self.timeout, source.token()).await.unwrap_or_else(late);
+        let AccessToken { token, extensions } = fetched.map_err(ClientError::NoToken)?;
+        let user = "the token's owner".to_owned();
+        let login = Login { mechanism: SaslMechanism::OAuthBearer, user, password: token };
+        let result = self.authenticate(&login, extensions).await;
+        if let Err(ClientError::Login { .. }) = result {
+            source.on_refused(&login.password);
+        }
+        result
+    }
+
+    async fn authenticate(&mut self, login: &Login, extensions: Vec<(String, String)>) -> Result<(), ClientError> {
         let address = self.address.clone();
         let refused = |error| {
             let (address, user, mechanism) = (address.clone(), login.user.clone(), login.mechanism);
@@ -104,7 +125,8 @@ impl Socket {
         let mut random = [0; 17];
         let drawn = rustix::rand::getrandom(&mut random, rustix::rand::GetRandomFlags::empty());
         drawn.map_err(|error| ClientError::Unreachable { address: address.clone(), error: error.into() })?;
-        let (mut frame, mut pending) = PendingLogin::begin(&login, &mut self.exchange, random).map_err(refused)?;
+        let (mut frame, pending) = PendingLogin::begin(login, &mut self.exchange, random).map_err(refused)?;
+        let mut pending = pending.with_extensions(extensions);
         if self.is_token_login {
             pending = pending.with_token();
         }

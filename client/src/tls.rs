@@ -79,6 +79,11 @@ impl Tls {
         Ok(Tls(Arc::new(config)))
     }
 
+    /// Returns the configuration, for other protocols than Kafka's.
+    pub fn config(&self) -> Arc<ClientConfig> {
+        Arc::clone(&self.0)
+    }
+
     /// Performs the handshake with the broker at `host:port`.
     pub(crate) async fn connect(&self, stream: TcpStream, address: &str) -> std::io::Result<TlsStream<TcpStream>> {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);

@@ -169,6 +169,8 @@ async fn many_topics_are_asked_for_together_and_each_has_its_own_answer() {
 
     let grown = admin.create_partitions_of(&[("one", 3), ("two", 1)]).await.unwrap();
     assert!(grown["one"].is_ok() && grown["two"].is_err(), "{grown:?}");
+    admin.check_partitions("one", 9).await.unwrap();
+    assert_eq!(admin.check_partitions("one", 2).await.unwrap_err().code(), Some(ErrorCode::InvalidPartitions));
     let change = BTreeMap::from([("retention.ms".to_owned(), ConfigChange::Set("5".to_owned()))]);
     let changed = admin.alter_topic_configs(&[("one", &change), ("absent", &change)]).await.unwrap();
     assert!(changed["one"].is_ok() && changed["absent"].is_err(), "{changed:?}");

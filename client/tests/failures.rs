@@ -10,7 +10,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
-use ottla_client::{Admin, ClientError, Consumer, GroupConsumer, GroupSettings, NewRecord, NewTopic, Producer, Start};
+use ottla_client::{
+    Admin, ClientError, Consumer, ConsumerSettings, GroupConsumer, GroupSettings, NewRecord, NewTopic, Producer,
+    Settings, Start,
+};
 use ottla_records::{BatchBuilder, BatchHeader, BatchOptions};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use ottla_wire::consumer_protocol_assignment::{ConsumerProtocolAssignment, TopicPartition};
@@ -129,19 +132,24 @@ fn batch(offset: i64, epoch: i32, value: &str) -> Vec<u8> {
 
 /// Answers that the broker at this port leads the only partition of `flights`, in epoch 3.
 fn metadata(asked: &Asked, port: &AtomicU16) -> Option<Vec<u8>> {
-    let broker = MetadataResponseBroker {
-        node_id: 1,
+    metadata_of(asked, &[port.load(Ordering::Relaxed)])
+}
+
+/// Like [`metadata`], with brokers 1, 2 and so on at these ports.
+fn metadata_of(asked: &Asked, ports: &[u16]) -> Option<Vec<u8>> {
+    let brokers = ports.iter().zip(1..).map(|(port, node_id)| MetadataResponseBroker {
+        node_id,
         host: HOST.into(),
-        port: port.load(Ordering::Relaxed).into(),
+        port: i32::from(*port),
         ..Default::default()
-    };
+    });
     let partition = MetadataResponsePartition { leader_id: 1, leader_epoch: 3, ..Default::default() };
     let topic = MetadataResponseTopic {
         name: Some("flights".into()),
         partitions: vec![partition].into(),
         ..Default::default()
     };
-    let (brokers, topics) = (vec![broker].into(), vec![topic].into());
+    let (brokers, topics) = (brokers.collect(), vec![topic].into());
     asked.answer(&MetadataResponse { brokers, topics, ..Default::default() })
 }
 
@@ -266,6 +274,46 @@ async fn check_truncation(end_offset: i64, resumed: i64) {
         values.extend(records.into_iter().map(|record| String::from_utf8(record.value.unwrap()).unwrap()));
     }
     assert_eq!(values, ["kept", "lost", "lost", "new"]);
+}
+
+/// The follower stays in sync, so the leader names it whenever a request has a rack.
+#[tokio::test]
+async fn a_consumer_leaves_a_silent_follower_before_its_request_times_out() {
+    let was_asked = Arc::new(AtomicBool::new(false));
+    let seen = Arc::clone(&was_asked);
+    let follower = scripted::broker(move |asked| {
+        seen.fetch_or(asked.api == ApiKey::Fetch, Ordering::Relaxed);
+        None
+    });
+    let (follower, port) = (follower.await, Arc::new(AtomicU16::new(0)));
+    let known = Arc::clone(&port);
+    let leader = scripted::broker(move |asked| match asked.api {
+        ApiKey::Metadata => metadata_of(asked, &[known.load(Ordering::Relaxed), follower]),
+        ApiKey::Fetch => {
+            let request: FetchRequest<'_> = asked.read();
+            let wanted = request.topics.iter().next()?;
+            let records = (wanted.partitions.iter().next()?.fetch_offset == 0).then(|| batch(0, 3, "value"))?;
+            let partition = if request.rack_id.is_empty() {
+                PartitionData { records: Some(Records::Bytes(&records)), ..Default::default() }
+            } else {
+                PartitionData { preferred_read_replica: 2, ..Default::default() }
+            };
+            let partitions = vec![partition].into();
+            let topic = FetchableTopicResponse { topic: "flights".into(), partitions, ..Default::default() };
+            asked.answer(&FetchResponse { responses: vec![topic].into(), ..Default::default() })
+        }
+        api => panic!("{api:?}"),
+    });
+    port.store(leader.await, Ordering::Relaxed);
+    // With this timeout, a consumer that waits for the follower fails the test.
+    let connection = Settings { timeout: 10 * DEADLINE, ..Settings::default() };
+    let rack = Some("near".to_owned());
+    let settings = ConsumerSettings { connection, rack, fetch_wait_max: Duration::ZERO, ..Default::default() };
+    let starts = BTreeMap::from([(("flights".to_owned(), 0), Start::At(Offset(0)))]);
+    let bootstrap = bootstrap(port.load(Ordering::Relaxed));
+    let mut consumer = Consumer::read(&bootstrap, settings, starts).await.unwrap();
+    let records = tokio::time::timeout(DEADLINE, consumer.next()).await.expect("records in time").unwrap();
+    assert_eq!((records.len(), was_asked.load(Ordering::Relaxed)), (1, true));
 }
 
 /// Answers that the member is assigned the only partition of `flights`.

@@ -94,3 +94,33 @@ async fn a_leader_that_hangs_is_left_for_the_next_one_before_it_answers() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_consumer_reads_from_the_replica_in_its_rack_and_returns_to_the_leader_when_that_hangs() {
+    const SELECTOR: &str = "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector";
+    const BYTES_OUT: &str = "kafka_server_brokertopicmetrics_bytesout_total{topic=\"flights\"}";
+    let racks = |id| vec![format!("broker.rack=rack-{id}"), SELECTOR.to_owned()];
+    let mut cluster = Cluster::start_with(Shape::Combined(3), racks).unwrap();
+    cluster.create(TOPIC, 1, 3, 2).unwrap();
+    let leader = cluster.partitions(TOPIC).unwrap()[0].leader;
+    let near = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
+    let bootstrap = [cluster.brokers()[&leader].clone()];
+    let mut producer = Producer::connect(&bootstrap, Default::default()).await.unwrap();
+    let settings = ConsumerSettings { rack: Some(format!("rack-{near}")), ..ConsumerSettings::default() };
+    let mut consumer = Consumer::read_topic(&bootstrap, settings, TOPIC, Edge::Beginning).await.unwrap();
+    let mut offsets = 0..;
+    let mut pass_one = async || {
+        producer.send(TOPIC, &[NewRecord { value: Some(vec![1]), ..NewRecord::default() }]).await.unwrap();
+        let records = tokio::time::timeout(DEADLINE, consumer.next()).await.expect("records in time").unwrap();
+        assert_eq!(records.iter().map(|record| record.offset.0).collect::<Vec<_>>(), [offsets.next().unwrap()]);
+    };
+    let served = async {
+        while cluster.metric(near, BYTES_OUT).unwrap_or(0.0) == 0.0 {
+            pass_one().await;
+        }
+    };
+    tokio::time::timeout(DEADLINE, served).await.expect("the follower serves records");
+    cluster.pause_node(near).unwrap();
+    pass_one().await;
+    pass_one().await;
+}

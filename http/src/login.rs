@@ -3,9 +3,10 @@
 //! The server holds no users and no rules. Credentials are good if a broker accepts a SASL login with them. [`Logins`] keeps
 //! a [`Session`] for each set of credentials, and has the brokers check it again while it is in use.
 //!
-//! Reading order: `settings`, `credentials` (what a request presents), `verify` (asks the brokers), then this file.
+//! Reading order: `settings`, `credentials` (what a request presents), `listener` and `verify` (ask the brokers), then this file.
 
 mod credentials;
+mod listener;
 mod settings;
 mod verify;
 
@@ -21,6 +22,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use self::credentials::{Credentials, Fingerprint};
+pub use self::listener::SaslListener;
 pub use self::settings::LoginSettings;
 use crate::message::{Request, Response, error};
 

@@ -71,7 +71,7 @@ enum Trust {
     #[default]
     Nobody,
     Listener(Arc<Tls>),
-    Pinned(Arc<ClientConfig>),
+    Fixed(Arc<ClientConfig>),
 }
 
 impl Peers {
@@ -87,7 +87,12 @@ impl Peers {
     pub fn pinned(pem: &[u8]) -> anyhow::Result<Peers> {
         let certificate = CertificateDer::from_pem_slice(pem).ok().context("there is no certificate in PEM form")?;
         let config = peer_config(vec![certificate], None)?.with_no_client_auth();
-        Ok(Peers { trust: Trust::Pinned(Arc::new(config)), kept: Mutex::default() })
+        Ok(Peers { trust: Trust::Fixed(Arc::new(config)), kept: Mutex::default() })
+    }
+
+    /// Creates a client with the authorities and the certificate of a Kafka client.
+    pub fn trusting(tls: &ottla_client::Tls) -> Peers {
+        Peers { trust: Trust::Fixed(tls.config()), kept: Mutex::default() }
     }
 
     /// Forwards a client's request with its headers. The caller adds its own mark against loops, and
@@ -167,7 +172,7 @@ impl Peers {
             _ if !to.is_tls => None,
             Trust::Nobody => return Err(io::Error::other("it uses TLS, and this server has no certificates")),
             Trust::Listener(tls) => Some(tls.for_peers()),
-            Trust::Pinned(config) => Some(Arc::clone(config)),
+            Trust::Fixed(config) => Some(Arc::clone(config)),
         };
         let socket = TcpStream::connect((to.host.as_str(), to.port)).await?;
         socket.set_nodelay(true)?;

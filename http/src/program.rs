@@ -114,7 +114,11 @@ fn read_file(path: &Path) -> Result<String, String> {
     }
 }
 
-fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
+/// Builds the runtime of a server.
+///
+/// # Errors
+/// If the operating system is out of resources.
+pub fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_multi_thread()
         .worker_threads(std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX))
         .max_blocking_threads(BLOCKING_THREADS_MAX)
@@ -132,7 +136,11 @@ fn set_levels(log: &Log, text: &str, loggers: &Counterparts) {
     log.set_levels(&default.with(&file.translate(loggers).0).with(&overrides));
 }
 
-fn stop_on_signal(with_stdin: bool) -> Result<Stop> {
+/// Returns a stop that SIGTERM and SIGINT request, and `with_stdin` also the end of standard input. It needs a runtime.
+///
+/// # Errors
+/// If the signals cannot be received.
+pub fn stop_on_signal(with_stdin: bool) -> Result<Stop> {
     let stop = Stop::default();
     for kind in [SignalKind::terminate(), SignalKind::interrupt()] {
         let (mut signals, stop) = (signal(kind).context("listen for signals")?, stop.clone());

@@ -105,6 +105,8 @@ pub struct ConsumerConfig {
     pub commit_interval: Duration,
     /// Whether `isolation.level` is `read_committed`.
     pub reads_committed: bool,
+    /// `client.rack`.
+    pub rack: Option<String>,
     /// `fetch.min.bytes`.
     pub fetch_bytes_min: usize,
     /// `fetch.max.bytes`.
@@ -176,6 +178,7 @@ impl Default for ConsumerConfig {
             auto_commit: true,
             commit_interval: Duration::from_secs(5),
             reads_committed: false,
+            rack: None,
             fetch_bytes_min: 1,
             fetch_bytes_max: 2 * 1024 * 1024,
             fetch_wait_max: Duration::from_millis(500),
@@ -278,6 +281,7 @@ impl ConsumerConfig {
             "isolation.level" => {
                 self.reads_committed = choice(value, &[("read_uncommitted", false), ("read_committed", true)])?;
             }
+            "client.rack" => self.rack = Some(value.trim().to_owned()).filter(|rack| !rack.is_empty()),
             "fetch.min.bytes" => self.fetch_bytes_min = size(value, 0)?,
             "fetch.max.bytes" => self.fetch_bytes_max = size(value, 0)?,
             "fetch.max.wait.ms" => self.fetch_wait_max = millis(value, 0)?,

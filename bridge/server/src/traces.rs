@@ -3,12 +3,10 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use anyhow::Result;
 use ottla_bridge_api::route::{Operation, Route};
-use ottla_config::broker::service::{HttpConfig, ServiceUrl};
+use ottla_config::broker::service::ServiceUrl;
 use ottla_external::traces::{Attribute, Collector, Span, read_traceparent};
 use ottla_http::{HeaderValue, Request, Response};
-use rustls::{ClientConfig, RootCertStore};
 use tokio::time::Instant;
 
 use crate::replicas::Hop;
@@ -57,7 +55,11 @@ impl Tracer {
             ("service.name", Attribute::Text(variable("OTEL_SERVICE_NAME").unwrap_or_else(|| bridge_id.to_owned()))),
             ("service.version", Attribute::Text(VERSION.to_owned())),
         ];
-        let collector = Collector::start(ServiceUrl { url, setting: ENDPOINT.to_owned() }, &resource, system_trust);
+        let collector = Collector::start(
+            ServiceUrl { url, setting: ENDPOINT.to_owned() },
+            &resource,
+            ottla_keystores::services::for_service,
+        );
         collector.inspect_err(|error| tracing::warn!("requests are not traced: {error:#}")).ok().map(Tracer)
     }
 
@@ -115,10 +117,4 @@ impl Trace<'_> {
             });
         }
     }
-}
-
-fn system_trust(_: &HttpConfig) -> Result<ClientConfig> {
-    let mut authorities = RootCertStore::empty();
-    authorities.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    Ok(ClientConfig::builder().with_root_certificates(authorities).with_no_client_auth())
 }

@@ -2,10 +2,13 @@
 //!
 //! It is a crate of its own, so that the client does not depend on the broker's configuration and on Java's store formats.
 
+mod oauth;
+
 use std::time::Duration;
 
 use ottla_client::{Login, SaslMechanism, Settings, Tls};
 use ottla_config::Properties;
+use ottla_config::broker::oauth_client;
 use ottla_config::jaas::LoginModule;
 use ottla_keystores::{STORE_KEYS, StoreSettings};
 
@@ -43,7 +46,7 @@ impl Endpoint {
     pub fn read(properties: &Properties, client_id: &str) -> Result<Endpoint, PropertyError> {
         let mut endpoint = Endpoint::without_login(properties, client_id)?;
         if protocol(properties)?.starts_with("SASL") {
-            endpoint.settings.login = Some(login(properties)?);
+            add_login(properties, &mut endpoint.settings)?;
         }
         Ok(endpoint)
     }
@@ -72,7 +75,7 @@ impl Endpoint {
     /// Returns whether a property is honored. Host names are always verified, whatever the properties say.
     pub fn honors(key: &str, value: &str) -> bool {
         let verifies = key == "ssl.endpoint.identification.algorithm" && value.trim().eq_ignore_ascii_case("https");
-        verifies || KEYS.contains(&key) || STORE_KEYS.contains(&key)
+        verifies || KEYS.contains(&key) || oauth_client::KEYS.contains(&key) || STORE_KEYS.contains(&key)
     }
 }
 
@@ -101,32 +104,43 @@ fn timeout(properties: &Properties) -> Result<Duration, PropertyError> {
     Ok(Duration::from_millis(millis.into()))
 }
 
-fn tls(properties: &Properties) -> Result<Tls, PropertyError> {
+/// Reads the stores that the keys `ssl.*` name. Without a trust store, the system's authorities are trusted.
+///
+/// # Errors
+/// If a store cannot be read or used.
+pub fn tls(properties: &Properties) -> Result<Tls, PropertyError> {
     let stores = StoreSettings::read(properties).and_then(|stores| {
         let [own, trusted] = stores.contents()?;
         Ok((stores.identity(&own)?, stores.trusted(&trusted)?))
     });
     let (identity, trusted) = stores.map_err(|error| invalid("ssl.*", format!("{error:#}")))?;
-    let authorities = trusted.unwrap_or_else(|| {
-        let system = rustls_native_certs::load_native_certs().certs;
-        if system.is_empty() { webpki_root_certs::TLS_SERVER_ROOT_CERTS.to_vec() } else { system }
-    });
+    let authorities = trusted.unwrap_or_else(ottla_keystores::services::public_authorities);
     let tls = Tls::from_der(authorities, identity.map(|identity| (identity.chain, identity.key)));
     tls.map_err(|error| invalid("ssl.*", error.to_string()))
 }
 
-fn login(properties: &Properties) -> Result<Login, PropertyError> {
+fn add_login(properties: &Properties, settings: &mut Settings) -> Result<(), PropertyError> {
     let name = value(properties, "sasl.mechanism").unwrap_or("GSSAPI");
-    let mechanism = SaslMechanism::named(name).filter(|mechanism| mechanism.uses_password()).ok_or_else(|| {
-        invalid("sasl.mechanism", format!("must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512; got \"{name}\""))
-    })?;
+    let mechanism =
+        SaslMechanism::named(name).filter(|mechanism| *mechanism != SaslMechanism::Gssapi).ok_or_else(|| {
+            invalid(
+                "sasl.mechanism",
+                format!("must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; got \"{name}\""),
+            )
+        })?;
     let refuse = |message: String| invalid("sasl.jaas.config", message);
     let module = LoginModule::parse(value(properties, "sasl.jaas.config").unwrap_or_default()).map_err(refuse)?;
+    if mechanism == SaslMechanism::OAuthBearer {
+        settings.tokens = Some(oauth::source(properties, &module)?);
+        return Ok(());
+    }
     if module.options.keys().any(|option| option != "username" && option != "password") {
         return Err(refuse("may have only the options username and password".to_owned()));
     }
     let option = |name: &str| module.options.get(name).ok_or_else(|| refuse(format!("has no {name}")));
-    Ok(Login { mechanism, user: option("username")?.reveal().to_owned(), password: option("password")?.clone() })
+    let (user, password) = (option("username")?.reveal().to_owned(), option("password")?.clone());
+    settings.login = Some(Login { mechanism, user, password });
+    Ok(())
 }
 
 #[cfg(test)]

@@ -4,13 +4,17 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use ottla_authorization::{Code, Operation};
 use ottla_vocabulary::{Secret, Timestamp};
+use ottla_wire::create_delegation_token_request::CreatableRenewers;
 use ottla_wire::describe_delegation_token_request::DescribeDelegationTokenOwner;
 use ottla_wire::metadata_request::{MetadataRequest, MetadataRequestTopic};
 use ottla_wire::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse, DescribeClusterRequest, DescribeClusterResponse,
-    DescribeDelegationTokenRequest, DescribeDelegationTokenResponse, ErrorCode, MetadataResponse,
+    DescribeDelegationTokenRequest, DescribeDelegationTokenResponse, ErrorCode, ExpireDelegationTokenRequest,
+    ExpireDelegationTokenResponse, MetadataResponse,
 };
 
 use super::{Admin, check};
@@ -25,15 +29,35 @@ const USER: &str = "User";
 pub struct DelegationToken {
     /// Its id.
     pub id: String,
+    /// The name of the user as whom its holder acts.
+    pub owner: String,
     /// Its HMAC in base64.
     pub password: Secret,
     /// When it expires.
     pub expiry: Timestamp,
 }
 
+/// A token in the list of all tokens.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DescribedToken {
+    /// The token.
+    pub token: DelegationToken,
+    /// The name of the user who has created it. Empty for brokers before 3.3.
+    pub requester: String,
+    /// When it was created.
+    pub issued: Timestamp,
+}
+
 /// The operations that a user may perform on one resource.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Operations(i32);
+
+/// Reads the bit field of a response.
+impl From<i32> for Operations {
+    fn from(bits: i32) -> Operations {
+        Operations(bits)
+    }
+}
 
 impl Operations {
     /// Returns whether this operation is allowed.
@@ -54,16 +78,45 @@ impl Admin {
         owner: &str,
         lifetime: Duration,
     ) -> Result<DelegationToken, ClientError> {
+        self.create_renewable_token(Some(owner), None, lifetime).await
+    }
+
+    /// Creates a token for `owner`, or else for this connection's user. Only the owner and the `renewer` can expire it.
+    ///
+    /// # Errors
+    /// See [`Admin::create_delegation_token`].
+    pub async fn create_renewable_token(
+        &mut self,
+        owner: Option<&str>,
+        renewer: Option<&str>,
+        lifetime: Duration,
+    ) -> Result<DelegationToken, ClientError> {
+        let renewers =
+            renewer.map(|name| CreatableRenewers { principal_type: USER.into(), principal_name: name.into() });
         let request = CreateDelegationTokenRequest {
-            owner_principal_type: Some(USER.into()),
-            owner_principal_name: Some(owner.into()),
+            owner_principal_type: Some(owner.map_or("", |_| USER).into()),
+            owner_principal_name: Some(owner.unwrap_or_default().into()),
+            renewers: renewers.into_iter().collect(),
             max_lifetime_ms: i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX),
-            ..Default::default()
         };
         let answer = self.connection.call(&request).await?;
         let response: CreateDelegationTokenResponse<'_> = answer.read()?;
         check("CreateDelegationToken", response.error_code, None)?;
-        Ok(token(&response.token_id, &response.hmac, response.expiry_timestamp_ms))
+        Ok(token(&response.token_id, &response.principal_name, &response.hmac, response.expiry_timestamp_ms))
+    }
+
+    /// Revokes the token that has this password.
+    ///
+    /// # Errors
+    /// [`ClientError::Refused`] with `DelegationTokenOwnerMismatch` unless this connection's user is the token's owner or
+    /// a renewer, or with `DelegationTokenNotFound`.
+    pub async fn expire_delegation_token(&mut self, password: &Secret) -> Result<(), ClientError> {
+        // A password that is not base64 belongs to no token, which the broker reports.
+        let hmac = STANDARD.decode(password.reveal()).unwrap_or_default();
+        let request = ExpireDelegationTokenRequest { hmac: hmac.into(), expiry_time_period_ms: -1 };
+        let answer = self.connection.call(&request).await?;
+        let response: ExpireDelegationTokenResponse = answer.read()?;
+        check("ExpireDelegationToken", response.error_code, None)
     }
 
     /// Returns the tokens of the user `owner` that this connection's user may see, such as those that it has created.
@@ -77,7 +130,24 @@ impl Admin {
         check("DescribeDelegationToken", response.error_code, None)?;
         // Brokers also list the tokens that the user has requested or may renew.
         let owned = response.tokens.iter().filter(|one| one.principal_type == USER && one.principal_name == owner);
-        Ok(owned.map(|one| token(&one.token_id, &one.hmac, one.expiry_timestamp)).collect())
+        Ok(owned.map(|one| token(&one.token_id, &one.principal_name, &one.hmac, one.expiry_timestamp)).collect())
+    }
+
+    /// Returns all tokens that this connection's user may see.
+    ///
+    /// # Errors
+    /// [`ClientError::Refused`] with `DelegationTokenRequestNotAllowed` if the user is anonymous or has logged in with a
+    /// token, or with `DelegationTokenAuthDisabled`.
+    pub async fn all_delegation_tokens(&mut self) -> Result<Vec<DescribedToken>, ClientError> {
+        let answer = self.connection.call(&DescribeDelegationTokenRequest { owners: None }).await?;
+        let response: DescribeDelegationTokenResponse<'_> = answer.read()?;
+        check("DescribeDelegationToken", response.error_code, None)?;
+        let described = response.tokens.iter().map(|one| DescribedToken {
+            token: token(&one.token_id, &one.principal_name, &one.hmac, one.expiry_timestamp),
+            requester: one.token_requester_principal_name.into_owned(),
+            issued: Timestamp(one.issue_timestamp),
+        });
+        Ok(described.collect())
     }
 
     /// Returns what this connection's user may do with each of these topics, which need not exist.
@@ -116,6 +186,11 @@ impl Admin {
     }
 }
 
-fn token(id: &str, hmac: &[u8], expiry_ms: i64) -> DelegationToken {
-    DelegationToken { id: id.to_owned(), password: ottla_sasl::token_password(hmac), expiry: Timestamp(expiry_ms) }
+fn token(id: &str, owner: &str, hmac: &[u8], expiry_ms: i64) -> DelegationToken {
+    DelegationToken {
+        id: id.to_owned(),
+        owner: owner.to_owned(),
+        password: ottla_sasl::token_password(hmac),
+        expiry: Timestamp(expiry_ms),
+    }
 }

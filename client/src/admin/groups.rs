@@ -6,11 +6,12 @@ use ottla_vocabulary::Offset;
 use ottla_wire::offset_delete_request::{OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use ottla_wire::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, DeleteGroupsRequest, DeleteGroupsResponse,
-    DescribeGroupsRequest, DescribeGroupsResponse, ErrorCode, ListGroupsRequest, ListGroupsResponse, Message,
+    DescribeGroupsRequest, DescribeGroupsResponse, ListGroupsRequest, ListGroupsResponse, Message,
     OffsetDeleteResponse,
 };
 
 use super::members::PartitionName;
+use super::share::if_present;
 use super::{Admin, check, unanswered};
 use crate::connection::Answer;
 use crate::consumer::{Offsets, numbers_by_topic};
@@ -33,7 +34,7 @@ pub struct ListedGroup {
 /// A group with its members.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Group {
-    /// Its type: `classic` or `consumer`.
+    /// Its type: `classic`, `consumer`, `share` or `streams`.
     pub kind: &'static str,
     /// Its state, such as `Stable` or `Empty`.
     pub state: String,
@@ -77,22 +78,19 @@ impl Admin {
         Ok(listed.await?.into_values().flatten().collect())
     }
 
-    /// Returns a group of either protocol, or `None` if it does not exist.
+    /// Returns a group of any type, or `None` if it does not exist.
     ///
     /// # Errors
     /// See [`ClientError`].
     pub async fn group(&mut self, id: &str) -> Result<Option<Group>, ClientError> {
         let request = ConsumerGroupDescribeRequest { group_ids: vec![id.into()].into(), ..Default::default() };
-        match self.call_group(id, i16::MAX, &request, read_consumer_group).await {
-            Err(ClientError::NoCommonVersion { .. }) => {}
-            Err(error) if matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion)) => {}
-            described => return described.map(Some),
+        if let Some(group) = if_present(self.call_group(id, i16::MAX, &request, read_consumer_group).await)? {
+            return Ok(Some(group));
         }
         let request = DescribeGroupsRequest { groups: vec![id.into()].into(), ..Default::default() };
-        match self.call_group(id, i16::MAX, &request, read_classic_group).await {
-            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(None),
-            // Brokers before 4.0 describe a missing group as dead.
-            described => described.map(|group| Some(group).filter(|group| group.state != "Dead")),
+        match if_present(self.call_group(id, i16::MAX, &request, read_classic_group).await)? {
+            Some(group) => Ok(Some(group)),
+            None => Box::pin(self.share_or_streams_group(id)).await,
         }
     }
 
@@ -172,7 +170,7 @@ impl Admin {
         deleted.await
     }
 
-    async fn call_group<'a, Request: Message<'a>, T>(
+    pub(super) async fn call_group<'a, Request: Message<'a>, T>(
         &mut self,
         id: &str,
         version_max: i16,

@@ -1,17 +1,27 @@
-//! Lists the offsets of partitions and deletes their oldest records.
+//! Lists the offsets and times of partitions, and deletes their oldest records.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_vocabulary::Offset;
-use ottla_wire::DeleteRecordsResponse;
+use ottla_vocabulary::{NodeId, Offset, Timestamp};
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
+use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
+use ottla_wire::{DeleteRecordsResponse, ListOffsetsResponse};
 
 use super::members::PartitionName;
 use super::{Admin, check};
 use crate::connection::Answer;
-use crate::consumer::{ConsumerSettings, Isolation, OffsetQuery, Offsets, by_topic, offsets};
+use crate::consumer::{ConsumerSettings, Edge, Isolation, OffsetQuery, Offsets, by_topic, numbers_by_topic, offsets};
 use crate::error::ClientError;
 use crate::metadata::Missing;
+
+/// One of the records of a partition, chosen by its time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RecordAge {
+    /// The first record in the log.
+    Oldest = 0,
+    /// The record with the highest timestamp (KIP-734).
+    Newest = -3,
+}
 
 impl Admin {
     /// Returns an offset for each partition. A query by time omits partitions with no record at or after that time.
@@ -46,6 +56,54 @@ impl Admin {
         Ok(found)
     }
 
+    /// Returns the offset of each partition's first record at or after a time, or its end if it has no such record.
+    ///
+    /// # Errors
+    /// See [`Admin::offsets`].
+    pub async fn offsets_from(
+        &mut self,
+        partitions: &BTreeSet<PartitionName>,
+        time: Timestamp,
+    ) -> Result<Offsets, ClientError> {
+        // The ends are read first, so that a record that arrives in between is not skipped.
+        let mut offsets = self.offsets(partitions, OffsetQuery::Edge(Edge::End)).await?;
+        offsets.extend(self.offsets(partitions, OffsetQuery::Time(time)).await?);
+        Ok(offsets)
+    }
+
+    /// Returns the timestamp of one record of each partition; `None` for an empty partition. Each leader is asked once,
+    /// and partitions for which none answers are omitted.
+    ///
+    /// # Errors
+    /// If the leaders cannot be looked up.
+    pub async fn record_times(
+        &mut self,
+        partitions: &BTreeSet<PartitionName>,
+        age: RecordAge,
+    ) -> Result<BTreeMap<PartitionName, Option<Timestamp>>, ClientError> {
+        let topics: Vec<&str> = numbers_by_topic(partitions).into_keys().collect();
+        self.leaders.refresh(&topics, Missing::StaysMissing).await?;
+        let mut led: BTreeMap<NodeId, BTreeSet<PartitionName>> = BTreeMap::new();
+        for partition in partitions {
+            if let Ok(leader) = self.leaders.leader(partition) {
+                led.entry(leader.node).or_default().insert(partition.clone());
+            }
+        }
+        let timeout_ms = self.connection.server_timeout();
+        let query =
+            |partition_index| ListOffsetsPartition { partition_index, timestamp: age as i64, ..Default::default() };
+        let requests = led.iter().map(|(leader, partitions)| {
+            let topics = numbers_by_topic(partitions).into_iter().map(|(name, numbers)| ListOffsetsTopic {
+                name: name.into(),
+                partitions: numbers.into_iter().map(query).collect(),
+            });
+            let (replica_id, topics) = (NodeId::NONE.0, topics.collect());
+            (*leader, ListOffsetsRequest { replica_id, isolation_level: 0, topics, timeout_ms })
+        });
+        let answers = self.call_brokers(requests.collect(), read_times).await;
+        Ok(answers.into_values().flatten().flatten().collect())
+    }
+
     /// Deletes the records before these offsets. Returns the new log start offsets.
     ///
     /// # Errors
@@ -66,6 +124,18 @@ impl Admin {
         }
         Ok(starts)
     }
+}
+
+fn read_times(answer: &Answer<'_>) -> Result<BTreeMap<PartitionName, Option<Timestamp>>, ClientError> {
+    let response: ListOffsetsResponse<'_> = answer.read()?;
+    let mut times = BTreeMap::new();
+    for topic in &response.topics {
+        for one in topic.partitions.iter().filter(|one| one.error_code == 0) {
+            let time = (0 <= one.offset && 0 <= one.timestamp).then_some(Timestamp(one.timestamp));
+            times.insert((topic.name.to_string(), one.partition_index), time);
+        }
+    }
+    Ok(times)
 }
 
 fn read_starts(answer: &Answer<'_>) -> Result<Offsets, ClientError> {

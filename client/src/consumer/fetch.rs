@@ -1,4 +1,4 @@
-//! Builds a Fetch request for one leader and parses its response.
+//! Builds a Fetch request for one broker and parses its response.
 
 use std::collections::BTreeMap;
 
@@ -37,8 +37,17 @@ pub enum Found {
     Truncated(Position),
 }
 
+/// A broker's answer for one partition.
+#[derive(Debug)]
+pub(super) enum Answer {
+    /// It has read the partition.
+    Found(Found),
+    /// It is the leader, and this replica is nearer to the consumer.
+    Nearer(NodeId),
+}
+
 /// The result for each partition.
-pub(super) type Answers = BTreeMap<PartitionName, Result<Found, ClientError>>;
+pub(super) type Answers = BTreeMap<PartitionName, Result<Answer, ClientError>>;
 
 /// Fetches from these positions, each paired with its current leader epoch. `turn` counts the requests to this broker.
 pub(super) async fn call(
@@ -54,6 +63,7 @@ pub(super) async fn call(
         max_bytes: i32::try_from(settings.fetch_bytes_max).unwrap_or(i32::MAX),
         isolation_level: settings.isolation as i8,
         topics: topics(positions, turn).into(),
+        rack_id: settings.rack.as_deref().unwrap_or_default().into(),
         ..FetchRequest::default()
     };
     let (throttle_time_ms, answers) = {
@@ -72,13 +82,16 @@ fn answers<'a>(
     check("Fetch", response.error_code, None)?;
     // A consumer over its quota gets only a throttle time.
     if 0 < response.throttle_time_ms && response.responses.is_empty() {
-        let nothing = || Found::Batches(Fetched::default());
+        let nothing = || Answer::Found(Found::Batches(Fetched::default()));
         return Ok(asked.map(|name| (name.clone(), Ok(nothing()))).collect());
     }
     let mut answers = Answers::new();
     for topic in &response.responses {
         for partition in &topic.partitions {
-            let fetched = check("Fetch", partition.error_code, None).map(|()| found(&partition));
+            let fetched = check("Fetch", partition.error_code, None).map(|()| {
+                let nearer = NodeId(partition.preferred_read_replica);
+                if nearer == NodeId::NONE { Answer::Found(found(&partition)) } else { Answer::Nearer(nearer) }
+            });
             answers.insert((topic.topic.to_string(), partition.partition_index), fetched);
         }
     }

@@ -3,9 +3,13 @@
 //!
 //! If a leader fails, stops responding or returns no records for a while, the task refreshes the leaders while it keeps
 //! reading from the others. The caller gets an error only if it is permanent or lasts too long.
+//!
+//! With a rack, a leader may name a nearer replica. That one is trusted only for records: whenever it fails, returns
+//! nothing for a while, or doubts the position, the leader is asked again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use ottla_records::{BatchError, Decompressor, batches};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
@@ -21,8 +25,12 @@ use crate::admin::members::PartitionName;
 use crate::admin::unanswered;
 use crate::connection::Connection;
 use crate::error::ClientError;
-use crate::leaders::{Leaders, State};
+use crate::leaders::{AGE_MAX, Leaders, QUIET_MAX, SILENCE_MAX, State};
 use crate::record::Record;
+
+/// How long the rack is left out after a failure. A leader would name the same replica again, even if this consumer
+/// cannot reach it.
+const RACK_PAUSE: Duration = Duration::from_secs(30);
 
 /// Records of one partition, and its next offset.
 #[derive(Debug)]
@@ -40,6 +48,8 @@ pub(super) struct Reader {
     /// The number of requests sent to each leader.
     turns: BTreeMap<NodeId, usize>,
     rounds: JoinSet<Round>,
+    /// See [`RACK_PAUSE`].
+    rack_resumes: Instant,
     decompressor: Decompressor,
     progress: mpsc::Sender<Result<Progress, ClientError>>,
 }
@@ -54,6 +64,8 @@ struct Partition {
     quiet_since: Instant,
     /// When the current run of failures began.
     failing: Option<Instant>,
+    /// The replica that the leader has named, and when.
+    nearer: Option<(NodeId, Instant)>,
 }
 
 /// The partitions of a fetch, each with the epoch of its leader.
@@ -81,7 +93,8 @@ impl Reader {
         let partitions = starts.into_iter().map(|(name, position)| {
             let topic = Arc::from(name.0.as_str());
             let (last_epoch, quiet_since) = (LeaderEpoch::NONE, Instant::now());
-            (name, Partition { topic, position, last_epoch, state: State::Failed, quiet_since, failing: None })
+            let (state, failing, nearer) = (State::Failed, None, None);
+            (name, Partition { topic, position, last_epoch, state, quiet_since, failing, nearer })
         });
         Reader {
             leaders: Leaders::new(bootstrap, settings.connection.clone()),
@@ -89,6 +102,7 @@ impl Reader {
             partitions: partitions.collect(),
             turns: BTreeMap::new(),
             rounds: JoinSet::new(),
+            rack_resumes: Instant::now(),
             decompressor: Decompressor::new(),
             progress,
         }
@@ -106,24 +120,41 @@ impl Reader {
                 Some(round) = self.rounds.join_next() => {
                     self.process(round.expect("a request neither panics nor is cancelled")).await;
                 }
-                () = self.leaders.look_up(&topics, has_failed, quiet_since) => {
-                    for (name, partition) in &mut self.partitions {
-                        self.leaders.follow(name, &mut partition.state);
-                    }
-                }
+                () = self.leaders.look_up(&topics, has_failed, quiet_since) => self.on_looked_up().await,
             }
         }
     }
 
-    /// Sends a request to each leader that has none in flight.
+    /// Returns partitions to their leaders if they have failed or moved, or if their nearer replica is silent.
+    async fn on_looked_up(&mut self) {
+        // A broker is not silent if its response only waits for a slow caller.
+        while let Some(round) = self.rounds.try_join_next() {
+            self.process(round.expect("a request neither panics nor is cancelled")).await;
+        }
+        let silence_max = self.settings.fetch_wait_max.saturating_add(SILENCE_MAX);
+        for (name, partition) in &mut self.partitions {
+            match partition.nearer {
+                Some((replica, _)) if self.leaders.is_lent_for(replica, silence_max) => {
+                    self.rack_resumes = Instant::now() + RACK_PAUSE;
+                    (partition.nearer, partition.state) = (None, State::Ready);
+                }
+                Some(_) => {}
+                None => self.leaders.follow(name, &mut partition.state),
+            }
+        }
+    }
+
+    /// Sends a request to each leader or nearer replica that has none in flight.
     async fn call_leaders(&mut self) {
         let mut requests: BTreeMap<NodeId, (BTreeMap<PartitionName, OffsetQuery>, Positions)> = BTreeMap::new();
         let mut leaderless = Vec::new();
-        for (name, partition) in self.partitions.iter().filter(|(_, partition)| partition.state == State::Ready) {
+        for (name, partition) in self.partitions.iter_mut().filter(|(_, partition)| partition.state == State::Ready) {
+            partition.nearer.take_if(|(_, named)| AGE_MAX <= named.elapsed());
+            let source = |leader: NodeId| partition.nearer.map_or(leader, |(replica, _)| replica);
             match self.leaders.leader(name) {
-                Ok(leader) if self.leaders.is_lent(leader.node) => {}
+                Ok(leader) if self.leaders.is_lent(source(leader.node)) => {}
                 Ok(leader) => {
-                    let (edges, positions) = requests.entry(leader.node).or_default();
+                    let (edges, positions) = requests.entry(source(leader.node)).or_default();
                     match partition.position {
                         Start::Edge(edge) => drop(edges.insert(name.clone(), OffsetQuery::Edge(edge))),
                         Start::At(offset) => {
@@ -145,14 +176,16 @@ impl Reader {
             let turn = self.turns.entry(leader).or_default();
             *turn += 1;
             let connection = self.leaders.lend(leader);
-            self.rounds.spawn(round(leader, connection, edges, positions, self.settings.clone(), *turn));
+            let mut settings = self.settings.clone();
+            settings.rack.take_if(|_| Instant::now() < self.rack_resumes);
+            self.rounds.spawn(round(leader, connection, edges, positions, settings, *turn));
         }
         for (name, error) in leaderless {
             self.fail(vec![name], error).await;
         }
     }
 
-    /// Processes a leader's response.
+    /// Processes a broker's response.
     async fn process(&mut self, round: Round) {
         self.leaders.take_back(round.leader, round.connection);
         // Skip partitions that have since moved to another leader.
@@ -160,7 +193,10 @@ impl Reader {
         let asked = self.partitions.iter().filter(|(_, partition)| is_in_flight(partition));
         let asked: Vec<PartitionName> = asked.map(|(name, _)| name.clone()).collect();
         match round.answer {
-            Err(error) => self.fail(asked, error).await,
+            Err(error) => {
+                self.rack_resumes = Instant::now() + RACK_PAUSE;
+                self.fail(asked, error).await;
+            }
             Ok(Answer::Offsets(mut answers)) => {
                 for name in asked {
                     match answers.remove(&name).unwrap_or_else(|| Err(unanswered("ListOffsets"))) {
@@ -174,20 +210,44 @@ impl Reader {
             }
             Ok(Answer::Fetched(mut answers)) => {
                 for name in asked {
-                    match answers.remove(&name).unwrap_or_else(|| Err(unanswered("Fetch"))) {
-                        Ok(Found::Batches(fetched)) => self.read(name, fetched).await,
-                        Ok(Found::Truncated(mut position)) => {
-                            // If the leader lacks the last epoch that was read, it reports the end of an earlier one,
-                            // which can be ahead of this consumer. Jumping there would skip records.
-                            if let Start::At(current) = self.partition(&name).position {
-                                position.offset = position.offset.min(current);
-                            }
-                            tracing::warn!(topic = name.0, partition = name.1, to = %position.offset, "the log was cut back");
-                            self.progress(&name, position, Vec::new()).await;
-                        }
-                        Err(error) => self.reset_or_fail(name, error).await,
-                    }
+                    let answer = answers.remove(&name).unwrap_or_else(|| Err(unanswered("Fetch")));
+                    self.on_fetched(name, answer).await;
                 }
+            }
+        }
+    }
+
+    async fn on_fetched(&mut self, name: PartitionName, answer: Result<fetch::Answer, ClientError>) {
+        let is_from_follower = self.partition(&name).nearer.is_some();
+        match answer {
+            Ok(fetch::Answer::Found(Found::Batches(fetched))) => {
+                // A follower that is cut off from its leader keeps sending empty responses.
+                let partition = self.partition(&name);
+                let is_quiet = fetched.bytes.is_empty() && QUIET_MAX <= partition.quiet_since.elapsed();
+                partition.nearer.take_if(|(_, named)| is_quiet && QUIET_MAX <= named.elapsed());
+                self.read(name, fetched).await;
+            }
+            Ok(fetch::Answer::Nearer(replica))
+                if !is_from_follower && self.leaders.brokers().contains_key(&replica) =>
+            {
+                let partition = self.partition(&name);
+                (partition.nearer, partition.state) = (Some((replica, Instant::now())), State::Ready);
+            }
+            Ok(fetch::Answer::Found(Found::Truncated(mut position))) if !is_from_follower => {
+                // If the leader lacks the last epoch that was read, it reports the end of an earlier one, which can be
+                // ahead of this consumer. Jumping there would skip records.
+                if let Start::At(current) = self.partition(&name).position {
+                    position.offset = position.offset.min(current);
+                }
+                tracing::warn!(topic = name.0, partition = name.1, to = %position.offset, "the log was cut back");
+                self.progress(&name, position, Vec::new()).await;
+            }
+            Err(error) if !is_from_follower => self.reset_or_fail(name, error).await,
+            // The replica is unknown, lags or has lost the partition. Only the leader may move the position.
+            _ => {
+                self.rack_resumes = Instant::now() + RACK_PAUSE;
+                let partition = self.partition(&name);
+                (partition.nearer, partition.state) = (None, State::Ready);
             }
         }
     }
@@ -251,7 +311,7 @@ impl Reader {
             let is_final = !error.is_retriable();
             let retry_timeout = self.settings.retry_timeout;
             let partition = self.partition(&name);
-            partition.state = State::Failed;
+            (partition.nearer, partition.state) = (None, State::Failed);
             let since = *partition.failing.get_or_insert_with(Instant::now);
             if is_final || retry_timeout <= since.elapsed() {
                 partition.failing = None;

@@ -29,7 +29,7 @@ impl Partitioner {
             return partition;
         }
         if let Some(key) = &record.key {
-            return (murmur2(key) & i32::MAX) % partitions.len() as i32;
+            return partition_for_key(key, partitions.len());
         }
         let record_bytes = record_bytes(record);
         let (partition, bytes) = match self.batch {
@@ -55,6 +55,11 @@ impl Partitioner {
     pub(crate) fn end_batch(&mut self) {
         self.batch = None;
     }
+}
+
+/// Returns the partition to which Java's default partitioner sends a key. `partition_count` must not be 0.
+pub fn partition_for_key(key: &[u8], partition_count: usize) -> i32 {
+    (murmur2(key) & i32::MAX) % partition_count as i32
 }
 
 /// Estimates the size of a record in a batch.

@@ -1,14 +1,13 @@
 //! Which logins a server accepts, and the listener of the brokers on which they are checked.
 
 use anyhow::{Result, anyhow, ensure};
-use ottla_client::{SaslMechanism, ScramMechanism, Secret};
+use ottla_client::Secret;
 use ottla_config::{PrincipalRules, Properties};
-use ottla_endpoint::Endpoint;
 
+use super::listener::SaslListener;
 use crate::keys::Keys;
 
 const METHODS: &str = "none, or a list of basic, bearer and mtls";
-const MECHANISMS: &str = "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512";
 
 /// The login settings of a server. The default accepts every request as the server's own.
 #[derive(Clone, Debug, Default)]
@@ -24,10 +23,7 @@ pub(super) struct Callers {
     pub(super) has_basic: bool,
     pub(super) has_bearer: bool,
     pub(super) has_certificates: bool,
-    /// The SASL listener, without credentials.
-    pub(super) endpoint: Endpoint,
-    /// The mechanism for passwords.
-    pub(super) mechanism: SaslMechanism,
+    pub(super) listener: SaslListener,
     pub(super) principal_rules: PrincipalRules,
 }
 
@@ -53,27 +49,10 @@ impl LoginSettings {
             "{key}: credentials must not be sent in plaintext; enable TLS, or set {key}.allow.plaintext=true"
         );
 
-        let overrides = keys.under(&format!("{key}.kafka."), Endpoint::honors);
-        // Callers must not present the server's own certificate.
-        let inherited = kafka.iter().filter(|(key, _)| !key.starts_with("ssl.key"));
-        let properties: Properties = inherited.chain(overrides.iter()).collect();
-        let protocol = properties.get("security.protocol").unwrap_or("PLAINTEXT").trim();
-        ensure!(
-            protocol.to_ascii_uppercase().starts_with("SASL"),
-            "{key}.kafka.security.protocol: must be SASL_SSL or SASL_PLAINTEXT, because the brokers check the callers' \
-             credentials (got {protocol:?}); also set {key}.kafka.bootstrap.servers to such a listener"
-        );
-        let endpoint =
-            Endpoint::without_login(&properties, "ottla-http").map_err(|why| anyhow!("{key}.kafka.{why}"))?;
-        let mechanism = match properties.get("sasl.mechanism").map(str::trim) {
-            Some(name) => SaslMechanism::named(name)
-                .filter(|mechanism| mechanism.uses_password())
-                .ok_or_else(|| anyhow!("{key}.kafka.sasl.mechanism: must be {MECHANISMS} (got {name:?})"))?,
-            None => SaslMechanism::Scram(ScramMechanism::Sha512),
-        };
+        let listener = SaslListener::read(keys, &format!("{key}.kafka."), kafka)?;
         let rules = keys.text(&format!("{key}.principal.mapping.rules")).map(PrincipalRules::parse).transpose();
         let principal_rules = rules.map_err(|why| anyhow!("{key}.principal.mapping.rules: {why}"))?.unwrap_or_default();
-        let callers = Callers { has_basic, has_bearer, has_certificates, endpoint, mechanism, principal_rules };
+        let callers = Callers { has_basic, has_bearer, has_certificates, listener, principal_rules };
         Ok(LoginSettings { admin_token: None, callers: Some(callers) })
     }
 

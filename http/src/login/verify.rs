@@ -7,18 +7,15 @@ use std::time::{Duration, SystemTime};
 
 use hyper::header::HeaderValue;
 use ottla_client::admin::delegation::DelegationToken;
-use ottla_client::backoff::Backoff;
-use ottla_client::{Admin, ClientError, ErrorCode, Login, LoginError, SaslMechanism, ScramMechanism, Secret};
+use ottla_client::{Admin, ClientError, ErrorCode, LoginError};
 use ottla_endpoint::Endpoint;
 
 use super::LoginFailure;
 use super::credentials::{Credentials, delegation_header};
-use super::settings::{Callers, LoginSettings};
+use super::settings::LoginSettings;
 
 /// The lifetime of a new delegation token, which is the brokers' default without renewals.
 const TOKEN_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
-/// How often a login with a delegation token is tried. A new token takes a moment to reach every broker.
-const TOKEN_ATTEMPTS: usize = 5;
 
 /// Credentials that a broker has accepted.
 pub(super) struct Verified {
@@ -35,29 +32,20 @@ pub(super) async fn verify(
     settings: &LoginSettings,
     own: &Endpoint,
 ) -> Result<Verified, LoginFailure> {
-    let callers = settings.callers.as_ref().expect("there are credentials only if logins are required");
+    let listener = &settings.callers.as_ref().expect("there are credentials only if logins are required").listener;
     let principal = credentials.principal();
     let (mut delegation, mut lifetime) = (None, None);
     let endpoint = match credentials {
-        Credentials::Password { user, password } => {
-            let endpoint = endpoint(callers, own, Login { mechanism: callers.mechanism, user, password });
-            connect(&endpoint).await?;
-            endpoint
-        }
-        Credentials::Bearer(password) => {
-            let login = Login { mechanism: SaslMechanism::OAuthBearer, user: String::new(), password };
-            let endpoint = endpoint(callers, own, login);
-            connect(&endpoint).await?;
-            endpoint
-        }
+        Credentials::Password { user, password } => listener.by_password(own, user, password).await?,
+        Credentials::Bearer(token) => listener.by_bearer(own, token).await?,
         Credentials::Certificate { user } => {
             let token = Box::pin(obtain_token(own, &user)).await.map_err(|error| no_token(&user, &error))?;
             delegation = Some(delegation_header(&user, &token.id, &token.password));
             lifetime = Some(remaining(&token));
-            connect_with_token(callers, own, token.id, token.password).await?
+            listener.by_token(own, token.id, token.password).await?
         }
         Credentials::Delegation { user, id, password } => {
-            let endpoint = connect_with_token(callers, own, id.clone(), password).await?;
+            let endpoint = listener.by_token(own, id.clone(), password).await?;
             // The login has proven the token, but not whose it is.
             let listing = async { admin(own).await?.delegation_tokens(&user).await };
             if !Box::pin(listing).await.map_err(|error| no_token(&user, &error))?.iter().any(|token| token.id == id) {
@@ -91,33 +79,6 @@ pub(super) async fn connect(endpoint: &Endpoint) -> Result<(), LoginFailure> {
 
 async fn admin(endpoint: &Endpoint) -> Result<Admin, ClientError> {
     Box::pin(Admin::connect(&endpoint.bootstrap, endpoint.settings.clone())).await
-}
-
-fn endpoint(callers: &Callers, own: &Endpoint, login: Login) -> Endpoint {
-    let mut endpoint = callers.endpoint.clone();
-    endpoint.settings.client_id.clone_from(&own.settings.client_id);
-    endpoint.settings.traffic = std::sync::Arc::clone(&own.settings.traffic);
-    endpoint.settings.login = Some(login);
-    endpoint
-}
-
-async fn connect_with_token(
-    callers: &Callers,
-    own: &Endpoint,
-    id: String,
-    password: Secret,
-) -> Result<Endpoint, LoginFailure> {
-    let scram = if let SaslMechanism::Scram(scram) = callers.mechanism { scram } else { ScramMechanism::Sha512 };
-    let mut endpoint = endpoint(callers, own, Login { mechanism: SaslMechanism::Scram(scram), user: id, password });
-    endpoint.settings.is_token_login = true;
-    let mut backoff = Backoff::new();
-    for _ in 1..TOKEN_ATTEMPTS {
-        match connect(&endpoint).await {
-            Err(LoginFailure::Refused(_)) => backoff.wait().await,
-            settled => return settled.map(|()| endpoint),
-        }
-    }
-    connect(&endpoint).await.map(|()| endpoint)
 }
 
 /// Returns a token of this user. An existing one is preferred, so that replicas and restarts do not pile them up.

@@ -58,6 +58,7 @@ impl Source {
                 Reset::Latest => Some(Edge::End),
                 Reset::None => None,
             },
+            rack: config.rack.clone(),
             fetch_bytes_min: config.fetch_bytes_min,
             fetch_bytes_max: config.fetch_bytes_max,
             fetch_wait_max: config.fetch_wait_max,

@@ -6,7 +6,8 @@ use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceT
 use ottla_client::{Admin, Login, SaslMechanism, Secret, Settings};
 use ottla_harness::certificates::Certificates;
 use ottla_harness::ports;
-use ottla_http::{Bytes, Origin, Peers};
+use ottla_http::{Bytes, ClientAuth, Origin, Peers, Properties, Tls, TlsSettings};
+use ottla_test_provider::{CLIENT_SECRET, ISSUER, Provider};
 
 use crate::rig::{Bridge, DEADLINE, Rig, TEXT, offsets, read_head, until};
 use crate::streams::UPGRADE;
@@ -79,11 +80,11 @@ fn the_brokers_apply_each_callers_rights_and_a_consumer_belongs_to_its_creator()
 }
 
 #[tokio::main(flavor = "current_thread")]
-async fn call_with_tls(certificate: &[u8], port: u16, method: &str, path: &str) -> (u16, serde_json::Value) {
+async fn call_with_tls(peers: &Peers, port: u16, method: &str, path: &str) -> (u16, serde_json::Value) {
     let mut request = hyper::Request::new(Bytes::new());
     (*request.method_mut(), *request.uri_mut()) = (method.parse().unwrap(), path.parse().unwrap());
     let origin = Origin { host: "127.0.0.1".to_owned(), port, is_tls: true };
-    let response = Peers::pinned(certificate).unwrap().send(&origin, request, DEADLINE).await.unwrap();
+    let response = peers.send(&origin, request, DEADLINE).await.unwrap();
     let status = response.status().as_u16();
     (status, serde_json::from_slice(&response.into_body().collect(1000).await.unwrap()).unwrap_or_default())
 }
@@ -98,7 +99,71 @@ fn replicas_with_tls_forward_to_each_other() {
          bridge.peers=127.0.0.1:{first},127.0.0.1:{second}"
     );
     let _bridges = ports.map(|port| rig.bridge_with(port, &properties, &[]));
-    let (_, created) = call_with_tls(&pem, first, "POST", "/consumers/g");
+    let (_, created) = call_with_tls(&Peers::pinned(&pem).unwrap(), first, "POST", "/consumers/g");
     let path = created["base_uri"].as_str().unwrap().strip_prefix(&format!("https://127.0.0.1:{first}")).unwrap();
-    assert_eq!(call_with_tls(&pem, second, "DELETE", path).0, 204);
+    assert_eq!(call_with_tls(&Peers::pinned(&pem).unwrap(), second, "DELETE", path).0, 204);
+}
+
+/// Starts a broker with a further listener for tokens of both kinds. Returns the properties that lead a bridge to it.
+fn broker_for_tokens(provider: &Provider) -> (Rig, String) {
+    const MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
+    let ([port], keys, token) = (ports::free().unwrap(), provider.url("/keys"), provider.url("/token"));
+    let rig = Rig::start(&format!(
+        "listeners+=USERS://127.0.0.1:{port}\nsuper.users=User:ANONYMOUS;User:bridge\ndelegation.token.secret.key=secret\n\
+         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT\n\
+         sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER\nconnections.max.reauth.ms=3000\n\
+         listener.name.users.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;\n\
+         listener.name.users.oauthbearer.sasl.jaas.config={MODULE} oauth.valid.issuer.uri='{ISSUER}' oauth.jwks.endpoint.uri='{keys}';"
+    ));
+    let properties = format!(
+        "kafka.bootstrap.servers=127.0.0.1:{port}\nkafka.security.protocol=SASL_PLAINTEXT\nkafka.sasl.mechanism=OAUTHBEARER\n\
+         kafka.sasl.login.callback.handler.class=io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler\n\
+         kafka.sasl.jaas.config={MODULE} oauth.token.endpoint.uri='{token}' oauth.client.id='bridge' \
+         oauth.client.secret='{CLIENT_SECRET}';"
+    );
+    (rig, properties)
+}
+
+#[test]
+fn a_bridge_logs_in_with_tokens_from_its_provider() {
+    let provider = Provider::start(None);
+    let (rig, properties) = broker_for_tokens(&provider);
+    let bridge = rig.bridge(&properties);
+    assert_eq!(bridge.send("t", ["first"])[0]["offset"], 0);
+    let path = bridge.consumer(r#"{"format":"text"}"#, "t");
+    assert_eq!(offsets(&bridge.read(TEXT, &path, "", 1)), [0]);
+}
+
+#[test]
+fn callers_log_in_with_their_own_tokens_and_certificates() {
+    let provider = Provider::start(None);
+    let (rig, own) = broker_for_tokens(&provider);
+    let with_logins =
+        |more: &str| rig.bridge(&format!("{own}\nbridge.http.authentication.allow.plaintext=true\n{more}"));
+    let mut bridge = with_logins("bridge.http.authentication=bearer");
+    for (token, status) in [("forged".to_owned(), 401), (provider.token("bridge"), 200)] {
+        bridge.headers = format!("authorization: Bearer {token}\r\n");
+        bridge.expect(status, "GET /topics", "");
+    }
+    assert_eq!(bridge.send("t", ["allowed"])[0]["offset"], 0);
+    bridge.headers = format!("authorization: Bearer {}\r\n", provider.token("bob"));
+    assert_eq!(bridge.send("t", ["refused"])[0]["error_code"], 403, "bob does not get the bridge's rights");
+
+    let certificates = Certificates::create(rig.folder.path()).unwrap();
+    let [server, client, authority] =
+        [&certificates.broker, &certificates.client, &certificates.authority].map(|path| path.display());
+    let bridge = with_logins(&format!(
+        "bridge.http.authentication=mtls\nhttp.ssl.enable=true\nhttp.ssl.certificate.location={server}\n\
+         http.ssl.key.location={server}\nhttp.ssl.truststore.location={authority}"
+    ));
+    let stores = format!(
+        "ssl.keystore.type=PEM\nssl.keystore.location={client}\nssl.truststore.type=PEM\nssl.truststore.location={authority}"
+    );
+    let tls =
+        Tls::load(TlsSettings::read(&Properties::parse(&stores).unwrap(), ClientAuth::Required).unwrap()).unwrap();
+    let stranger = Peers::pinned(&std::fs::read(&certificates.broker).unwrap()).unwrap();
+    assert_eq!(call_with_tls(&stranger, bridge.port, "GET", "/topics").0, 401);
+    let seen = call_with_tls(&Peers::new(Some(tls)), bridge.port, "GET", "/topics");
+    assert_eq!(seen, (200, serde_json::json!([])), "the certificate's owner may not see the topic");
 }

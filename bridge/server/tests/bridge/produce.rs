@@ -76,6 +76,8 @@ fn asynchronous_sends_are_written_before_the_bridge_stops() {
 fn all_connections_share_one_producer_and_the_dashboards_names_are_served() {
     let rig = Rig::start("");
     let bridge = rig.bridge("bridge.metrics=jmxPrometheusExporter");
+    // Otherwise `send` may repeat a request, and the requests are counted.
+    bridge.call_as(JSON, "POST /admin/topics", r#"{"topic_name":"t"}"#);
     std::thread::scope(|scope| {
         for (bridge, number) in std::iter::repeat(&bridge).zip(0..20) {
             scope.spawn(move || bridge.send("t", [number]));

@@ -112,10 +112,15 @@ impl Bridge {
     /// Writes records in the format text to a topic or partition, and returns their outcomes.
     pub(crate) fn send(&self, topic: &str, values: impl IntoIterator<Item = impl ToString>) -> Value {
         let records: Vec<Value> = values.into_iter().map(|value| json!({ "value": value.to_string() })).collect();
-        let (status, body) =
-            self.call_as(TEXT, &format!("POST /topics/{topic}"), &json!({ "records": records }).to_string());
-        assert_eq!(status, 200, "{body}");
-        body["offsets"].clone()
+        let (request, mut outcomes) = (json!({ "records": records }).to_string(), Value::Null);
+        // The bridge waits only three seconds for a topic to be created, and has written nothing if it gives up.
+        until(&format!("{topic} exists"), || {
+            let (status, body) = self.call_as(TEXT, &format!("POST /topics/{topic}"), &request);
+            assert_eq!(status, 200, "{body}");
+            outcomes = body["offsets"].clone();
+            outcomes.as_array().unwrap().iter().any(|outcome| outcome["error_code"] != 404)
+        });
+        outcomes
     }
 
     /// Creates a consumer in the group `g`, subscribes it to `topic`, and returns its path.
