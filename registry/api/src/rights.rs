@@ -19,6 +19,17 @@ pub enum Access {
     Write,
 }
 
+impl Access {
+    /// Returns the access that the operations `Read` and `Write` on a topic give.
+    pub fn of(may_read: bool, may_write: bool) -> Access {
+        match (may_read, may_write) {
+            (_, true) => Access::Write,
+            (true, false) => Access::Read,
+            (false, false) => Access::None,
+        }
+    }
+}
+
 /// What the shell knows about a caller's permissions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rights {
@@ -31,6 +42,21 @@ pub struct Rights {
 impl Rights {
     /// The rights of every caller of a registry without login.
     pub const ALL: Rights = Rights { alters_cluster: true, topics: BTreeMap::new() };
+
+    /// Returns the access to a subject.
+    ///
+    /// # Errors
+    /// The topic that the brokers must be asked about first.
+    pub fn access<'a>(&self, subject: &'a str) -> Result<Access, &'a str> {
+        if self.alters_cluster {
+            return Ok(Access::Write);
+        }
+        match topic_of(subject) {
+            Some(topic) => self.topics.get(topic).copied().ok_or(topic),
+            // Shared types and subjects named after records belong to no topic, and every consumer may need them.
+            None => Ok(Access::Read),
+        }
+    }
 }
 
 /// Returns the topic of a subject that is named `<topic>-key`, `<topic>-value` or `<topic>-<record name>`, in any context.
@@ -72,7 +98,7 @@ impl<'a> Guard<'a> {
     /// Returns whether the caller may read a schema that these versions share: it may read one of their subjects, or a
     /// schema that refers to them, which it could not use otherwise.
     pub(crate) fn may_read_schema<'b>(&'b self, versions: impl Iterator<Item = (&'b str, i32)> + Clone) -> bool {
-        let is_readable = |subject: &str| self.known_access(subject).is_ok_and(|access| Access::Read <= access);
+        let is_readable = |subject: &str| self.rights.access(subject).is_ok_and(|access| Access::Read <= access);
         if self.rights.alters_cluster || versions.clone().any(|(subject, _)| is_readable(subject)) {
             return true;
         }
@@ -84,7 +110,7 @@ impl<'a> Guard<'a> {
             }
             pending.extend(self.state.referrers(subject, number).filter(|&referrer| seen.insert(referrer)));
         }
-        let unknown = seen.into_iter().filter_map(|(subject, _)| self.known_access(subject).err());
+        let unknown = seen.into_iter().filter_map(|(subject, _)| self.rights.access(subject).err());
         self.unknown.borrow_mut().extend(unknown.map(str::to_owned));
         false
     }
@@ -106,22 +132,10 @@ impl<'a> Guard<'a> {
     }
 
     fn access(&self, subject: &str) -> Access {
-        self.known_access(subject).unwrap_or_else(|topic| {
+        self.rights.access(subject).unwrap_or_else(|topic| {
             self.unknown.borrow_mut().insert(topic.to_owned());
             Access::None
         })
-    }
-
-    /// Returns the access to a subject, or the topic that the brokers must be asked about.
-    fn known_access<'b>(&self, subject: &'b str) -> Result<Access, &'b str> {
-        if self.rights.alters_cluster {
-            return Ok(Access::Write);
-        }
-        match topic_of(subject) {
-            Some(topic) => self.rights.topics.get(topic).copied().ok_or(topic),
-            // Shared types and subjects named after records belong to no topic, and every consumer may need them.
-            None => Ok(Access::Read),
-        }
     }
 }
 

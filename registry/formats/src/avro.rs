@@ -10,6 +10,7 @@ mod defaults;
 mod print;
 
 mod compare;
+mod data;
 
 use indexmap::{IndexMap, IndexSet};
 

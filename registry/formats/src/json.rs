@@ -1,8 +1,8 @@
 //! JSON Schema, drafts 4 to 2020-12.
 //!
 //! `compile` turns the text and its references (`resources`) into the graph of `model`. `compare` finds out which pairs
-//! of nodes are compatible, by the rules in `rules` and `containers`, and `explain` words the refusals. Nothing here
-//! validates data, and nothing is ever fetched.
+//! of nodes are compatible, by the rules in `rules` and `containers`, and `explain` words the refusals. `data` checks
+//! a value against the graph. Nothing is ever fetched.
 
 mod decimal;
 mod model;
@@ -17,6 +17,8 @@ mod containers;
 mod explain;
 mod matching;
 mod rules;
+
+mod data;
 
 #[cfg(test)]
 mod tests;

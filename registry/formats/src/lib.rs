@@ -2,7 +2,7 @@
 //!
 //! [`Schema::parse`] takes a text and the texts that it refers to. A [`Schema`] gives its canonical text, which the
 //! registry stores and hashes, and [`Schema::reads`] lists the reasons why it cannot read another schema's data.
-//! Subjects, versions and compatibility levels belong to the registry's API.
+//! Its [`Codec`] reads and writes that data. Subjects, versions and compatibility levels belong to the registry's API.
 //!
 //! All input is untrusted: [`Limits`] bound memory and stack, and a [`Budget`] bounds time without a clock.
 //!
@@ -23,13 +23,16 @@ mod error;
 mod limits;
 mod reason;
 
+mod data;
 mod value;
 
 mod avro;
 mod json;
 mod protobuf;
 
+pub use data::{Codec, Datum};
 pub use error::Error;
 pub use limits::{Budget, Limit, Limits};
 pub use reason::{Policy, Reason};
 pub use schema::{Dependency, Format, Output, Schema, Validation};
+pub use value::{Number, Object, Value};

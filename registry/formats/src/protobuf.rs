@@ -17,6 +17,7 @@ mod normalize;
 mod print;
 
 mod compare;
+mod data;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -25,6 +26,8 @@ use crate::error::{Error, excerpt};
 use crate::limits::{Budget, Limit, Limits};
 use crate::reason::Reason;
 use crate::schema::{Dependency, Validation};
+pub(crate) use data::Types;
+pub(crate) use descriptor::{read_varint, write_varint};
 use index::Index;
 use print::Extensions;
 use syntax::{File, Message};

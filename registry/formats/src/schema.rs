@@ -1,5 +1,6 @@
 //! A parsed schema of any format. This file checks the sizes, and passes each call on to the format's module.
 
+use crate::data::{Codec, Rules};
 use crate::error::{Error, excerpt};
 use crate::limits::{Budget, Limit, Limits};
 use crate::reason::{Policy, REASONS_MAX, Reason};
@@ -193,6 +194,18 @@ impl Schema {
             Parsed::Json(schema) => schema.field_names(),
             Parsed::Protobuf(schema) => schema.field_names(),
         }
+    }
+
+    /// Returns the codec for this schema's data.
+    ///
+    /// # Errors
+    /// When resolving the names of a Protobuf schema exceeds a limit.
+    pub fn into_codec(self) -> Result<Codec, Error> {
+        Ok(Codec(match self.parsed {
+            Parsed::Avro(schema) => Rules::Avro(schema),
+            Parsed::Json(schema) => Rules::Json(schema),
+            Parsed::Protobuf(schema) => Rules::Protobuf(schema.types(&self.limits)?),
+        }))
     }
 
     /// Returns the reasons, 100 at most, why this schema cannot read data that was written with `writer`. None means

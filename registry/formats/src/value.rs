@@ -10,24 +10,77 @@ use std::fmt::{self, Write};
 
 use indexmap::IndexMap;
 
-pub(crate) use number::Number;
+use crate::data::DEPTH_MAX;
+use crate::error::Error;
+use crate::limits::Limits;
+pub use number::Number;
 pub(crate) use parse::{parse, parse_with_comments};
 
 /// The members of an object, in the order of the text. Equality ignores that order.
-pub(crate) type Object = IndexMap<String, Value>;
+pub type Object = IndexMap<String, Value>;
 
 /// A JSON value. It is displayed without whitespace. The parser bounds its depth, so functions may recurse into it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Value {
+pub enum Value {
+    /// `null`.
     Null,
+    /// `true` or `false`.
     Bool(bool),
+    /// A number of any size.
     Number(Number),
+    /// A string.
     String(String),
+    /// An array.
     Array(Vec<Value>),
+    /// An object.
     Object(Box<Object>),
 }
 
 impl Value {
+    /// Parses the JSON of a message.
+    ///
+    /// # Errors
+    /// When the text is not JSON, or is nested more than 64 levels deep.
+    pub fn parse(text: &str) -> Result<Self, Error> {
+        parse(text, &Limits { depth_max: DEPTH_MAX, ..Limits::default() }).map_err(|error| match error {
+            Error::Limit { max, .. } => Error::invalid(format!("the JSON is nested more than {max} levels deep")),
+            invalid => invalid,
+        })
+    }
+
+    /// Returns an integer.
+    pub fn integer(value: impl Into<i128>) -> Self {
+        Self::Number(Number::from_integer(value))
+    }
+
+    /// Returns a double, or a string for those that JSON lacks: `NaN`, `Infinity` and `-Infinity`.
+    pub fn double(value: f64) -> Self {
+        match value.is_finite() {
+            true => Self::Number(Number(format!("{value:?}").into())),
+            false => Self::String(Number::spell_double(value).replace('"', "")),
+        }
+    }
+
+    /// Returns a float in its shortest spelling: 0.1, not 0.10000000149011612.
+    pub fn float(value: f32) -> Self {
+        if value.is_finite() { Self::Number(Number(format!("{value:?}").into())) } else { Self::double(value.into()) }
+    }
+
+    /// Returns an integer with a point before its last `scale` digits.
+    pub(crate) fn decimal(unscaled: i128, scale: u8) -> Self {
+        let digits = format!("{:01$}", unscaled.unsigned_abs(), usize::from(scale) + 1);
+        let (whole, fraction) = digits.split_at(digits.len() - usize::from(scale));
+        let (sign, point) = (if unscaled < 0 { "-" } else { "" }, if scale == 0 { "" } else { "." });
+        Self::Number(Number(format!("{sign}{whole}{point}{fraction}").into()))
+    }
+
+    /// Returns the compact text, with every number as it was written.
+    pub fn to_json(&self) -> String {
+        let mut text = String::new();
+        self.write(&mut text, |number| number.as_str().to_owned());
+        text
+    }
+
     /// Returns a member, if this is an object that has it.
     pub(crate) fn get(&self, key: &str) -> Option<&Self> {
         self.as_object()?.get(key)

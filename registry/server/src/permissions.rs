@@ -109,12 +109,8 @@ async fn query(admin: &mut Admin, topics: &[String]) -> Result<Rights, ClientErr
     for chunk in topics.chunks(TOPICS_PER_REQUEST) {
         let operations = admin.topic_operations(&chunk.iter().map(String::as_str).collect::<Vec<_>>()).await?;
         accesses.extend(chunk.iter().map(|topic| {
-            let access = match operations.get(topic).copied().unwrap_or_default() {
-                allowed if allowed.contains(Operation::Write) => Access::Write,
-                allowed if allowed.contains(Operation::Read) => Access::Read,
-                _ => Access::None,
-            };
-            (topic.clone(), access)
+            let allowed = operations.get(topic).copied().unwrap_or_default();
+            (topic.clone(), Access::of(allowed.contains(Operation::Read), allowed.contains(Operation::Write)))
         }));
     }
     Ok(Rights { alters_cluster, topics: accesses })

@@ -121,7 +121,8 @@ impl<'v> Compiler<'v, '_> {
     /// Combines demands that the text lists without a keyword for it.
     pub(super) fn implied(&mut self, combinator: Combinator, kinds: Vec<Kind>) -> Kind {
         let first = self.nodes.len();
-        self.nodes.extend(kinds.into_iter().map(|kind| Node { kind, ..Node::default() }));
+        let is_untyped = self.get("type").is_none();
+        self.nodes.extend(kinds.into_iter().map(|kind| Node { kind, is_untyped, ..Node::default() }));
         combined(combinator, (first..self.nodes.len()).collect(), true)
     }
 }
@@ -151,7 +152,8 @@ impl<'v> Compiler<'v, '_> {
         }
         let kind = if kinds.len() == 1 { kinds.remove(0) } else { self.implied(Combinator::All, kinds) };
         let is_connect_bytes = self.get("connect.type").and_then(Value::as_str) == Some("bytes");
-        Ok(Node { kind, has_default: self.get("default").is_some(), is_connect_bytes })
+        let (has_default, is_untyped) = (self.get("default").is_some(), self.get("type").is_none());
+        Ok(Node { kind, has_default, is_connect_bytes, is_untyped })
     }
 
     /// Resolves the references. A dynamic one is taken to mean its initial target.
@@ -238,7 +240,7 @@ fn shorten_references(nodes: &mut [Node]) {
         let mut has_default = nodes[end].has_default;
         for link in chain.into_iter().rev().filter(|link| *link != end) {
             has_default |= nodes[link].has_default;
-            nodes[link] = Node { kind: Kind::Reference(end), has_default, is_connect_bytes: false };
+            nodes[link] = Node { kind: Kind::Reference(end), has_default, ..Node::default() };
         }
     }
 }

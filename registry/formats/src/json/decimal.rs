@@ -55,6 +55,23 @@ impl Decimal {
     }
 }
 
+impl std::fmt::Display for Decimal {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let (sign, digits) =
+            (if self.is_negative { "-" } else { "" }, if self.digits.is_empty() { "0" } else { &self.digits });
+        let places = self.exponent.unsigned_abs() as usize;
+        match self.exponent {
+            0..=20 => write!(formatter, "{sign}{digits}{}", "0".repeat(places)),
+            -20..0 => {
+                let padded = format!("{digits:0>width$}", width = places + 1);
+                let (whole, fraction) = padded.split_at(padded.len() - places);
+                write!(formatter, "{sign}{whole}.{fraction}")
+            }
+            exponent => write!(formatter, "{sign}{digits}e{exponent}"),
+        }
+    }
+}
+
 impl Ord for Decimal {
     fn cmp(&self, other: &Self) -> Ordering {
         let by_magnitude = self.magnitude().cmp(&other.magnitude());

@@ -11,4 +11,5 @@ mod read;
 mod write;
 
 pub(super) use read::decode;
+pub(crate) use wire::{read_varint, write_varint};
 pub(super) use write::encode;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::syntax::{Declarations, Field, FieldType, File, Message, Scalar};
+use super::syntax::{Declarations, Enum, Field, FieldType, File, Message, Scalar};
 use crate::error::{Error, excerpt};
 use crate::limits::Budget;
 
@@ -35,7 +35,7 @@ pub(super) enum Definition<'f> {
     Package,
     /// A message, with the result of [`Message::map_entry`].
     Message(&'f Message, Option<(Scalar, &'f FieldType)>),
-    Enum,
+    Enum(&'f Enum),
     Extension(&'f Field),
 }
 
@@ -108,7 +108,7 @@ impl<'f> Index<'f> {
 
     /// Looks up a message or an enum.
     pub(super) fn find_type(&self, scope: Id, name: &str, budget: &mut Budget) -> Result<Option<Id>, Error> {
-        self.find(scope, name, |found| matches!(found, Definition::Message(..) | Definition::Enum), budget)
+        self.find(scope, name, |found| matches!(found, Definition::Message(..) | Definition::Enum(_)), budget)
     }
 
     /// Looks up a message or an enum that must exist.
@@ -137,7 +137,7 @@ impl<'f> Index<'f> {
             FieldType::Map(key, value) => Resolved::Map(key, self.resolve(scope, value, budget)?.into()),
             FieldType::Group(message) => Resolved::Group(self.declared(scope, &message.name)),
             FieldType::Named(name) => match self.find_type(scope, name, budget)? {
-                Some(id) if matches!(self.definition(id), Definition::Enum) => Resolved::Enum(id),
+                Some(id) if matches!(self.definition(id), Definition::Enum(_)) => Resolved::Enum(id),
                 Some(id) => Resolved::Message(id),
                 None => Resolved::Unknown(name),
             },
@@ -194,7 +194,7 @@ impl<'f> Index<'f> {
         let extensions =
             declarations.extends.iter().flat_map(|extend| &extend.fields).filter(|field| field.group().is_none());
         let extensions = extensions.map(|field| (&field.name, Definition::Extension(field)));
-        let enums = declarations.enums.iter().map(|enumeration| (&enumeration.name, Definition::Enum));
+        let enums = declarations.enums.iter().map(|enumeration| (&enumeration.name, Definition::Enum(enumeration)));
         let messages = messages.map(|message| (&message.name, Definition::Message(message, message.map_entry())));
         for (name, definition) in extensions.chain(enums).chain(messages) {
             budget.spend_on(name)?;

@@ -2,11 +2,15 @@
 
 /// The text of a valid JSON number. Equality compares the spelling: `1.0` is not `1`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Number(pub(super) Box<str>);
+pub struct Number(pub(super) Box<str>);
 
 impl Number {
+    pub(crate) fn from_integer(value: impl Into<i128>) -> Self {
+        Self(value.into().to_string().into())
+    }
+
     /// Returns the number as it was written.
-    pub(crate) fn as_str(&self) -> &str {
+    pub fn as_str(&self) -> &str {
         &self.0
     }
 
@@ -21,7 +25,7 @@ impl Number {
     }
 
     /// Returns the nearest double, which may be infinite.
-    pub(crate) fn as_f64(&self) -> f64 {
+    pub fn as_f64(&self) -> f64 {
         self.0.parse().expect("a JSON number is a Rust float")
     }
 

@@ -6,6 +6,7 @@
 mod avro;
 mod protobuf;
 
+mod data;
 mod hostile;
 
 mod generate;

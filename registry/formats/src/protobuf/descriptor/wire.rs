@@ -32,7 +32,9 @@ impl<'b> Fields<'b> {
     pub(super) fn integers(&self, number: u64) -> Vec<i32> {
         let unpack = |item| match item {
             Item::Integer(value) => vec![value],
-            Item::Bytes(mut packed) => std::iter::from_fn(|| varint(&mut packed)).map(|value| value as i32).collect(),
+            Item::Bytes(mut packed) => {
+                std::iter::from_fn(|| read_varint(&mut packed)).map(|value| value as i32).collect()
+            }
         };
         self.items(number).flat_map(unpack).collect()
     }
@@ -92,12 +94,8 @@ impl Encoder {
         encoder
     }
 
-    fn varint(&mut self, mut value: u64) {
-        while 0x80 <= value {
-            self.0.push(value as u8 | 0x80);
-            value >>= 7;
-        }
-        self.0.push(value as u8);
+    fn varint(&mut self, value: u64) {
+        write_varint(&mut self.0, value);
     }
 }
 
@@ -109,18 +107,26 @@ impl AsRef<[u8]> for Encoder {
 
 /// Reads one field. Those of fixed size occur in custom options only, and count as bytes.
 fn field<'b>(bytes: &mut &'b [u8]) -> Option<(u64, Item<'b>)> {
-    let key = varint(bytes).filter(|key| 0 < key >> 3)?;
+    let key = read_varint(bytes).filter(|key| 0 < key >> 3)?;
     let length = match key & 7 {
-        0 => return Some((key >> 3, Item::Integer(varint(bytes)? as i32))),
+        0 => return Some((key >> 3, Item::Integer(read_varint(bytes)? as i32))),
         1 => 8,
-        2 => usize::try_from(varint(bytes)?).ok()?,
+        2 => usize::try_from(read_varint(bytes)?).ok()?,
         5 => 4,
         _ => return None,
     };
     Some((key >> 3, Item::Bytes(bytes.split_off(..length)?)))
 }
 
-fn varint(bytes: &mut &[u8]) -> Option<u64> {
+pub(crate) fn read_varint(bytes: &mut &[u8]) -> Option<u64> {
     let length = bytes.iter().take(10).position(|byte| *byte < 0x80)? + 1;
     Some(bytes.split_off(..length)?.iter().rev().fold(0, |value, byte| value << 7 | u64::from(byte & 0x7f)))
+}
+
+pub(crate) fn write_varint(out: &mut Vec<u8>, mut value: u64) {
+    while 0x80 <= value {
+        out.push(value as u8 | 0x80);
+        value >>= 7;
+    }
+    out.push(value as u8);
 }
