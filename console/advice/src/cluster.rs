@@ -5,11 +5,15 @@ mod capacity;
 mod settings;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use ottla_vocabulary::{Duration, NodeId, Timestamp};
 
 use crate::report::{Finding, Gap, Kind, Report, Seen, Severity, Since};
 use crate::words;
+
+pub use availability::VOTER_BEHIND_MAX;
+pub use capacity::seconds_until_full;
 
 /// What is known about a cluster. A part that could not be read is empty, and has a gap.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -46,8 +50,8 @@ pub struct Broker {
 /// A topic.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Topic {
-    /// Its partitions, by number.
-    pub partitions: Vec<Partition>,
+    /// Its partitions, by number. Equal ones may be shared, which keeps the facts about a large cluster small.
+    pub partitions: Vec<Arc<Partition>>,
     /// Its settings, if they could be read.
     pub settings: Option<TopicSettings>,
 }
@@ -70,7 +74,7 @@ pub struct TopicSettings {
 }
 
 /// A partition.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Partition {
     /// Its leader.
     pub leader: Option<NodeId>,
@@ -178,7 +182,10 @@ pub fn inspect_cluster(facts: &ClusterFacts, now: Timestamp) -> Report {
     findings.sort_by_key(|finding| (finding.severity, finding.kind));
     let summary =
         match (findings.first().filter(|worst| worst.severity < Severity::Note), &facts.brokers, &facts.topics) {
-            (Some(worst), ..) => worst.what.clone(),
+            (Some(worst), ..) => availability::with_cause(facts, worst),
+            (None, Some(brokers), Some(topics)) if topics.value.is_empty() => {
+                format!("The cluster is healthy: {}, no topics yet.", words::count(brokers.value.len(), "broker"))
+            }
             (None, Some(brokers), Some(topics)) => {
                 let partitions = topics.value.values().map(|topic| topic.partitions.len()).sum();
                 let (brokers, partitions) =

@@ -17,6 +17,9 @@ use crate::cluster::TopicSettings;
 use crate::report::{Finding, Gap, Kind, Report, Seen};
 use crate::words::{count, duration};
 
+/// A partition is behind once a record has waited this many seconds. Consumers commit every 5 seconds by default.
+pub const BEHIND: f64 = 15.0;
+
 /// What is known about a group. A part that could not be read is empty, and has a gap.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupFacts {
@@ -108,7 +111,31 @@ pub struct Quota {
     pub bytes_per_second: f64,
 }
 
+/// A group's progress in a partition on which it has committed.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Progress<'a> {
+    /// The partition.
+    pub name: &'a PartitionName,
+    /// The offsets that are left to read.
+    pub lag: usize,
+    /// The age of the first unread record, in seconds.
+    pub seconds_behind: Option<f64>,
+    /// True if the lag is large enough to report the group as behind.
+    pub is_behind: bool,
+}
+
 impl GroupFacts {
+    /// Returns the figures that the findings stand on, the longest wait first.
+    pub fn progress(&self) -> Vec<Progress<'_>> {
+        let partitions = Group::measure(self).partitions.into_iter().map(|one| Progress {
+            name: one.name,
+            lag: one.lag,
+            seconds_behind: one.age,
+            is_behind: one.is_behind,
+        });
+        partitions.collect()
+    }
+
     /// Returns whether further samples could tell more, because the group is behind or is rebalancing.
     pub fn is_worth_watching(&self) -> bool {
         !self.latest.value.is_settled() || Group::measure(self).partitions.iter().any(|one| one.is_behind)

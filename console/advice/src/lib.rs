@@ -6,14 +6,23 @@
 //!
 //! Reading order: `report`, [`cluster`], [`group`], `words`.
 
+pub mod access;
+pub mod brokers;
+pub mod changes;
 pub mod cluster;
+pub mod connectors;
 pub mod group;
+pub mod groups;
+pub mod messages;
 mod report;
+pub mod schemas;
+pub mod topics;
 mod words;
 
 pub use cluster::{ClusterFacts, inspect_cluster};
 pub use group::{GroupFacts, inspect_group};
-pub use report::{Fact, Finding, Gap, Kind, Report, Seen, Severity, Since};
+pub use report::{Fact, Finding, Gap, Kind, Lead, Report, Seen, Severity, Since};
+pub use words::{count, duration, list};
 
 /// A partition by its topic and number.
 pub type PartitionName = (String, i32);

@@ -2,10 +2,10 @@
 
 use std::fmt::{self, Write};
 
-use ottla_vocabulary::Timestamp;
+use ottla_vocabulary::{Offset, Timestamp};
 use serde::{Serialize, Serializer};
 
-use crate::words;
+use crate::{PartitionName, words};
 
 /// The facts that one finding lists. The rest are counted.
 const FACTS_MAX: usize = 6;
@@ -63,6 +63,22 @@ pub struct Finding {
     pub facts: Vec<Fact>,
     /// The number of further facts that are not listed.
     pub more_facts: usize,
+    /// The thing that the remedy is about.
+    #[serde(skip)]
+    pub lead: Option<Lead>,
+}
+
+/// The thing that a finding's remedy is about, so that the console can offer the remedy as a button.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Lead {
+    /// The record at which a group stands.
+    Record(PartitionName, Offset),
+    /// The transaction that blocks a partition at an offset.
+    Transaction(PartitionName, Offset),
+    /// A topic, with the key and the value of the retention setting that is too short.
+    Retention(String, &'static str, u128),
+    /// The user and the client id of a quota. `Some(None)` is the default entity.
+    Quota(Option<Option<String>>, Option<Option<String>>),
 }
 
 /// The kinds of findings. Those of a cluster are listed worst first, and those of a group in the order in which they
@@ -157,11 +173,15 @@ impl<T> Seen<T> {
 
 impl Finding {
     pub(crate) fn new(kind: Kind, severity: Severity, [what, why, remedy]: [String; 3]) -> Finding {
-        Finding { kind, severity, what, since: None, why, remedy, facts: Vec::new(), more_facts: 0 }
+        Finding { kind, severity, what, since: None, why, remedy, facts: Vec::new(), more_facts: 0, lead: None }
     }
 
     pub(crate) fn since(self, since: Option<Since>) -> Finding {
         Finding { since, ..self }
+    }
+
+    pub(crate) fn about(self, lead: Lead) -> Finding {
+        Finding { lead: Some(lead), ..self }
     }
 
     /// Adds facts, as far as there is room.

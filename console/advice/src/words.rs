@@ -13,7 +13,7 @@ const NAMES_MAX: usize = 4;
 pub(crate) const DAY: f64 = 86_400.0;
 
 /// Returns a number with its noun, such as "1 partition" or "3 partitions".
-pub(crate) fn count(number: usize, noun: &str) -> String {
+pub fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", agreeing(number, ["", "s"]))
 }
 
@@ -28,7 +28,7 @@ pub(crate) fn agreeing(number: usize, [one, many]: [&str; 2]) -> &str {
 }
 
 /// Returns "a", "a and b" or "a, b, c, d and 7 more".
-pub(crate) fn list(names: impl IntoIterator<Item = impl Display>) -> String {
+pub fn list(names: impl IntoIterator<Item = impl Display>) -> String {
     let mut names = names.into_iter();
     let mut shown: Vec<String> = names.by_ref().take(NAMES_MAX).map(|name| name.to_string()).collect();
     let rest = names.count();
@@ -68,7 +68,7 @@ pub(crate) fn after(from: Timestamp, seconds: f64) -> Timestamp {
 }
 
 /// Returns a duration in at most two units, such as "4 min 12 s".
-pub(crate) fn duration(seconds: f64) -> String {
+pub fn duration(seconds: f64) -> String {
     let seconds = seconds.round() as u64;
     let (large, small, unit) = match seconds {
         0..60 => return format!("{seconds} s"),

@@ -1,10 +1,11 @@
 //! Reads the facts about a cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_administration::balancing;
-use ottla_advice::cluster::{Broker, Certificate, Directory, Growth, Partition, Quorum, Share, Topic};
+use ottla_advice::cluster::{Broker, Certificate, Directory, Growth, Partition, Quorum, Share, Skew, Topic};
 use ottla_advice::{ClusterFacts, Gap, Seen};
 use ottla_balance::{Goals, Limits, assess};
 use ottla_client::admin::directories::LogDirectory;
@@ -28,40 +29,45 @@ impl Observer {
     /// # Errors
     /// If no broker tells which brokers there are.
     pub async fn observe_cluster(&mut self) -> Result<ClusterFacts, ClientError> {
-        let mut facts = ClusterFacts::default();
-        let running = self.admin.discover_brokers().await?;
-        let brokers = self.admin.registered_brokers().await?.into_iter();
-        let brokers = seen(brokers.map(|one| (one.id, Broker { is_fenced: one.is_fenced, rack: one.rack })).collect());
-        let brokers: &Seen<BTreeMap<_, _>> = facts.brokers.insert(brokers);
-        let are_all_running = brokers.value.keys().all(|id| running.contains(id));
-        match self.admin.metadata_log().await {
-            Ok(log) => facts.quorum = Some(seen(quorum(&log))),
-            Err(error) if is_silence(&error) => facts.controller_silence = Some(seen(error.to_string())),
-            Err(error) => facts.gaps.push(gap("the metadata quorum", error)),
-        }
-        let has_controller = facts.controller_silence.is_none();
-        facts.topics = self.topics(has_controller, &mut facts.gaps).await;
+        let (mut facts, _) = self.observe_nodes().await?;
+        let brokers = facts.brokers.iter().flat_map(|brokers| &brokers.value);
+        let running = brokers.filter(|(_, broker)| !broker.is_fenced).map(|(id, _)| *id).collect();
+        facts.topics = self.topics(facts.controller_silence.is_none(), &mut facts.gaps).await;
         let directories = self.directories(&running, &mut facts.gaps).await;
         let answering: BTreeSet<NodeId> = directories.keys().copied().collect();
         facts.directories = self.growth(directories).await;
         facts.certificates = self.certificates(&answering, &mut facts.gaps).await;
-        // The load is uneven during any outage, and moving replicas is not the remedy then.
-        if has_controller && are_all_running && answering == running && 1 < running.len() {
-            let observed = Box::pin(balancing::observe(&mut self.admin)).await;
-            facts.skew = or_gap("the balance", observed, &mut facts.gaps).map(|observed| {
-                let skews = assess(&observed.world, Goals::default(), &Limits::default()).skews.into_iter();
-                seen(
-                    skews
-                        .map(|one| Share {
-                            dimension: one.dimension.to_string(),
-                            broker: one.broker,
-                            percent: one.percent,
-                        })
-                        .collect(),
-                )
-            });
+        if is_balance_meaningful(&facts, &answering) {
+            facts.skew = self.skew(&mut facts.gaps).await;
         }
         Ok(facts)
+    }
+
+    /// Reads only the facts about the brokers and the quorum, and returns them with the metadata log.
+    ///
+    /// # Errors
+    /// If no broker tells which brokers there are.
+    pub async fn observe_nodes(&mut self) -> Result<(ClusterFacts, Option<MetadataLog>), ClientError> {
+        self.admin.discover_brokers().await?;
+        let brokers = self.admin.registered_brokers().await?.into_iter();
+        let brokers = seen(brokers.map(|one| (one.id, Broker { is_fenced: one.is_fenced, rack: one.rack })).collect());
+        let mut facts = ClusterFacts { brokers: Some(brokers), ..ClusterFacts::default() };
+        let log = self.admin.metadata_log().await;
+        match &log {
+            Ok(log) => facts.quorum = Some(seen(quorum(log))),
+            Err(error) if is_silence(error) => facts.controller_silence = Some(seen(error.to_string())),
+            Err(error) => facts.gaps.push(gap("the metadata quorum", error)),
+        }
+        Ok((facts, log.ok()))
+    }
+
+    /// Has the planner assess the balance. This reads every replica, and takes about 1 KiB of memory for each.
+    pub async fn skew(&mut self, gaps: &mut Vec<Gap>) -> Option<Seen<Skew>> {
+        let observed = or_gap("the balance", Box::pin(balancing::observe(&mut self.admin)).await, gaps)?;
+        let skews = assess(&observed.world, Goals::default(), &Limits::default()).skews.into_iter();
+        let shares =
+            skews.map(|one| Share { dimension: one.dimension.to_string(), broker: one.broker, percent: one.percent });
+        Some(seen(shares.collect()))
     }
 
     async fn topics(&mut self, has_controller: bool, gaps: &mut Vec<Gap>) -> Option<Seen<BTreeMap<String, Topic>>> {
@@ -76,11 +82,8 @@ impl Observer {
                 if let Some(moving) = moves.get(&(topic.name.clone(), number)) {
                     one.replicas.retain(|id| one.in_sync.contains(id) || !moving.adding.contains(id));
                 }
-                Partition {
-                    leader: (0 <= one.leader.0).then_some(one.leader),
-                    replicas: one.replicas,
-                    in_sync: one.in_sync,
-                }
+                let leader = (0 <= one.leader.0).then_some(one.leader);
+                Arc::new(Partition { leader, replicas: one.replicas, in_sync: one.in_sync })
             });
             let described = Topic { partitions: partitions.collect(), settings: settings.get(&topic.name).copied() };
             (topic.name, described)
@@ -88,7 +91,11 @@ impl Observer {
         Some(Seen { as_of: topics.as_of, value: value.collect() })
     }
 
-    async fn moves(&mut self, has_controller: bool) -> Result<BTreeMap<PartitionName, Reassignment>, ClientError> {
+    /// Returns the reassignments under way. Without a controller there is nobody to ask.
+    ///
+    /// # Errors
+    /// If the request fails.
+    pub async fn moves(&mut self, has_controller: bool) -> Result<BTreeMap<PartitionName, Reassignment>, ClientError> {
         if has_controller { self.admin.describe_reassignments().await } else { Ok(BTreeMap::new()) }
     }
 
@@ -137,7 +144,7 @@ impl Observer {
     }
 
     /// Returns the certificates that brokers present on the listener that we use.
-    async fn certificates(&mut self, brokers: &BTreeSet<NodeId>, gaps: &mut Vec<Gap>) -> Vec<Seen<Certificate>> {
+    pub async fn certificates(&mut self, brokers: &BTreeSet<NodeId>, gaps: &mut Vec<Gap>) -> Vec<Seen<Certificate>> {
         let mut found = Vec::new();
         if self.admin.certificates().await.is_ok_and(|chain| chain.is_empty()) {
             return found;
@@ -152,6 +159,13 @@ impl Observer {
         }
         found
     }
+}
+
+/// Returns whether there are several brokers, and all of them and the controller answer. The load is uneven during any
+/// outage, and moving replicas is not the remedy then.
+pub fn is_balance_meaningful(facts: &ClusterFacts, answering: &BTreeSet<NodeId>) -> bool {
+    let do_all_answer = facts.brokers.as_ref().is_some_and(|brokers| brokers.value.keys().eq(answering));
+    facts.controller_silence.is_none() && do_all_answer && 1 < answering.len()
 }
 
 /// Returns whether a request failed because a broker that answers otherwise found no active controller.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ottla_advice::group::{Member, OpenTransaction, Position, Quota, Sample};
+use ottla_advice::group::{Member, OpenTransaction, Position, Quota, Sample, Unread};
 use ottla_advice::{Gap, GroupFacts, PartitionName, Seen};
 use ottla_client::admin::quotas::{CLIENT_ID, USER};
 use ottla_client::admin::transactions::TransactionFilter;
@@ -18,6 +18,8 @@ const SAMPLES: u32 = 30;
 /// The open transactions that are looked up. A finding names only the first.
 const TRANSACTIONS_MAX: usize = 20;
 
+type Unreads = BTreeMap<PartitionName, Seen<Option<Unread>>>;
+
 impl Observer {
     /// Reads the facts about a group at one moment. Returns `None` if there is no such group.
     ///
@@ -26,7 +28,21 @@ impl Observer {
     pub async fn observe_group(&mut self, id: &str) -> Result<Option<GroupFacts>, ClientError> {
         let mut gaps = Vec::new();
         let Some(latest) = self.sample(id, &mut gaps).await? else { return Ok(None) };
-        Ok(Some(self.complete(id, Vec::new(), latest, gaps).await))
+        Ok(Some(self.complete(id, (Vec::new(), latest), Unreads::new(), gaps).await))
+    }
+
+    /// Like [`Observer::observe_group`], but fetches a first unread record again only if its offset has moved.
+    ///
+    /// # Errors
+    /// If its coordinator does not answer.
+    pub async fn observe_group_again(&mut self, before: &GroupFacts) -> Result<Option<GroupFacts>, ClientError> {
+        let (mut gaps, mut known) = (Vec::new(), before.unread.clone());
+        let Some(latest) = self.sample(&before.id, &mut gaps).await? else { return Ok(None) };
+        known.retain(|name, unread| {
+            let place = |sample: &Seen<Sample>| sample.value.partitions.get(name).map(|one| (one.committed, one.start));
+            unread.value.is_some() && place(&before.latest) == place(&latest)
+        });
+        Ok(Some(self.complete(&before.id, (Vec::new(), latest), known, gaps).await))
     }
 
     /// Watches how a group moves for some time, and returns the new facts.
@@ -43,13 +59,17 @@ impl Observer {
             let deleted = || seen(Sample { state: "Dead".to_owned(), ..Sample::default() });
             earlier.push(std::mem::replace(&mut latest, sample.unwrap_or_else(deleted)));
         }
-        Ok(self.complete(&id, earlier, latest, gaps).await)
+        Ok(self.complete(&id, (earlier, latest), Unreads::new(), gaps).await)
     }
 
-    async fn sample(&mut self, id: &str, gaps: &mut Vec<Gap>) -> Result<Option<Seen<Sample>>, ClientError> {
+    /// Reads only the members and the positions of a group. Returns `None` if there is no such group.
+    ///
+    /// # Errors
+    /// If its coordinator does not answer.
+    pub async fn sample(&mut self, id: &str, gaps: &mut Vec<Gap>) -> Result<Option<Seen<Sample>>, ClientError> {
         let Some(group) = self.admin.group(id).await? else { return Ok(None) };
         // The commits come first, so that none is beyond the end that is read later.
-        let commits = self.admin.group_offsets(id).await?;
+        let commits = self.admin.offsets_of_group(id, group.is_share()).await?;
         let assigned = group.members.iter().flat_map(|member| &member.partitions);
         let names: BTreeSet<&PartitionName> = commits.keys().chain(assigned).collect();
         let topics: BTreeSet<&str> = names.iter().map(|name| name.0.as_str()).collect();
@@ -87,8 +107,8 @@ impl Observer {
     async fn complete(
         &mut self,
         id: &str,
-        earlier: Vec<Seen<Sample>>,
-        latest: Seen<Sample>,
+        (earlier, latest): (Vec<Seen<Sample>>, Seen<Sample>),
+        mut unread: Unreads,
         mut gaps: Vec<Gap>,
     ) -> GroupFacts {
         let has_lag =
@@ -96,7 +116,9 @@ impl Observer {
         let lagging = latest.value.partitions.iter().filter(|(_, position)| has_lag(position));
         let lagging: BTreeMap<&PartitionName, &Position> = lagging.collect();
         let (mut topics, mut quotas) = (None, None);
-        let unread = Box::pin(self.first_unread(&lagging, &mut gaps)).await;
+        let mut unknown = lagging.clone();
+        unknown.retain(|name, _| !unread.contains_key(*name));
+        unread.extend(Box::pin(self.first_unread(&unknown, &mut gaps)).await);
         if !lagging.is_empty() {
             let names: BTreeSet<&str> = lagging.keys().map(|name| name.0.as_str()).collect();
             topics = self.topic_settings(&Vec::from_iter(names), &mut gaps).await.map(seen);

@@ -21,6 +21,7 @@ use ottla_client::relay::Relay;
 use ottla_client::{Admin, ClientError, Settings};
 use ottla_vocabulary::Timestamp;
 
+pub use cluster::is_balance_meaningful;
 pub use conditions::conditions;
 
 /// The keys behind [`TopicSettings`].
@@ -51,7 +52,11 @@ impl Observer {
     }
 
     /// Returns the settings of those topics whose settings can be read.
-    async fn topic_settings(&mut self, names: &[&str], gaps: &mut Vec<Gap>) -> Option<BTreeMap<String, TopicSettings>> {
+    pub async fn topic_settings(
+        &mut self,
+        names: &[&str],
+        gaps: &mut Vec<Gap>,
+    ) -> Option<BTreeMap<String, TopicSettings>> {
         let read = or_gap("the settings of topics", self.admin.topic_settings(names, &TOPIC_KEYS).await, gaps)?;
         let settings = read.into_iter().filter_map(|(name, values)| {
             let text = |key: &str| values.get(key).map(String::as_str);

@@ -9,7 +9,7 @@ use crate::report::{Fact, Finding, Kind, Seen, Severity, Since};
 use crate::words::{self, agreeing, list, named, subject};
 
 /// A voter counts as away after this long. A healthy one catches up twice a second.
-const VOTER_BEHIND_MAX: Duration = Duration::from_secs(5);
+pub const VOTER_BEHIND_MAX: Duration = Duration::from_secs(5);
 
 /// A partition that lacks replicas.
 struct Degraded<'a> {
@@ -39,6 +39,21 @@ pub(super) fn inspect(facts: &ClusterFacts) -> Vec<Finding> {
     findings.extend(facts.controller_silence.as_ref().map(of_silence));
     findings.extend(of_idle_brokers(facts, &degraded));
     findings
+}
+
+/// Returns the sentence of a finding, after one that names the brokers whose absence has caused it.
+pub(super) fn with_cause(facts: &ClusterFacts, finding: &Finding) -> String {
+    let brokers = facts.brokers.iter().flat_map(|brokers| &brokers.value);
+    let away: Vec<NodeId> = brokers.filter(|(_, broker)| broker.is_fenced).map(|(id, _)| *id).collect();
+    let cause = format!("{} {} away.", named("Broker", &away), agreeing(away.len(), ["is", "are"]));
+    match finding.kind {
+        _ if away.is_empty() => finding.what.clone(),
+        Kind::NodeAway if finding.what.contains("broker") => cause,
+        Kind::NoLeader | Kind::BelowMinIsr | Kind::ReplicasMissing | Kind::QuorumAtRisk | Kind::NodeAway => {
+            format!("{cause} {}", finding.what)
+        }
+        _ => finding.what.clone(),
+    }
 }
 
 impl Degraded<'_> {
@@ -71,7 +86,9 @@ impl Degraded<'_> {
 }
 
 fn of_partitions(facts: &ClusterFacts, kind: Kind, affected: &[&Degraded<'_>]) -> Finding {
-    let topics = named("topic", affected.iter().map(|one| one.topic).collect::<BTreeSet<_>>());
+    // Only the first few are named, and the users' own topics tell more than internal ones.
+    let topics: BTreeSet<_> = affected.iter().map(|one| (one.topic.starts_with('_'), one.topic)).collect();
+    let topics = named("topic", topics.into_iter().map(|(_, name)| name));
     let missing: BTreeSet<NodeId> = affected.iter().flat_map(|one| one.missing()).collect();
     let count = affected.len();
     let (severity, what) = match kind {

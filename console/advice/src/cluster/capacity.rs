@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::Timestamp;
 
-use super::{Certificate, ClusterFacts, Directory, Growth, Skew};
+use super::{Certificate, ClusterFacts, Directory, Growth, Skew, TopicSettings};
 use crate::report::{Finding, Kind, Seen, Severity, Since};
 use crate::words::{self, DAY, agreeing, bytes, duration, named, seconds_between};
 
@@ -38,7 +38,8 @@ fn full(facts: &ClusterFacts, now: Timestamp) -> Option<Finding> {
     let mut filling: Vec<(f64, f64, &Seen<Directory>)> = (facts.directories.iter())
         .filter_map(|one| {
             let (total, free) = one.value.space.filter(|(total, _)| 0 < *total)?;
-            let (used, left) = (1.0 - free as f64 / total as f64, seconds_until_full(facts, &one.value, free as f64));
+            let settings = |topic: &str| facts.topics.as_ref()?.value.get(topic)?.settings;
+            let (used, left) = (1.0 - free as f64 / total as f64, seconds_until_full(&one.value, settings, DAY));
             (left.is_some() || NEARLY_FULL <= used).then_some((left.unwrap_or(f64::INFINITY), used, one))
         })
         .collect();
@@ -78,12 +79,17 @@ fn full(facts: &ClusterFacts, now: Timestamp) -> Option<Finding> {
     Some(Finding::new(Kind::DiskFull, severity, [what, why, remedy.to_owned()]).with(listed))
 }
 
-/// Returns when a volume will be full, if that is within a day.
-fn seconds_until_full(facts: &ClusterFacts, directory: &Directory, free: f64) -> Option<f64> {
+/// Returns when a volume will be full, if that is within `seconds_max`. Takes the retention of its topics into account.
+pub fn seconds_until_full(
+    directory: &Directory,
+    settings: impl Fn(&str) -> Option<TopicSettings>,
+    seconds_max: f64,
+) -> Option<f64> {
+    let free = directory.space?.1 as f64;
     let replicas: Vec<(f64, f64)> =
-        directory.growing.iter().map(|one| (one.bytes_per_second, room(facts, one))).collect();
+        directory.growing.iter().map(|one| (one.bytes_per_second, room(settings(&one.topic), one))).collect();
     let is_full = |seconds: f64| free < replicas.iter().map(|(rate, room)| (rate * seconds).min(*room)).sum();
-    let (mut early, mut late) = (0.0, DAY);
+    let (mut early, mut late) = (0.0, seconds_max);
     if !is_full(late) {
         return None;
     }
@@ -96,11 +102,8 @@ fn seconds_until_full(facts: &ClusterFacts, directory: &Directory, free: f64) ->
 
 /// Returns how much a replica can grow until retention deletes as much as is written. It is 0 if no limit is known: the
 /// size that compaction leaves cannot be told from the writes.
-fn room(facts: &ClusterFacts, replica: &Growth) -> f64 {
-    let topic = facts.topics.as_ref().and_then(|topics| topics.value.get(&replica.topic));
-    let Some(settings) = topic.and_then(|topic| topic.settings).filter(|settings| !settings.is_compacted) else {
-        return 0.0;
-    };
+fn room(settings: Option<TopicSettings>, replica: &Growth) -> f64 {
+    let Some(settings) = settings.filter(|settings| !settings.is_compacted) else { return 0.0 };
     let by_time = settings.retention.map_or(f64::INFINITY, |time| time.as_secs_f64() * replica.bytes_per_second);
     let by_size = settings.retention_bytes.map_or(f64::INFINITY, |bytes| bytes as f64);
     // Only whole segments are deleted.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::measure::{Group, Partition, waiting_since};
 use super::{Member, OpenTransaction, pace};
-use crate::report::{Finding, Kind, Severity, Since};
+use crate::report::{Finding, Kind, Lead, Severity, Since};
 use crate::words::{self, count, duration, list, named, quoted};
 
 pub(super) fn inspect(group: &Group<'_>) -> Vec<Finding> {
@@ -138,7 +138,8 @@ fn stuck(group: &Group<'_>) -> Option<Finding> {
         matching.map(|quota| seen.fact(format!("it may be throttled by {}", pace::describe(quota))))
     });
     let finding = Finding::new(Kind::PartitionStuck, Severity::Look, texts).since(waiting_since(&stuck));
-    Some(finding.with(group.describe(&stuck)).with(quotas))
+    let record = Lead::Record(first.name.clone(), first.unread.map_or(first.committed, |unread| unread.offset));
+    Some(finding.about(record).with(group.describe(&stuck)).with(quotas))
 }
 
 fn open_transaction(group: &Group<'_>) -> Option<Finding> {
@@ -179,6 +180,7 @@ fn open_transaction(group: &Group<'_>) -> Option<Finding> {
         );
         group.facts.latest.fact(text)
     });
-    let finding = Finding::new(Kind::OpenTransaction, Severity::Look, texts);
+    let lead = Lead::Transaction(first.name.clone(), first.position.stable);
+    let finding = Finding::new(Kind::OpenTransaction, Severity::Look, texts).about(lead);
     Some(finding.since(started.or_else(|| waiting_since(&held))).with(producer).with(facts))
 }

@@ -4,13 +4,10 @@ use std::collections::BTreeMap;
 
 use ottla_vocabulary::Offset;
 
-use super::{GroupFacts, Member, Position, Sample, Unread};
+use super::{BEHIND, GroupFacts, Member, Position, Sample, Unread};
 use crate::PartitionName;
 use crate::report::{Fact, Seen, Since};
 use crate::words::{self, count, duration, number, seconds_between};
-
-/// A partition is behind once a record has waited this many seconds. Consumers commit every 5 seconds by default.
-const BEHIND: f64 = 15.0;
 
 /// A group with its measurements.
 pub(super) struct Group<'a> {
@@ -31,9 +28,9 @@ pub(super) struct Partition<'a> {
     pub(super) unread: Option<Unread>,
     /// The offsets that are left to read.
     pub(super) lag: usize,
-    /// How many seconds the first unread record has waited.
+    /// The age of the first unread record, in seconds.
     pub(super) age: Option<f64>,
-    /// Whether records have waited long.
+    /// True if the lag is large enough to report the group as behind.
     pub(super) is_behind: bool,
     /// The records per second that are written and committed; `None` without two samples.
     pub(super) rates: Option<Rates>,

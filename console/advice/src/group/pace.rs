@@ -6,7 +6,7 @@ use ottla_vocabulary::{NodeId, Timestamp};
 
 use super::Quota;
 use super::measure::{Group, Partition, Rates, waiting_since};
-use crate::report::{Finding, Kind, Severity};
+use crate::report::{Finding, Kind, Lead, Severity};
 use crate::words::{self, bytes, count, duration, number, subject};
 
 /// The rates, as shares of a quota, that count as reading at that quota. Brokers average over several seconds, and the
@@ -62,6 +62,7 @@ fn quota(group: &Group<'_>, moving: &[&Partition<'_>]) -> Option<Finding> {
     ];
     Some(
         Finding::new(Kind::Quota, Severity::Look, texts)
+            .about(Lead::Quota(quota.user.clone(), quota.client_id.clone()))
             .with([quotas.fact(describe(quota))])
             .with(group.describe(moving)),
     )

@@ -4,7 +4,7 @@ use ottla_vocabulary::Timestamp;
 
 use super::measure::{Group, Partition, waiting_since};
 use crate::cluster::TopicSettings;
-use crate::report::{Finding, Kind, Severity};
+use crate::report::{Finding, Kind, Lead, Severity};
 use crate::words::{self, DAY, bytes, count, duration};
 
 pub(super) fn inspect(group: &Group<'_>, now: Timestamp) -> Option<Finding> {
@@ -53,6 +53,7 @@ fn soon_deleted(group: &Group<'_>, now: Timestamp) -> Option<Finding> {
     ];
     let partitions: Vec<&Partition<'_>> = at_risk.iter().map(|(.., one)| *one).collect();
     let finding = Finding::new(Kind::DeletedUnread, Severity::ActNow, texts).since(waiting_since(&partitions));
+    let finding = finding.about(Lead::Retention(topic.clone(), key, *value));
     Some(finding.with([topics.fact(format!("{topic}: {key}={value}"))]).with(group.describe(&partitions)))
 }
 

@@ -4,6 +4,7 @@ use ottla_advice::Kind::*;
 use ottla_advice::cluster::*;
 use ottla_advice::{Kind, Seen};
 use ottla_vocabulary::{Duration, NodeId};
+use std::sync::Arc;
 
 use crate::{Cases, at, gap, seen};
 
@@ -11,7 +12,8 @@ const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 const GIB: u64 = 1 << 30;
 
 fn healthy() -> ClusterFacts {
-    let partition = |leader| Partition { leader: Some(leader), replicas: NODES.into(), in_sync: NODES.into() };
+    let partition =
+        |leader| Arc::new(Partition { leader: Some(leader), replicas: NODES.into(), in_sync: NODES.into() });
     let settings = TopicSettings {
         in_sync_min: 2,
         retention: Some(Duration::from_secs(7 * 86_400)),
@@ -46,7 +48,7 @@ fn broker(facts: &mut ClusterFacts, id: i32) -> &mut Broker {
 }
 
 fn drop_from_isr(facts: &mut ClusterFacts, id: i32) {
-    for partition in &mut orders(facts).partitions {
+    for partition in orders(facts).partitions.iter_mut().map(Arc::make_mut) {
         partition.in_sync.retain(|one| one.0 != id);
         partition.leader = partition.in_sync.first().copied();
     }
@@ -101,7 +103,7 @@ fn outages() {
     cases.cluster("the only replica is down", &[NoLeader, WeakSettings], |facts| {
         stop(facts, 2, 90_000);
         orders(facts).partitions =
-            vec![Partition { leader: None, replicas: vec![NodeId(2)], in_sync: vec![NodeId(2)] }; 9];
+            vec![Partition { leader: None, replicas: vec![NodeId(2)], in_sync: vec![NodeId(2)] }.into(); 9];
     });
     cases.cluster("a running broker is out of sync", &[ReplicasMissing], |facts| drop_from_isr(facts, 3));
     cases.cluster("a disk has failed", &[DirectoryOffline, ReplicasMissing], |facts| {
@@ -165,7 +167,7 @@ fn settings_operator_and_gaps() {
         facts.quorum.as_mut().unwrap().value.voters.retain(|id, _| id.0 == 1);
         facts.brokers.as_mut().unwrap().value.retain(|id, _| id.0 == 1);
         orders(facts).partitions =
-            vec![Partition { leader: Some(NodeId(1)), replicas: vec![NodeId(1)], in_sync: vec![NodeId(1)] }];
+            vec![Partition { leader: Some(NodeId(1)), replicas: vec![NodeId(1)], in_sync: vec![NodeId(1)] }.into()];
     });
     cases.cluster("the operator works and waits", &[OperatorWaits, OperatorWaits], |facts| {
         facts.operator.push(condition("Scaling", "NodesJoining", "pod a-3 is starting", Progress::Working));
@@ -193,8 +195,8 @@ fn the_worst_comes_first_and_json_has_everything() {
     stop(&mut facts, 2, 120);
     lose_voter(&mut facts, 2);
     settings(&mut facts).allows_unclean_election = true;
-    orders(&mut facts).partitions[0].in_sync.pop();
-    orders(&mut facts).partitions[1].leader = None;
+    Arc::make_mut(&mut orders(&mut facts).partitions[0]).in_sync.pop();
+    Arc::make_mut(&mut orders(&mut facts).partitions[1]).leader = None;
     let mut report = inspect_cluster(&facts, at(1));
     let kinds = [
         NoLeader,

@@ -2,8 +2,12 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+mod access;
+mod brokers;
 mod cluster;
 mod group;
+mod services;
+mod topics;
 
 use ottla_advice::{Gap, Kind, Report, Seen};
 use ottla_vocabulary::Timestamp;

@@ -1,0 +1,188 @@
+//! The sentence of a search through messages. Only a search that has read and checked everything says that nothing matches.
+
+use crate::words;
+
+/// How far a search has come.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct SearchFacts {
+    /// The topic.
+    pub topic: String,
+    /// The search looks for a key, a header, a text or an expression.
+    pub is_filtered: bool,
+    /// The search covers only some times, partitions or offsets.
+    pub is_narrowed: bool,
+    /// The search begins with the oldest message.
+    pub is_oldest_first: bool,
+    /// The matches.
+    pub found: u64,
+    /// The messages that were read.
+    pub read: u64,
+    /// The messages among them that could not be decoded, or for which the expression failed.
+    pub unchecked: u64,
+    /// The share of the offsets that was read, from 0 to 1.
+    pub share: f64,
+    /// The offsets after the time range that were not read. Their messages may have earlier timestamps.
+    pub later: u64,
+    /// Why it has ended.
+    pub end: SearchEnd,
+}
+
+/// Why a search has ended.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub enum SearchEnd {
+    /// It has not.
+    #[default]
+    Running,
+    /// It has read everything.
+    Complete,
+    /// It has found as many messages as were asked for.
+    Enough,
+    /// It has read this many bytes.
+    Bytes(u64),
+    /// It has run for this many seconds.
+    Seconds(u64),
+    /// It has read everything but these partitions.
+    Unreadable(Vec<i32>),
+}
+
+/// Returns the sentence before any search, for a visitor who sees this many topics.
+pub fn describe_start(topics: usize) -> String {
+    match topics {
+        0 => "There are no topics to search yet.".to_owned(),
+        _ => format!("Search the messages of {}.", counted(topics as u64, ["topic", "topics"])),
+    }
+}
+
+/// Returns the sentence of a search and the line below it.
+pub fn describe_search(facts: &SearchFacts) -> (String, String) {
+    let SearchFacts { topic, found, read, unchecked, .. } = facts;
+    let first = if facts.is_oldest_first { "oldest" } else { "newest" };
+    let matches = match found {
+        0 => "No match".to_owned(),
+        _ => counted(*found, if facts.is_filtered { ["match", "matches"] } else { MESSAGES }),
+    };
+    let listed = matches.strip_prefix("1 ").unwrap_or(&matches);
+    // Rounding must not turn "nearly all" into "all".
+    let percent = (facts.share * 100.0).floor().min(99.0);
+    let among = format!("{matches} in the {} read so far", counted(*read, MESSAGES));
+    let so_far = format!("{among}, {percent} % of the search.");
+    let stopped = |limit: String| (format!("The search stopped early, at its limit of {limit}."), so_far.clone());
+    let (sentence, mut detail) = match &facts.end {
+        SearchEnd::Running => (format!("Searching {topic}."), so_far.clone()),
+        SearchEnd::Complete => describe_complete(facts),
+        SearchEnd::Enough if !facts.is_filtered => {
+            (format!("The {first} {listed} in {}.", place(facts)), String::new())
+        }
+        SearchEnd::Enough => (format!("The {first} {listed}. There may be more."), so_far.clone()),
+        SearchEnd::Bytes(bytes) => stopped(words::bytes(*bytes as f64)),
+        SearchEnd::Seconds(seconds) => stopped(words::duration(*seconds as f64)),
+        // The size of such a partition may be unknown, so there is no share.
+        SearchEnd::Unreadable(partitions) => {
+            (format!("The search could not read {}.", words::named("partition", partitions)), format!("{among}."))
+        }
+    };
+    if 0 < *unchecked && (0 < *found || facts.end != SearchEnd::Complete) {
+        detail += &format!(" {} of them could not be checked.", grouped(*unchecked));
+    }
+    (sentence, detail)
+}
+
+/// Returns the sentence of a live tail and the line below it. `skipped` counts offsets.
+pub fn describe_live(topic: &str, is_filtered: bool, skipped: u64, unchecked: u64) -> (String, String) {
+    let mut detail = format!("New {} appear at the top.", if is_filtered { "matches" } else { "messages" });
+    if 0 < skipped {
+        detail += &format!(" They came too fast for that: up to {} were passed over.", counted(skipped, MESSAGES));
+    }
+    if 0 < unchecked {
+        detail += &format!(" {} could not be checked.", counted(unchecked, MESSAGES));
+    }
+    (format!("Following {topic}."), detail)
+}
+
+const MESSAGES: [&str; 2] = ["message", "messages"];
+
+fn describe_complete(facts: &SearchFacts) -> (String, String) {
+    let SearchFacts { topic, found, read, unchecked, later, .. } = facts;
+    let place = place(facts);
+    let sentence = match (*found, facts.is_filtered) {
+        _ if *read == 0 && facts.is_narrowed => format!("There are no messages in {place}."),
+        _ if *read == 0 => format!("There are no messages in {topic} yet."),
+        (0, _) if 0 < *unchecked => format!("No match, but {} could not be checked.", counted(*unchecked, MESSAGES)),
+        (0, _) => format!("No message in {place} matches."),
+        (_, true) => format!("{} in {place}.", counted(*found, ["message matches", "messages match"])),
+        (_, false) => format!("{} in {place}.", counted(*found, MESSAGES)),
+    };
+    let mut detail = Vec::new();
+    if 0 < *later {
+        detail.push("Messages that were written later, but carry an earlier time, were not looked for.".to_owned());
+    }
+    if facts.is_filtered && 0 < *read {
+        detail.push(format!("The search read everything: {}.", counted(*read, MESSAGES)));
+    }
+    (sentence, detail.join(" "))
+}
+
+fn place(facts: &SearchFacts) -> String {
+    format!("{}{}", if facts.is_narrowed { "this part of " } else { "" }, facts.topic)
+}
+
+fn counted(number: u64, [one, many]: [&str; 2]) -> String {
+    format!("{} {}", grouped(number), if number == 1 { one } else { many })
+}
+
+/// Returns a number with narrow spaces between its thousands.
+fn grouped(number: u64) -> String {
+    match number {
+        0..1000 => number.to_string(),
+        _ => format!("{}\u{202f}{:03}", grouped(number / 1000), number % 1000),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(facts: SearchFacts, expected: &str) {
+        let (sentence, detail) = describe_search(&SearchFacts { topic: "orders".to_owned(), ..facts });
+        assert_eq!(format!("{sentence} | {detail}").replace('\u{202f}', ","), expected);
+    }
+
+    #[test]
+    fn only_a_complete_search_says_that_nothing_matches() {
+        let read = |end| SearchFacts { is_filtered: true, read: 12_005, share: 0.999, end, ..SearchFacts::default() };
+        let so_far = "No match in the 12,005 messages read so far, 99 % of the search.";
+        for (end, sentence) in [
+            (SearchEnd::Running, "Searching orders."),
+            (SearchEnd::Seconds(60), "The search stopped early, at its limit of 1 min."),
+            (SearchEnd::Bytes(10 << 30), "The search stopped early, at its limit of 10 GiB."),
+        ] {
+            check(read(end), &format!("{sentence} | {so_far}"));
+        }
+        check(
+            read(SearchEnd::Unreadable(vec![2, 5])),
+            "The search could not read partitions 2 and 5. | No match in the 12,005 messages read so far.",
+        );
+        let all = "The search read everything: 12,005 messages.";
+        check(read(SearchEnd::Complete), &format!("No message in orders matches. | {all}"));
+        check(
+            SearchFacts { unchecked: 3, ..read(SearchEnd::Complete) },
+            &format!("No match, but 3 messages could not be checked. | {all}"),
+        );
+    }
+
+    #[test]
+    fn results_are_counted() {
+        let found = |found, end| SearchFacts { found, read: found, end, ..SearchFacts::default() };
+        check(found(0, SearchEnd::Complete), "There are no messages in orders yet. | ");
+        check(found(1, SearchEnd::Enough), "The newest message in orders. | ");
+        check(found(100, SearchEnd::Enough), "The newest 100 messages in orders. | ");
+        check(
+            SearchFacts { is_narrowed: true, later: 9, ..found(7, SearchEnd::Complete) },
+            "7 messages in this part of orders. | Messages that were written later, but carry an earlier time, were not looked for.",
+        );
+        check(
+            SearchFacts { is_filtered: true, read: 9, ..found(1, SearchEnd::Complete) },
+            "1 message matches in orders. | The search read everything: 9 messages.",
+        );
+    }
+}

@@ -1,0 +1,104 @@
+//! The sentences about topics, and the consequences of changing one.
+
+use ottla_advice::cluster::{Broker, Partition, Topic, TopicSettings};
+use ottla_advice::topics::change::{Consequence, Cut, Loss, Retention, of_deletion, of_growth, of_retention};
+use ottla_advice::topics::{Headline, Reader, Totals, Usage, inspect_topic, summarize_topics};
+use ottla_advice::{ClusterFacts, Kind, Severity};
+use ottla_vocabulary::{Duration, NodeId};
+
+use crate::{at, seen};
+
+pub(crate) fn text(headline: &Headline) -> String {
+    format!("{} | {} | {}", headline.severity.map_or("well", Severity::label), headline.summary, headline.detail)
+}
+
+pub(crate) fn lines(all: &[Consequence]) -> String {
+    all.iter().map(|(severity, text)| format!("{}: {text}\n", severity.label())).collect()
+}
+
+fn retention(policy: &str, time: &str, bytes: &str) -> Retention {
+    let settings = [("cleanup.policy", policy), ("retention.ms", time), ("retention.bytes", bytes)];
+    Retention::of(&settings.map(|(key, value)| (key.to_owned(), value.to_owned())).into())
+}
+
+fn used() -> Usage {
+    let reader = |group: &str, is_active, is_behind| Reader { group: group.to_owned(), is_active, is_behind };
+    Usage {
+        messages: Some(900),
+        is_compacted: false,
+        bytes: Some(3 << 20),
+        messages_per_second: 0.0,
+        oldest: Some(at(-86_400)),
+        newest: Some(at(-90)),
+        readers: vec![reader("billing", true, false), reader("audit", false, true)],
+    }
+}
+
+#[test]
+fn the_list_names_only_the_topics_in_the_worst_state() {
+    let mut totals = Totals { topics: 3, partitions: 12, bytes: Some(3 << 30), ..Totals::default() };
+    (totals.messages_per_second, totals.busiest) = (2048.0, Some("orders"));
+    insta::assert_snapshot!(text(&summarize_topics(&totals)), @"well | 3 topics hold 3 GiB in 12 partitions. | All replicas are in sync. Messages arrive at 2048/s, most of all in orders.");
+    totals.away = vec![NodeId(2)];
+    totals.troubled = vec![(Kind::ReplicasMissing, "audit"), (Kind::BelowMinIsr, "orders")];
+    insta::assert_snapshot!(text(&summarize_topics(&totals)), @"■ act now | Topic orders refuses writes with acks=all. | Broker 2 is away. Troubled topics are listed first, and their pages say what to do.");
+}
+
+#[test]
+fn a_topic_opens_with_its_trouble_or_else_with_its_traffic() {
+    let headline = |leader, usage: &Usage| {
+        let partition = Partition { leader, replicas: vec![NodeId(1)], in_sync: vec![NodeId(1)] };
+        let settings = TopicSettings { retention: Some(Duration::from_secs(7 * 86_400)), ..Default::default() };
+        let topic = Topic { partitions: vec![partition.into()], settings: Some(settings) };
+        let facts = ClusterFacts {
+            brokers: Some(seen([(NodeId(1), Broker::default())].into())),
+            topics: Some(seen([("orders".to_owned(), topic)].into())),
+            ..Default::default()
+        };
+        inspect_topic(&facts, usage, at(0)).0
+    };
+    insta::assert_snapshot!(text(&headline(Some(NodeId(1)), &used())), @"well | The last message arrived 1 min 30 s ago. | 2 groups read it; audit is behind. Messages are kept for 7 days.");
+    let busy = Usage { messages_per_second: 41.7, ..used() };
+    assert_eq!(headline(Some(NodeId(1)), &busy).summary, "42 messages arrive each second.");
+    assert_eq!(headline(None, &busy).summary, "1 partition has no leader, and cannot be read or written.");
+}
+
+#[test]
+fn only_stricter_rules_delete() {
+    let week = retention("delete", "604800000", "-1");
+    assert_eq!(retention("delete", "-1", "-1").stricter_than(week), Retention::default());
+    assert_eq!(week.stricter_than(week), Retention::default());
+    assert_eq!(retention("delete", "604800000", "5").stricter_than(week).bytes, Some(5));
+    // The limit has been set all along, but has no effect on a topic that is only compacted.
+    assert_eq!(week.stricter_than(retention("compact", "604800000", "-1")), week);
+    assert!(retention("compact,delete", "-1", "-1").stricter_than(week).is_compacted);
+}
+
+#[test]
+fn a_shorter_retention_says_what_it_deletes() {
+    let cut = Cut { start: 100, kept: 350, end: 1100, bytes: Some(4 << 30) };
+    assert_eq!((cut.within(1 << 30).kept, cut.within(4 << 30).kept), (850, 350));
+    let loss = Loss { cuts: vec![cut], unmeasured: 1, before: Some(at(-3600)), unread_by: vec!["audit".to_owned()] };
+    insta::assert_snapshot!(lines(&of_retention(retention("delete", "3600000", "-1"), &loss)), @r"
+    ■ act now: Deletes 250 messages, about 1 GiB: all before 2026-03-01 13:00:00 UTC.
+    ○ unknown: The loss in 1 partition could not be measured.
+    ■ act now: The group audit has not read all of them.
+    · note: Brokers delete whole segments, so some messages stay for longer than the limit.
+    ▲ look: The setting can be put back, but deleted messages cannot.
+    ");
+    assert_eq!(of_retention(Retention::default(), &loss), []);
+}
+
+#[test]
+fn a_deletion_names_the_content_the_readers_and_the_last_write() {
+    insta::assert_snapshot!(lines(&of_deletion(&used(), at(0))), @r"
+    ■ act now: Deletes 900 messages, 3 MiB. The oldest is from 2026-02-28 14:00:00 UTC.
+    ■ act now: The group billing is reading it now.
+    ▲ look: The group audit has offsets in it, but no members now.
+    ▲ look: A producer wrote to it 1 min 30 s ago.
+    ");
+    let large = Usage { messages: Some(1_200_000), is_compacted: true, ..used() };
+    assert!(of_deletion(&large, at(0))[0].1.starts_with("Deletes at most 1\u{202f}200\u{202f}000 messages"));
+    assert!(lines(&of_growth(&used())).contains("Keys will land in other partitions"));
+    assert_eq!(of_growth(&Usage { messages: Some(0), ..Usage::default() }), []);
+}
