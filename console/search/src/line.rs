@@ -1,0 +1,342 @@
+//! The search line: a topic, followed by terms such as `14:05`, `key:4711` and `"out of stock"`.
+//!
+//! Times stay phrases here, because their meaning depends on the clock and on the visitor's zone.
+
+use std::fmt;
+use std::ops::Range;
+
+use crate::merge::Order;
+
+/// The length of a line. It is part of an address, and holds an expression of up to 2 KiB.
+const LINE_BYTES_MAX: usize = 4096;
+/// The texts of one search. Each is one more pass over every message.
+const TEXTS_MAX: usize = 16;
+
+/// A parsed search line.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Line {
+    /// The topic.
+    pub topic: String,
+    /// A time phrase whose whole span is searched.
+    pub time: Option<String>,
+    /// A time phrase at whose beginning the search's span begins.
+    pub since: Option<String>,
+    /// A time phrase at whose beginning the search's span ends.
+    pub until: Option<String>,
+    /// Also read what was written after the span, in which messages may carry earlier times.
+    pub includes_late: bool,
+    /// The partitions; none stands for all.
+    pub partitions: Vec<i32>,
+    /// The offsets in each partition.
+    pub offsets: Option<Range<i64>>,
+    /// The whole key.
+    pub key: Option<String>,
+    /// Headers that a message must have, each with its whole value if one is named.
+    pub headers: Vec<(String, Option<String>)>,
+    /// Texts that must all occur in the key, the value or a header.
+    pub texts: Vec<String>,
+    /// The CEL after `where`.
+    pub expression: Option<String>,
+    /// The direction of reading.
+    pub order: Order,
+    /// Leave out open and aborted transactions.
+    pub is_committed_only: bool,
+    /// When the search stops.
+    pub limits: Limits,
+}
+
+/// When a search stops. Each "go on" gets them anew.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Limits {
+    /// The matches.
+    pub hits_max: usize,
+    /// The bytes that are fetched.
+    pub bytes_max: u64,
+    /// The time.
+    pub seconds_max: u64,
+}
+
+impl Limits {
+    /// The highest limits. The page holds 500 rows, and the others bound what one key press costs the brokers.
+    pub const MAX: Limits = Limits { hits_max: 500, bytes_max: 100 << 30, seconds_max: 600 };
+}
+
+impl Default for Limits {
+    fn default() -> Limits {
+        Limits { hits_max: 100, bytes_max: 10 << 30, seconds_max: 60 }
+    }
+}
+
+/// Why a line was refused.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{term}: {rule}")]
+pub struct LineError {
+    /// The name of the term.
+    pub term: &'static str,
+    /// The rule, the value and the remedy.
+    pub rule: String,
+}
+
+/// A term in words, and the CEL that it stands for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Term {
+    /// The words.
+    pub label: String,
+    /// The CEL.
+    pub cel: String,
+}
+
+/// A word without its quotes.
+struct Word {
+    text: String,
+    /// The length of the text before its first quote, if it has one. Quoted characters have no special meaning.
+    plain_bytes: Option<usize>,
+}
+
+impl Line {
+    /// Parses a line.
+    ///
+    /// # Errors
+    /// If it has no topic, or a term is malformed.
+    pub fn parse(text: &str) -> Result<Line, LineError> {
+        if LINE_BYTES_MAX < text.len() {
+            return Err(refused("search", format!("must be at most {LINE_BYTES_MAX} bytes long; got {}", text.len())));
+        }
+        let mut rest = text;
+        let topic = next_word(&mut rest)?.map(|word| word.text).unwrap_or_default();
+        if topic.is_empty() || !topic.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte)) {
+            return Err(refused("topic", format!("the line must begin with a topic's name; got {topic:?}")));
+        }
+        let mut line = Line { topic, ..Line::default() };
+        let mut follows_day = false;
+        while let Some(Word { text, plain_bytes }) = next_word(&mut rest)? {
+            let is_plain = plain_bytes.is_none();
+            let continues_time = std::mem::take(&mut follows_day) && is_plain && is_clock(&text, false);
+            let named = text.split_once(':').filter(|(name, _)| plain_bytes.is_none_or(|plain| name.len() < plain));
+            if is_plain && text == "where" {
+                line.expression = Some(rest.trim().to_owned());
+                break;
+            } else if let Some(time) = line.time.as_mut().filter(|_| continues_time) {
+                *time = format!("{time} {text}");
+            } else if is_plain && (is_day(&text) || is_clock(&text, true)) {
+                follows_day = is_day(&text);
+                set_once("time", &mut line.time, text)?;
+            } else if !named.map_or(Ok(false), |(name, value)| line.read_term(name, value))? && !text.is_empty() {
+                line.texts.push(text);
+            }
+        }
+        if TEXTS_MAX < line.texts.len() + line.headers.len() {
+            return Err(refused("search", format!("may have {TEXTS_MAX} words and headers; put a phrase in quotes")));
+        }
+        Ok(line)
+    }
+
+    /// Returns whether messages are chosen by their content.
+    pub fn is_filtered(&self) -> bool {
+        self.key.is_some() || !self.headers.is_empty() || !self.texts.is_empty() || self.expression.is_some()
+    }
+
+    /// Returns whether only some times, partitions or offsets are read.
+    pub fn is_narrowed(&self) -> bool {
+        let has_time = self.time.is_some() || self.since.is_some() || self.until.is_some();
+        has_time || !self.partitions.is_empty() || self.offsets.is_some()
+    }
+
+    /// Returns how the line was understood, without its times.
+    pub fn terms(&self) -> Vec<Term> {
+        let mut terms = Vec::new();
+        let mut add = |label: String, cel: String| terms.push(Term { label, cel });
+        if !self.partitions.is_empty() {
+            let list = Vec::from_iter(self.partitions.iter().map(i32::to_string)).join(", ");
+            add(format!("partition {list}"), format!("partition in [{list}]"));
+        }
+        match self.offsets.as_ref().map(|offsets| (offsets.start, offsets.end - 1)) {
+            Some((first, last)) if first == last => add(format!("offset {first}"), format!("offset == {first}")),
+            Some((first, last)) if last == i64::MAX - 1 => {
+                add(format!("offsets from {first}"), format!("offset >= {first}"));
+            }
+            Some((first, last)) => {
+                add(format!("offsets {first} to {last}"), format!("offset >= {first} && offset <= {last}"));
+            }
+            None => {}
+        }
+        if let Some(key) = &self.key {
+            add(format!("key is “{key}”"), format!("string(key) == {}", quoted(key)));
+        }
+        for (name, value) in &self.headers {
+            match value {
+                Some(value) => {
+                    add(
+                        format!("header {name} is “{value}”"),
+                        format!("headers[{}] == {}", quoted(name), quoted(value)),
+                    );
+                }
+                None => add(format!("has header {name}"), format!("{} in headers", quoted(name))),
+            }
+        }
+        for text in &self.texts {
+            add(format!("contains “{text}” (case-sensitive)"), format!("text.contains({})", quoted(text)));
+        }
+        terms
+    }
+
+    /// Reads a term with a name. Returns `false` if the name is unknown, as that of `https://example.com` is.
+    fn read_term(&mut self, name: &str, value: &str) -> Result<bool, LineError> {
+        let must_be = |term, rule: &str| refused(term, format!("must be {rule}; got {value:?}"));
+        match (name, value) {
+            ("key", _) => set_once("key", &mut self.key, value.to_owned())?,
+            ("time", _) => set_once("time", &mut self.time, value.to_owned())?,
+            ("since", _) => set_once("since", &mut self.since, value.to_owned())?,
+            ("until", _) => set_once("until", &mut self.until, value.to_owned())?,
+            ("header", "") => return Err(must_be("header", "NAME or NAME=VALUE")),
+            ("header", _) => self.headers.push(match value.split_once('=') {
+                Some((name, value)) => (name.to_owned(), Some(value.to_owned())),
+                None => (value.to_owned(), None),
+            }),
+            ("partition", _) => {
+                let numbers = value.split(',').map(|number| number.parse().ok().filter(|number| 0 <= *number));
+                let numbers: Option<Vec<i32>> = numbers.collect();
+                self.partitions.extend(numbers.ok_or_else(|| must_be("partition", "numbers such as 3 or 0,2"))?);
+                self.partitions.sort_unstable();
+                self.partitions.dedup();
+            }
+            ("offset", _) => {
+                let offsets = parse_offsets(value).ok_or_else(|| must_be("offset", "like 100, 100-200 or 100-"))?;
+                set_once("offset", &mut self.offsets, offsets)?;
+            }
+            ("order", "newest") => self.order = Order::Newest,
+            ("order", "oldest") => self.order = Order::Oldest,
+            ("order", _) => return Err(must_be("order", "newest or oldest")),
+            ("isolation", "read_committed") => self.is_committed_only = true,
+            ("isolation", "read_uncommitted") => self.is_committed_only = false,
+            ("isolation", _) => return Err(must_be("isolation", "read_committed or read_uncommitted")),
+            ("late", "yes") => self.includes_late = true,
+            ("late", _) => return Err(must_be("late", "yes")),
+            ("limit", _) => {
+                let rule = "up to 500 messages, 600s or 100GiB, such as 20, 5s or 200MiB";
+                self.limits = parse_limit(self.limits, value).ok_or_else(|| must_be("limit", rule))?;
+            }
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+}
+
+/// Writes a line that parses to the same search.
+impl fmt::Display for Line {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let in_quotes = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
+        let is_plain = |text: &str| !text.is_empty() && !text.contains(|one: char| one.is_whitespace() || one == '"');
+        let mut words = vec![self.topic.clone()];
+        let mut add = |name: &str, value: Option<String>| {
+            words.extend(
+                value.map(|value| format!("{name}:{}", if is_plain(&value) { value } else { in_quotes(&value) })),
+            );
+        };
+        for (name, value) in [("time", &self.time), ("since", &self.since), ("until", &self.until), ("key", &self.key)]
+        {
+            add(name, value.clone());
+        }
+        self.partitions.iter().for_each(|partition| add("partition", Some(partition.to_string())));
+        add("offset", self.offsets.as_ref().map(|offsets| format!("{}-{}", offsets.start, offsets.end - 1)));
+        for (name, value) in &self.headers {
+            add("header", Some(value.as_ref().map_or(name.clone(), |value| format!("{name}={value}"))));
+        }
+        add("order", (self.order == Order::Oldest).then(|| "oldest".to_owned()));
+        add("isolation", self.is_committed_only.then(|| "read_committed".to_owned()));
+        add("late", self.includes_late.then(|| "yes".to_owned()));
+        let (own, usual) = (self.limits, Limits::default());
+        add("limit", (own.hits_max != usual.hits_max).then(|| own.hits_max.to_string()));
+        add("limit", (own.seconds_max != usual.seconds_max).then(|| format!("{}s", own.seconds_max)));
+        add("limit", (own.bytes_max != usual.bytes_max).then(|| format!("{}MiB", own.bytes_max >> 20)));
+        words.extend(self.texts.iter().map(|text| in_quotes(text)));
+        words.extend(self.expression.iter().map(|expression| format!("where {expression}")));
+        out.write_str(&words.join(" "))
+    }
+}
+
+fn refused(term: &'static str, rule: impl Into<String>) -> LineError {
+    LineError { term, rule: rule.into() }
+}
+
+fn set_once<T>(term: &'static str, place: &mut Option<T>, value: T) -> Result<(), LineError> {
+    match place.replace(value) {
+        None => Ok(()),
+        Some(_) => Err(refused(term, "may be given once; put a word in quotes to search for it as text")),
+    }
+}
+
+/// Takes the next word. Within double quotes, spaces belong to it and `\` takes the next quote or `\` literally.
+fn next_word(rest: &mut &str) -> Result<Option<Word>, LineError> {
+    let mut characters = rest.trim_start().chars();
+    let (mut word, mut is_quoted) = (Word { text: String::new(), plain_bytes: None }, false);
+    while let Some(character) = characters.next() {
+        match character {
+            // Quotes within a word are text, so that a piece of JSON such as id":7 can be searched for.
+            '"' if is_quoted || word.text.is_empty() || (word.plain_bytes.is_none() && awaits_value(&word.text)) => {
+                word.plain_bytes.get_or_insert(word.text.len());
+                is_quoted = !is_quoted;
+            }
+            '\\' if is_quoted && characters.as_str().starts_with(['"', '\\']) => word.text.extend(characters.next()),
+            _ if character.is_whitespace() && !is_quoted => break,
+            _ => word.text.push(character),
+        }
+        // Dropping the quotes of such a word would search for a text that the user did not mean, and find nothing.
+        let continues = || characters.as_str().starts_with(|next: char| !next.is_whitespace());
+        if character == '"' && !is_quoted && word.plain_bytes == Some(0) && continues() {
+            return Err(refused(
+                "search",
+                r#"to search for a piece of JSON, write it like "\"id\":7", or use where value.id == 7"#,
+            ));
+        }
+    }
+    if is_quoted {
+        return Err(refused("search", "a quote is not closed; add \" at the end of the phrase"));
+    }
+    *rest = characters.as_str();
+    Ok((!word.text.is_empty() || word.plain_bytes.is_some()).then_some(word))
+}
+
+/// Returns whether the start of a word is a term whose value may be in quotes.
+fn awaits_value(start: &str) -> bool {
+    ["key:", "time:", "since:", "until:", "header:"].contains(&start)
+        || (start.starts_with("header:") && start.ends_with('='))
+}
+
+/// Returns whether a word is `today`, `yesterday`, or begins with an ISO date.
+fn is_day(word: &str) -> bool {
+    let shape = word.bytes().take(11).map(|byte| if byte.is_ascii_digit() { b'0' } else { byte });
+    ["today", "yesterday"].contains(&word) || [&b"0000-00-00"[..], b"0000-00-00T"].contains(&&*Vec::from_iter(shape))
+}
+
+/// Returns whether a word is a time of day or a range of them. Without a day before it, `9-10` is text.
+fn is_clock(word: &str, needs_minutes: bool) -> bool {
+    let is_part = |part: &str| (1..=2).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit());
+    word.split([':', '-']).all(is_part) && (!needs_minutes || word.contains(':'))
+}
+
+fn parse_offsets(text: &str) -> Option<Range<i64>> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    let start: i64 = if first.is_empty() && !last.is_empty() { 0 } else { first.parse().ok()? };
+    let end = if last.is_empty() { i64::MAX } else { last.parse::<i64>().ok()?.checked_add(1)? };
+    (start < end).then_some(start..end)
+}
+
+fn parse_limit(limits: Limits, text: &str) -> Option<Limits> {
+    let (number, unit) = text.split_at(text.find(|one: char| !one.is_ascii_digit()).unwrap_or(text.len()));
+    let number = u64::from(number.parse::<u32>().ok().filter(|number| 0 < *number)?);
+    let limits = match unit {
+        "" => Limits { hits_max: number as usize, ..limits },
+        "s" => Limits { seconds_max: number, ..limits },
+        "MiB" => Limits { bytes_max: number << 20, ..limits },
+        "GiB" => Limits { bytes_max: number << 30, ..limits },
+        _ => return None,
+    };
+    let Limits { hits_max, bytes_max, seconds_max } = Limits::MAX;
+    (limits.hits_max <= hits_max && limits.bytes_max <= bytes_max && limits.seconds_max <= seconds_max)
+        .then_some(limits)
+}
+
+fn quoted(text: &str) -> String {
+    ottla_formats::Value::String(text.to_owned()).to_json()
+}
