@@ -1,0 +1,70 @@
+// Generated from the Rust types. Do not edit; run
+// OTTLA_WRITE_TYPES=1 cargo test -p ottla-console-screens --test types
+import type { Advice, Direction, Exact, Freshness, Problem, Series, Traffic } from "./shared";
+
+/**
+ * A group in which a message has waited long.
+ */
+export type GroupBehind = { id: string,
+/**
+ * The wait of its oldest unread message; `null` if it is not known yet.
+ */
+seconds: number | null, messages: Exact, direction: Direction,
+/**
+ * The wait over the last hour.
+ */
+history: Series | null, };
+
+/**
+ * The log directories of the brokers that answer.
+ */
+export type Storage = {
+/**
+ * The size of all replicas.
+ */
+bytes: Exact,
+/**
+ * The bytes that are written per second, without replication.
+ */
+bytesPerSecond: number,
+/**
+ * The used share of the fullest volume, from 0 to 1.
+ */
+fullest: number | null, };
+
+/**
+ * The whole screen.
+ */
+export type Today = { freshness: Freshness,
+/**
+ * The sentence of `ottla status`. It differs from that of `advice` only while the cluster does not answer.
+ */
+sentence: string,
+/**
+ * The report of `ottla status`, from the latest image.
+ */
+advice: Advice,
+/**
+ * The number of topics, without internal ones.
+ */
+topics: number,
+/**
+ * The number of groups.
+ */
+groups: number,
+/**
+ * The number of groups that are behind.
+ */
+groupsBehind: number,
+/**
+ * The worst of them.
+ */
+behind: Array<GroupBehind>,
+/**
+ * The reason why groups may be missing.
+ */
+groupsProblem: Problem | null, traffic: Traffic,
+/**
+ * The disks; `null` if the visitor may not see them.
+ */
+storage: Storage | null, };

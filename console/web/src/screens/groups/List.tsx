@@ -1,0 +1,119 @@
+// The list of groups, the longest wait first.
+
+import type { GroupList, GroupRow } from "../../api/types/groups";
+import {
+  Button,
+  type Column,
+  Count,
+  Empty,
+  Filter,
+  formatCount,
+  formatEstimate,
+  Loaded,
+  Mark,
+  Name,
+  None,
+  Page,
+  Problem,
+  Section,
+  Sentence,
+  Soft,
+  Sparkline,
+  to,
+  useWindow,
+  WindowTable,
+} from "../../parts";
+import { toGroup } from "./address";
+import { DIRECTIONS } from "./Trend";
+
+const isBehind = (row: GroupRow) => row.direction !== null && row.direction !== "keeps-up";
+
+function name({ id, kind }: GroupRow) {
+  return (
+    <>
+      <Name>{id}</Name>
+      {kind !== "classic" && kind !== "consumer" && <Soft> · {kind}</Soft>}
+    </>
+  );
+}
+
+function behind(row: GroupRow) {
+  if (row.secondsBehind === null) return <None label="not known" />;
+  const text = formatEstimate(row.secondsBehind);
+  return isBehind(row) ? <span className="strong">{text}</span> : <Soft>{text}</Soft>;
+}
+
+function trend(row: GroupRow) {
+  if (row.direction === null) return <Soft>No offsets</Soft>;
+  const [state, words] = DIRECTIONS[row.direction];
+  return isBehind(row) ? <Mark state={state}>{words}</Mark> : <Soft>{row.hasMembers ? words : "No members"}</Soft>;
+}
+
+function topics({ topics, moreTopics }: GroupRow) {
+  return (
+    <Soft>
+      <Name>{topics.join(", ")}</Name>
+      {0 < moreTopics && ` and ${formatCount(moreTopics)} more`}
+    </Soft>
+  );
+}
+
+const columns: Column<GroupRow>[] = [
+  { id: "name", header: "Group", sort: "ascending", cell: name },
+  { id: "behind", header: "Behind", sort: "descending", align: "end", width: 120, phone: true, cell: behind },
+  { id: "direction", header: "Direction", sort: "descending", width: 168, cell: trend },
+  {
+    id: "history",
+    header: "Last hour",
+    width: 120,
+    cell: (row) =>
+      row.history && <Sparkline topMin={60} values={row.history.values} label="Time behind in the last hour" />,
+  },
+  {
+    id: "lag",
+    header: "Unread messages",
+    sort: "descending",
+    align: "end",
+    width: 160,
+    cell: (row) => <Count value={row.lag} />,
+  },
+  { id: "topics", header: "Topics", cell: topics },
+];
+
+export function List() {
+  const list = useWindow("groups", { page: (answer: GroupList) => answer.page, sort: "-behind", every: 2 });
+  return (
+    <Page title="Groups">
+      <Loaded query={list.query}>
+        {({ sentence, gap, count }) => (
+          <>
+            <Sentence>{sentence}</Sentence>
+            {gap && <Problem problem={gap} />}
+            {count === 0 ? (
+              <Empty
+                title="A group appears here when a consumer with a group.id connects."
+                text="To try it, run `ottla consume TOPIC --group NAME`. Groups that you may not describe are not listed."
+                actions={<Button to={to("topics")}>See the topics</Button>}
+              />
+            ) : (
+              <Section
+                title="All groups"
+                note={list.total === count ? formatCount(count) : `${formatCount(list.total)} of ${formatCount(count)}`}
+                actions={<Filter label="Filter by group or topic" />}
+              >
+                <WindowTable
+                  list={list}
+                  label="Groups"
+                  columns={columns}
+                  rowKey={(row) => row.id}
+                  rowTo={(row) => toGroup(row.id)}
+                  empty={<Empty title="No group has this name, or reads a topic of this name." />}
+                />
+              </Section>
+            )}
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}

@@ -1,0 +1,60 @@
+// Connectors: the duty call at night.
+
+import { expect, test } from "./rig";
+import { Worker } from "./rig/worker";
+
+test("on a phone, a failed connector is seen and restarted", async ({ cluster, start, journey, page }) => {
+  await cluster.createTopic("mirrored");
+  await cluster.produce("mirrored", [{ value: "one" }, { value: "two" }]);
+  const worker = start.own(await Worker.start(cluster, "mirrored"));
+  await worker.breakTask();
+  const server = await start.server([cluster], worker.properties(cluster));
+  await page.setViewportSize({ width: 390, height: 844 });
+  journey.limitClicks(2);
+  await journey.open("connectors", server);
+  await expect(journey.sentence).toHaveText("The mirror from east to shop has failed.");
+  await expect(page.getByRole("list", { name: "Failures" })).toContainText("topics: cannot resolve");
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
+  worker.restoreSecret();
+  await journey.step("restart", async () => {
+    await page.getByRole("button", { name: `Restart ${Worker.CONNECTOR}` }).click();
+    await expect(journey.dialog).toContainText("Only what has failed is restarted.");
+  });
+  await journey.step("confirm", async () => {
+    await journey.dialog.getByRole("button", { name: "Restart connector" }).click();
+    await expect(journey.sentence).toHaveText("The mirror from east to shop runs with 1 task.");
+  });
+
+  const path = `connectors/mirror/${encodeURIComponent(Worker.CONNECTOR)}`;
+  await journey.open(`${path}?tab=configuration`, server);
+  await expect(page.getByRole("row", { name: "sasl.jaas.config" })).toContainText("hidden");
+  const sent = await page.evaluate(async (url) => (await fetch(url)).text(), `/api/clusters/shop/${path}`);
+  expect(sent).toContain("sasl.jaas.config");
+  expect(sent + server.log).not.toContain(Worker.PASSWORD);
+  await journey.step("offsets", async () => {
+    await journey.press(page.getByRole("link", { name: "Offsets" }));
+    await expect(page.getByRole("row", { name: "topic: mirrored" })).toContainText("offset: 1");
+  });
+  await journey.step("pause", async () => {
+    await journey.press(page.getByRole("button", { name: "Pause" }));
+    await journey.press(journey.dialog.getByRole("button", { name: "Pause connector" }));
+    await expect(journey.sentence).toHaveText("The mirror from east to shop is paused.");
+  });
+  await worker.stop();
+  await journey.open("connectors", server);
+  await expect(journey.sentence).toHaveText("The workers of mirror do not answer.");
+});
+
+test("without Connect, a registry or an authorizer, each screen says so", async ({ cluster, start, journey }) => {
+  const server = await start.server([
+    { name: "bare", properties: { "cluster.bare.kafka.bootstrap.servers": cluster.bootstrap } },
+  ]);
+  for (const [screen, sentence] of [
+    ["connectors", "This cluster has no Kafka Connect."],
+    ["schemas", "This cluster has no schema registry."],
+    ["access", "Everyone who can connect may do everything."],
+  ] as const) {
+    await journey.open(screen, server);
+    await expect(journey.sentence).toHaveText(sentence);
+  }
+});
