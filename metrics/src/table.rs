@@ -21,6 +21,8 @@ pub enum Process {
     Registry,
     /// The HTTP bridge.
     Bridge,
+    /// The web console.
+    Console,
 }
 
 /// The type of a metric.
@@ -55,8 +57,8 @@ pub struct Metric {
 
 impl Process {
     /// All processes.
-    pub const ALL: [Process; 5] =
-        [Process::Node, Process::Worker, Process::Operator, Process::Bridge, Process::Registry];
+    pub const ALL: [Process; 6] =
+        [Process::Node, Process::Worker, Process::Operator, Process::Bridge, Process::Registry, Process::Console];
 }
 
 impl Kind {
@@ -103,12 +105,14 @@ pub fn metrics(process: Process) -> &'static [Metric] {
     static OPERATOR: LazyLock<Vec<Metric>> = LazyLock::new(|| parse(include_str!("../table/operator.txt")));
     static BRIDGE: LazyLock<Vec<Metric>> = LazyLock::new(|| parse(include_str!("../table/bridge.txt")));
     static REGISTRY: LazyLock<Vec<Metric>> = LazyLock::new(|| parse(include_str!("../table/registry.txt")));
+    static CONSOLE: LazyLock<Vec<Metric>> = LazyLock::new(|| parse(include_str!("../table/console.txt")));
     match process {
         Process::Node => &NODE,
         Process::Worker => &WORKER,
         Process::Operator => &OPERATOR,
         Process::Registry => &REGISTRY,
         Process::Bridge => &BRIDGE,
+        Process::Console => &CONSOLE,
     }
 }
 

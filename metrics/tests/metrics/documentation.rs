@@ -30,6 +30,7 @@ fn page() -> String {
         "The operator",
         "The HTTP bridge",
         "The schema registry",
+        "The web console",
     ]) {
         text += &format!("\n## {title}\n");
         for metrics in table::metrics(process).chunk_by(|a, b| a.heading == b.heading) {

@@ -1,0 +1,288 @@
+//! The compact image of a cluster: the result of one round of observing. Screens reach it through a [`View`](crate::View).
+//!
+//! A partition takes 32 bytes, because partitions with the same leader and replicas share one [`Placement`]. Facts that
+//! need more than the right to describe a topic are private here, and the view hands them out.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+pub use ottla_advice::cluster::{Partition as Placement, TopicSettings};
+use ottla_advice::{ClusterFacts, PartitionName, Report};
+use ottla_client::admin::members::{MetadataLog, Reassignment};
+use ottla_vocabulary::{NodeId, Offset, Timestamp, TopicId};
+use serde::Serialize;
+use ts_rs::TS;
+
+use crate::Operations;
+
+/// A group is behind once a message has waited this long, as in the advice. Consumers commit every 5 seconds by default.
+pub const BEHIND: Duration = Duration::from_secs(15);
+
+/// Everything that one round has read.
+#[derive(Debug, Default)]
+pub(crate) struct Image {
+    pub(crate) as_of: Timestamp,
+    /// Rises whenever a topic or a group appears, so that visitors' rights are asked for again.
+    pub(crate) names_version: u64,
+    pub(crate) cluster_id: String,
+    /// The operations that the console's own user may perform on the cluster.
+    pub(crate) operations: Operations,
+    pub(crate) brokers: Vec<Broker>,
+    /// Sorted by name.
+    pub(crate) topics: Vec<Topic>,
+    /// Sorted by id.
+    pub(crate) groups: Vec<Group>,
+    pub(crate) directories: Vec<Directory>,
+    pub(crate) metadata_log: Option<MetadataLog>,
+    pub(crate) reassignments: BTreeMap<PartitionName, Reassignment>,
+    /// The facts for the advice, except the topics and the directories.
+    pub(crate) facts: ClusterFacts,
+    /// The report for the console's own user, which all tabs ask for after each round.
+    pub(crate) report: OnceLock<Report>,
+    /// The reason why groups or their offsets are missing or old.
+    pub(crate) groups_gap: Option<crate::Problem>,
+}
+
+/// A registered broker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Broker {
+    /// Its id.
+    pub id: NodeId,
+    /// Its advertised address; `None` while it is fenced.
+    pub address: Option<String>,
+    /// Its rack.
+    pub rack: Option<String>,
+    /// True if it is down, starting or shutting down.
+    pub is_fenced: bool,
+}
+
+/// A topic.
+#[derive(Clone, Debug, Default)]
+pub struct Topic {
+    /// Its name.
+    pub name: Arc<str>,
+    /// Its id.
+    pub id: TopicId,
+    /// True for Kafka's own topics.
+    pub is_internal: bool,
+    /// Its partitions, by number.
+    pub partitions: Box<[Partition]>,
+    /// The messages written per second, averaged over about 10 seconds; `None` until it was read twice.
+    pub messages_per_second: Option<f64>,
+    /// The last time at which the console saw it grow.
+    pub written_at: Option<Timestamp>,
+    pub(crate) size: Option<Size>,
+    pub(crate) settings: Option<TopicSettings>,
+    /// The operations that the console's own user may perform on it.
+    pub(crate) operations: Operations,
+    /// The places of the groups that have committed on it.
+    pub(crate) readers: Vec<u32>,
+    /// The time of the first round that saw it.
+    pub(crate) seen_since: Timestamp,
+}
+
+/// A partition.
+#[derive(Clone, Debug)]
+pub struct Partition {
+    /// Its leader, replicas and in-sync replicas. The replicas include those that a reassignment is adding.
+    pub placement: Arc<Placement>,
+    /// The last known start of its log and high watermark; negative if there is none.
+    pub(crate) start: Offset,
+    pub(crate) end: Offset,
+    /// The size of its largest replica.
+    pub(crate) bytes: u64,
+    pub(crate) bytes_per_second: f32,
+}
+
+/// The size of a topic.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Size {
+    /// The bytes of one copy.
+    pub bytes: u64,
+    /// The bytes of all replicas that were reported.
+    pub stored_bytes: u64,
+    /// The bytes appended to one copy per second.
+    pub bytes_per_second: f64,
+}
+
+/// A log directory.
+#[derive(Clone, Debug)]
+pub struct Directory {
+    /// Its broker, path and space, and the replicas that grow.
+    pub facts: ottla_advice::cluster::Directory,
+    /// True if it accepts no new replicas.
+    pub is_cordoned: bool,
+    /// The number of its replicas.
+    pub replicas: usize,
+    /// Their size.
+    pub bytes: u64,
+    /// The net change of `bytes` per second, after retention and compaction, averaged over up to an hour; `None` during
+    /// the first minute.
+    pub growth_per_second: Option<f64>,
+    /// The future replicas that are being copied here, with their bytes so far.
+    pub arriving: Vec<(PartitionName, u64)>,
+    pub(crate) net_rate: f64,
+    pub(crate) seen_since: Timestamp,
+    pub(crate) grown_at: Option<Timestamp>,
+}
+
+/// A group of any type. Its offsets are reached through [`GroupLag`](crate::GroupLag).
+#[derive(Clone, Debug)]
+pub struct Group {
+    /// Its id.
+    pub id: Arc<str>,
+    /// `classic`, `consumer`, `share` or `streams`.
+    pub kind: Arc<str>,
+    /// Its protocol type, such as `consumer` or `connect`; empty if it only commits offsets.
+    pub protocol: Arc<str>,
+    /// Kafka's name of its state, such as `Stable` or `Empty`.
+    pub state: Arc<str>,
+    /// Its coordinator.
+    pub coordinator: NodeId,
+    /// The last time at which the console saw it with members.
+    pub had_members_at: Option<Timestamp>,
+    /// Sorted by topic.
+    pub(crate) readings: Vec<Reading>,
+}
+
+/// The progress of a group in one topic.
+#[derive(Clone, Debug, Default)]
+pub struct Reading {
+    /// The topic.
+    pub topic: Arc<str>,
+    /// The committed offsets, sorted by partition. For a share group, they are the start offsets.
+    pub commits: Box<[(i32, Offset)]>,
+    /// The lag.
+    pub lag: Lag,
+    pub(crate) seen_since: Timestamp,
+    /// The lag at an earlier commit, with which later ones are compared. In between, the lag of every consumer grows.
+    pub(crate) reference: Option<(Timestamp, u64)>,
+    /// The result of the last such comparison.
+    pub(crate) is_shrinking: Option<bool>,
+}
+
+/// The lag of a group in one topic or several.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Lag {
+    /// The offsets between the commits and the ends.
+    pub messages: u64,
+    /// The time that the oldest unread message has waited, to within a fifth; `None` if it is not known yet.
+    pub time: Option<Duration>,
+    /// The messages that are committed per second.
+    pub read_per_second: f64,
+    /// The messages that are written per second to the same partitions.
+    pub written_per_second: f64,
+    /// The last time at which the console saw an offset move.
+    pub moved_at: Option<Timestamp>,
+    /// The trend.
+    pub direction: Direction,
+}
+
+/// The trend of a lag, from best to worst.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, TS)]
+#[serde(rename_all = "kebab-case")]
+pub enum Direction {
+    /// No message has waited long.
+    #[default]
+    KeepsUp,
+    /// It is behind, and has not been watched long enough to tell more.
+    Unknown,
+    /// It is behind, and reads faster than messages arrive.
+    CatchingUp,
+    /// It is behind, and has no members.
+    Stopped,
+    /// It is behind, and reads no faster than messages arrive.
+    FallingBehind,
+    /// It is behind and has members, but its offsets do not move.
+    Stalled,
+}
+
+/// The worst condition of a topic's partitions, from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, TS)]
+#[serde(rename_all = "kebab-case")]
+pub enum Trouble {
+    /// Replicas are out of sync.
+    ReplicasMissing,
+    /// Writes with `acks=all` are refused.
+    BelowMinIsr,
+    /// There is no leader.
+    NoLeader,
+}
+
+impl Image {
+    pub(crate) fn partitions(&self) -> usize {
+        self.topics.iter().map(|topic| topic.partitions.len()).sum()
+    }
+
+    pub(crate) fn topic_place(&self, name: &str) -> Option<usize> {
+        self.topics.binary_search_by(|topic| (*topic.name).cmp(name)).ok()
+    }
+
+    pub(crate) fn topic(&self, name: &str) -> Option<&Topic> {
+        self.topic_place(name).map(|place| &self.topics[place])
+    }
+
+    pub(crate) fn group(&self, id: &str) -> Option<&Group> {
+        self.groups.binary_search_by(|group| (*group.id).cmp(id)).ok().map(|place| &self.groups[place])
+    }
+}
+
+impl Topic {
+    /// Returns the smallest number of replicas of a partition.
+    pub fn replication_factor(&self) -> usize {
+        self.partitions.iter().map(|partition| partition.placement.replicas.len()).min().unwrap_or(0)
+    }
+
+    pub(crate) fn partition(&self, number: i32) -> Option<&Partition> {
+        self.partitions.get(usize::try_from(number).ok()?)
+    }
+}
+
+impl Partition {
+    /// Returns a partition whose log has not been measured yet.
+    pub(crate) fn new(placement: Arc<Placement>) -> Partition {
+        Partition { placement, start: Offset(-1), end: Offset(-1), bytes: 0, bytes_per_second: 0.0 }
+    }
+
+    /// Returns the last known start of its log.
+    pub fn start(&self) -> Option<Offset> {
+        (0 <= self.start.0).then_some(self.start)
+    }
+
+    /// Returns the last known high watermark.
+    pub fn end(&self) -> Option<Offset> {
+        (0 <= self.end.0).then_some(self.end)
+    }
+}
+
+impl Group {
+    /// Returns whether it has members.
+    pub fn has_members(&self) -> bool {
+        !matches!(&*self.state, "Empty" | "Dead")
+    }
+
+    pub(crate) fn reading(&self, topic: &str) -> Option<&Reading> {
+        self.readings.binary_search_by(|reading| (*reading.topic).cmp(topic)).ok().map(|place| &self.readings[place])
+    }
+}
+
+impl Lag {
+    /// Returns whether a message has waited long.
+    pub fn is_behind(&self) -> bool {
+        self.direction != Direction::KeepsUp
+    }
+
+    /// Returns the lag over several topics: the sums, the longest wait and the worst trend. `None` without any.
+    pub(crate) fn total<'a>(readings: impl Iterator<Item = &'a Reading>) -> Option<Lag> {
+        readings.map(|reading| reading.lag).reduce(|one, other| Lag {
+            messages: one.messages.saturating_add(other.messages),
+            // A topic without lag must not make an unknown wait look like none.
+            time: one.time.max(other.time).filter(|time| !time.is_zero() || one.time == other.time),
+            read_per_second: one.read_per_second + other.read_per_second,
+            written_per_second: one.written_per_second + other.written_per_second,
+            moved_at: one.moved_at.max(other.moved_at),
+            direction: one.direction.max(other.direction),
+        })
+    }
+}

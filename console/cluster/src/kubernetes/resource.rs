@@ -1,0 +1,119 @@
+//! A custom resource in compact form. Its spec and status are kept as text, which takes a tenth of the memory of a tree.
+
+use ottla_crds::Kind;
+use ottla_plan::names;
+use ottla_plan::world::{annotation, label};
+use ottla_vocabulary::Timestamp;
+use serde_json::Value;
+
+use super::owner::{Owner, writers_of_spec};
+use super::{list, text, time};
+
+/// A KafkaTopic, a KafkaUser or any other of the operator's resources.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Resource {
+    /// Its kind.
+    pub kind: Kind,
+    /// Its namespace.
+    pub namespace: String,
+    /// Its name.
+    pub name: String,
+    /// Its name in Kafka: that of the topic, or of the user without `User:`. For other kinds, its own name.
+    pub kafka_name: String,
+    /// Its label `strimzi.io/cluster`.
+    pub cluster: Option<String>,
+    /// The tool that it comes from. Without one, the console may change it.
+    pub owner: Option<Owner>,
+    /// False if it is paused or unmanaged, so that the operator reverts nothing.
+    pub is_reconciled: bool,
+    pub(super) created: Option<Timestamp>,
+    pub(super) uid: String,
+    pub(super) generation: i64,
+    /// The version in which its author writes it.
+    pub(super) api_version: String,
+    spec: Box<str>,
+    status: Box<str>,
+}
+
+/// A condition in the status of a resource.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Condition {
+    /// Its type, such as `Ready`.
+    pub kind: String,
+    /// True if its status is `True`.
+    pub holds: bool,
+    /// Its reason, or nothing.
+    pub reason: String,
+    /// Its message, or nothing.
+    pub message: String,
+    /// The time of its last change.
+    pub since: Option<Timestamp>,
+}
+
+impl Resource {
+    /// Reads a resource. Returns `None` for a document of another kind.
+    pub fn read(document: &Value) -> Option<Resource> {
+        let kind = Kind::from_name(document["kind"].as_str()?)?;
+        let (metadata, spec) = (&document["metadata"], &document["spec"]);
+        let name = text(&metadata["name"]);
+        let kafka_name = match (kind, spec["authentication"]["type"].as_str()) {
+            (Kind::KafkaTopic, _) => spec["topicName"].as_str().unwrap_or(&name).to_owned(),
+            (Kind::KafkaUser, Some("tls" | "tls-external")) => format!("CN={name}"),
+            _ => name.clone(),
+        };
+        let author = writers_of_spec(document).min_by_key(|one| time(&one["time"])).unwrap_or(document);
+        Some(Resource {
+            kind,
+            namespace: text(&metadata["namespace"]),
+            name,
+            kafka_name,
+            cluster: label(document, names::CLUSTER).map(str::to_owned),
+            owner: Owner::of(document),
+            is_reconciled: annotation(document, names::PAUSE) != Some("true")
+                && (kind != Kind::KafkaTopic || annotation(document, names::MANAGED) != Some("false")),
+            created: time(&metadata["creationTimestamp"]),
+            uid: text(&metadata["uid"]),
+            generation: metadata["generation"].as_i64().unwrap_or(0),
+            api_version: author["apiVersion"].as_str().unwrap_or(kind.api_version()).to_owned(),
+            spec: spec.to_string().into(),
+            status: document["status"].to_string().into(),
+        })
+    }
+
+    /// Returns the id that tells it from an earlier resource of the same name.
+    pub fn uid(&self) -> &str {
+        &self.uid
+    }
+
+    /// Parses its spec. That of a Kafka or a connector can hold passwords, so it is not for visitors.
+    pub fn spec(&self) -> Value {
+        serde_json::from_str(&self.spec).unwrap_or_default()
+    }
+
+    /// Parses its status.
+    pub fn status(&self) -> Value {
+        serde_json::from_str(&self.status).unwrap_or_default()
+    }
+
+    /// Returns its conditions.
+    pub fn conditions(&self) -> Vec<Condition> {
+        let read = |one: &Value| Condition {
+            kind: text(&one["type"]),
+            holds: one["status"] == "True",
+            reason: text(&one["reason"]),
+            message: text(&one["message"]),
+            since: time(&one["lastTransitionTime"]),
+        };
+        list(&self.status()["conditions"]).map(read).collect()
+    }
+
+    /// Returns the first condition that holds and is no warning. For a KafkaRebalance, that is its state.
+    pub fn state(&self) -> Option<Condition> {
+        self.conditions().into_iter().find(|one| one.holds && one.kind != "Warning")
+    }
+
+    /// Returns why the operator cannot make it ready.
+    pub fn trouble(&self) -> Option<Condition> {
+        self.conditions().into_iter().find(|one| one.kind == if one.holds { "NotReady" } else { "Ready" })
+    }
+}

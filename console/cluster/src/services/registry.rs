@@ -1,0 +1,201 @@
+//! A client of a schema registry with Confluent's API. It resolves references, and remembers schemas by id.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use ottla_administration::rest::{RestClient, RestError, escaped};
+use ottla_formats::{Dependency, Format, Limits, Schema, Validation};
+use ottla_http::Method;
+use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// The deadline of a call. Registering waits for the registry's leader and its brokers.
+const CALL_MAX: Duration = Duration::from_secs(15);
+/// The text that is remembered. A topic has few schemas, so starting afresh at this limit costs little.
+const REMEMBERED_BYTES_MAX: usize = 4 << 20;
+/// The references of one schema, direct and indirect. Each costs a call.
+const REFERENCES_MAX: usize = 256;
+
+/// A schema registry, called with the console's own credentials.
+#[derive(Debug)]
+pub struct Registry {
+    client: RestClient,
+    /// The schemas by the path of their id or GUID.
+    remembered: Mutex<BTreeMap<String, Arc<Resolved>>>,
+}
+
+/// A schema with everything that it refers to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Resolved {
+    /// Its id.
+    pub id: i64,
+    /// Its format.
+    pub format: Format,
+    /// Its text.
+    pub text: String,
+    /// The name and the text of each direct or indirect reference, each after those that it refers to.
+    pub dependencies: Vec<(String, String)>,
+}
+
+/// A version of a subject, as the registry returns it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Version {
+    /// The subject. It differs from the one that was asked for if that is an alias.
+    pub subject: String,
+    /// The number within the subject.
+    pub version: i64,
+    /// The schema's id.
+    pub id: i64,
+    /// The name of the format; `None` stands for Avro.
+    pub schema_type: Option<String>,
+    /// The schema's text.
+    pub schema: String,
+    /// The schemas that it refers to directly.
+    pub references: Option<Vec<Reference>>,
+}
+
+/// A reference from a schema to a version of a subject.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reference {
+    /// The name under which the schema uses it.
+    pub name: String,
+    /// The subject.
+    pub subject: String,
+    /// The version.
+    pub version: i64,
+}
+
+impl Registry {
+    /// Creates a client that knows no schema yet.
+    pub fn new(client: RestClient) -> Registry {
+        Registry { client, remembered: Mutex::default() }
+    }
+
+    /// Returns the registry's URL.
+    pub fn url(&self) -> &str {
+        self.client.url()
+    }
+
+    /// Returns the schema with an id.
+    ///
+    /// # Errors
+    /// If the registry does not answer, or refuses. An unknown id gives an error that `is_not_found`.
+    pub async fn by_id(&self, id: i64) -> Result<Arc<Resolved>, RestError> {
+        self.immutable(format!("/schemas/ids/{id}"), id).await
+    }
+
+    /// Returns the schema with a GUID. A GUID stands for an id in each context, so the result's id is 0.
+    ///
+    /// # Errors
+    /// See [`Registry::by_id`].
+    pub async fn by_guid(&self, guid: &str) -> Result<Arc<Resolved>, RestError> {
+        self.immutable(format!("/schemas/guids/{}", escaped(guid)), 0).await
+    }
+
+    /// Returns the subjects that have the schema with an id, each with its version. They may belong to any topic.
+    ///
+    /// # Errors
+    /// See [`Registry::by_id`].
+    pub async fn versions_of(&self, id: i64) -> Result<Vec<(String, i64)>, RestError> {
+        let found: Vec<Version> = self.get(&format!("/schemas/ids/{id}/versions")).await?;
+        Ok(found.into_iter().map(|one| (one.subject, one.version)).collect())
+    }
+
+    /// Returns the newest schema of a subject, if it has one.
+    ///
+    /// # Errors
+    /// If the registry does not answer, or refuses. The same holds for the other calls.
+    pub async fn latest(&self, subject: &str) -> Result<Option<Arc<Resolved>>, RestError> {
+        match self.version(subject, None).await {
+            Ok(found) => Ok(Some(Arc::new(self.resolve(found).await?))),
+            Err(error) if error.is_not_found() => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns a version of a subject, or its newest.
+    ///
+    /// # Errors
+    /// See [`Registry::latest`].
+    pub async fn version(&self, subject: &str, number: Option<i64>) -> Result<Version, RestError> {
+        let number = number.map_or("latest".to_owned(), |number| number.to_string());
+        self.get(&format!("/subjects/{}/versions/{number}", escaped(subject))).await
+    }
+
+    /// Reads a path of the API.
+    ///
+    /// # Errors
+    /// See [`Registry::latest`].
+    pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, RestError> {
+        serde_json::from_value(self.send(Method::GET, path, None).await?).map_err(|error| self.client.unusable(&error))
+    }
+
+    /// Makes any call of the API.
+    ///
+    /// # Errors
+    /// See [`Registry::latest`].
+    pub async fn send(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, RestError> {
+        self.client.send(method, path, body, CALL_MAX).await
+    }
+
+    async fn immutable(&self, path: String, id: i64) -> Result<Arc<Resolved>, RestError> {
+        if let Some(known) = self.remembered.lock().get(&path) {
+            return Ok(Arc::clone(known));
+        }
+        let found: Version = self.get(&path).await?;
+        let resolved = Arc::new(self.resolve(Version { id, ..found }).await?);
+        let mut known = self.remembered.lock();
+        if REMEMBERED_BYTES_MAX < known.values().map(|one| one.bytes()).sum::<usize>() + resolved.bytes() {
+            known.clear();
+        }
+        known.insert(path, Arc::clone(&resolved));
+        Ok(resolved)
+    }
+
+    /// Reads the references depth first.
+    async fn resolve(&self, root: Version) -> Result<Resolved, RestError> {
+        let format = root.schema_type.as_deref().map_or(Some(Format::Avro), Format::from_name);
+        let format = format.ok_or_else(|| self.client.unusable(&"the schema has an unknown format"))?;
+        let (mut dependencies, mut seen, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
+        let mut path = vec![(None, root.references.unwrap_or_default().into_iter())];
+        while let Some((_, references)) = path.last_mut() {
+            let Some(reference) = references.next() else {
+                dependencies.extend(path.pop().and_then(|(dependency, _)| dependency));
+                continue;
+            };
+            if !seen.insert(reference.name.clone()) {
+                continue;
+            }
+            // A version that was deleted softly still serves the schemas that refer to it.
+            let address =
+                format!("/subjects/{}/versions/{}?deleted=true", escaped(&reference.subject), reference.version);
+            let found: Version = self.get(&address).await?;
+            bytes += found.schema.len();
+            if REFERENCES_MAX < seen.len() || Limits::default().total_bytes_max < bytes {
+                return Err(self.client.unusable(&"the schema has too many references, or too large ones"));
+            }
+            path.push((Some((reference.name, found.schema)), found.references.unwrap_or_default().into_iter()));
+        }
+        Ok(Resolved { id: root.id, format, text: root.schema, dependencies })
+    }
+}
+
+impl Resolved {
+    /// Parses the schema.
+    ///
+    /// # Errors
+    /// The parser's message, if the text is invalid or exceeds a limit.
+    pub fn parse(&self) -> Result<Schema, String> {
+        let dependencies: Vec<_> = self.dependencies.iter().map(|(name, text)| Dependency { name, text }).collect();
+        Schema::parse(self.format, &self.text, &dependencies, Validation::Stored, &Limits::default())
+            .map_err(|error| error.to_string())
+    }
+
+    fn bytes(&self) -> usize {
+        self.dependencies.iter().map(|(name, text)| name.len() + text.len()).sum::<usize>() + self.text.len()
+    }
+}

@@ -1,0 +1,164 @@
+//! Reads the log directories: the sizes of partitions and topics, and how fast they grow.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use ottla_advice::cluster::Growth;
+use ottla_client::ClientError;
+use ottla_client::admin::check;
+use ottla_client::connection::Answer;
+use ottla_observer::gap;
+use ottla_vocabulary::NodeId;
+use ottla_wire::{DescribeLogDirsRequest, DescribeLogDirsResponse};
+
+use super::brokers::Brokers;
+use super::{Interval, RATE_SECONDS};
+use crate::Operation;
+use crate::image::{Directory, Image, Size};
+
+/// The window of the averages that our brokers keep, in seconds. Apache's brokers keep none.
+const LOAD_SECONDS: i32 = 300;
+
+/// The most partitions for which those averages are requested. They make a response four times as large.
+const LOAD_PARTITIONS_MAX: usize = 20_000;
+
+/// The window of a directory's net growth, and the time that it must cover before it is shown.
+const GROWTH_SECONDS: f64 = 3600.0;
+const GROWTH_SECONDS_MIN: f64 = 60.0;
+
+/// A replica as one broker reports it.
+struct Replica {
+    topic: u32,
+    number: u32,
+    directory: u32,
+    bytes: u64,
+    /// The broker's own average of the bytes appended per second.
+    load: Option<f32>,
+}
+
+/// Reads the directories, and returns the brokers that have answered.
+pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Image) -> BTreeSet<NodeId> {
+    let mut answering = BTreeSet::from_iter(brokers.ids());
+    if !image.operations.contains(Operation::Describe) {
+        return answering;
+    }
+    let include_load = image.partitions() <= LOAD_PARTITIONS_MAX;
+    let (request, mut replicas) = (DescribeLogDirsRequest { topics: None, include_load }, Vec::new());
+    let failures = brokers.ask_all(&request, |broker, answer| read_broker(broker, answer, image, &mut replicas)).await;
+    for (broker, error) in failures {
+        answering.remove(&broker);
+        image.facts.gaps.push(gap(&format!("the disks of broker {broker}"), error));
+    }
+    let interval = Interval::between(before, image);
+    replicas.sort_unstable_by_key(|replica| (replica.topic, replica.number));
+    measure_topics(&replicas, image, interval);
+    for directory in &mut image.directories {
+        let (broker, path) = (directory.facts.broker, &directory.facts.path);
+        if let Some(earlier) =
+            before.directories.iter().find(|one| one.facts.broker == broker && one.facts.path == *path)
+        {
+            measure_directory(directory, earlier, interval);
+        }
+    }
+    add_growing(&replicas, image, interval);
+    image
+        .directories
+        .sort_by(|one, other| (one.facts.broker, &one.facts.path).cmp(&(other.facts.broker, &other.facts.path)));
+    answering
+}
+
+fn read_broker(
+    broker: NodeId,
+    answer: &Answer<'_>,
+    image: &mut Image,
+    replicas: &mut Vec<Replica>,
+) -> Result<(), ClientError> {
+    let response: DescribeLogDirsResponse<'_> = answer.read()?;
+    check("DescribeLogDirs", response.error_code, None)?;
+    let size = |bytes: i64| u64::try_from(bytes).ok();
+    for result in &response.results {
+        let (mut count, mut total, mut arriving) = (0, 0_u64, Vec::new());
+        for topic in &result.topics {
+            let place = image.topic_place(&topic.name);
+            for partition in &topic.partitions {
+                let (number, bytes) = (partition.partition_index, size(partition.partition_size).unwrap_or(0));
+                if partition.is_future_key {
+                    arriving.push(((topic.name.to_string(), number), bytes));
+                    continue;
+                }
+                (count, total) = (count + 1, total.saturating_add(bytes));
+                let Some(place) = place.filter(|place| image.topics[*place].partition(number).is_some()) else {
+                    continue;
+                };
+                let load = partition.loads.iter().find(|load| load.window_seconds == LOAD_SECONDS);
+                let load = load.map(|load| load.bytes_in as f32).filter(|rate| rate.is_finite() && 0.0 <= *rate);
+                let directory = image.directories.len() as u32;
+                replicas.push(Replica { topic: place as u32, number: number as u32, directory, bytes, load });
+            }
+        }
+        let has_averages = replicas.last().is_some_and(|replica| replica.load.is_some());
+        let facts = ottla_advice::cluster::Directory {
+            broker,
+            path: result.log_dir.to_string(),
+            is_offline: result.error_code != 0,
+            space: size(result.total_bytes).zip(size(result.usable_bytes)),
+            growing: Vec::new(),
+            measured_over: Duration::from_secs_f64(if has_averages { LOAD_SECONDS.into() } else { RATE_SECONDS }),
+        };
+        image.directories.push(Directory {
+            facts,
+            is_cordoned: result.is_cordoned,
+            replicas: count,
+            bytes: total,
+            growth_per_second: None,
+            arriving,
+            net_rate: 0.0,
+            seen_since: image.as_of,
+            grown_at: None,
+        });
+    }
+    Ok(())
+}
+
+/// Sets the sizes and rates of the reported partitions and their topics. The others keep their earlier figures.
+fn measure_topics(replicas: &[Replica], image: &mut Image, interval: Interval) {
+    for of_topic in replicas.chunk_by(|one, other| one.topic == other.topic) {
+        let topic = &mut image.topics[of_topic[0].topic as usize];
+        for copies in of_topic.chunk_by(|one, other| one.number == other.number) {
+            let Some(largest) = copies.iter().max_by_key(|copy| copy.bytes) else { continue };
+            let partition = &mut topic.partitions[largest.number as usize];
+            let grown = largest.bytes.saturating_sub(partition.bytes) as f64;
+            let rate = interval.rate(partition.bytes_per_second.into(), grown, topic.seen_since) as f32;
+            (partition.bytes, partition.bytes_per_second) = (largest.bytes, topic.size.map_or(0.0, |_| rate));
+        }
+        topic.size = Some(Size {
+            bytes: topic.partitions.iter().map(|partition| partition.bytes).fold(0, u64::saturating_add),
+            stored_bytes: of_topic.iter().map(|replica| replica.bytes).fold(0, u64::saturating_add),
+            bytes_per_second: topic.partitions.iter().map(|partition| f64::from(partition.bytes_per_second)).sum(),
+        });
+    }
+}
+
+fn measure_directory(directory: &mut Directory, earlier: &Directory, interval: Interval) {
+    let change = directory.bytes as f64 - earlier.bytes as f64;
+    directory.seen_since = earlier.seen_since;
+    directory.net_rate = interval.average(GROWTH_SECONDS, earlier.net_rate, change, earlier.seen_since);
+    let is_long_enough = GROWTH_SECONDS_MIN <= interval.seconds_since(earlier.seen_since);
+    directory.growth_per_second = is_long_enough.then_some(directory.net_rate);
+    directory.grown_at = (0.0 < change).then_some(interval.until).or(earlier.grown_at);
+}
+
+/// Lists the growing replicas of each directory. A broker's average outlasts a burst, so it counts only while the directory
+/// is seen to grow.
+fn add_growing(replicas: &[Replica], image: &mut Image, interval: Interval) {
+    for replica in replicas {
+        let (topic, directory) =
+            (&image.topics[replica.topic as usize], &mut image.directories[replica.directory as usize]);
+        let rate = f64::from(replica.load.unwrap_or(topic.partitions[replica.number as usize].bytes_per_second));
+        // Slower replicas fill no disk, and a large cluster has many of them.
+        if 1.0 <= rate && directory.grown_at.is_some_and(|at| interval.seconds_since(at) < RATE_SECONDS) {
+            let growth = Growth { topic: topic.name.to_string(), bytes: replica.bytes, bytes_per_second: rate };
+            directory.facts.growing.push(growth);
+        }
+    }
+}

@@ -1,0 +1,301 @@
+//! The Changes screen: one time line of the console's actions, the changes that it noticed, and Kubernetes' events.
+//!
+//! Reading order: this file, `visible`, `put_back`.
+
+mod put_back;
+mod visible;
+
+use std::collections::BTreeMap;
+
+use ottla_advice::changes::summarize;
+use ottla_console_cluster::journal::{Contents, Difference, Entry, Subject, TOPIC, Undo};
+use ottla_console_cluster::kubernetes::Event;
+use ottla_console_cluster::{Call, Page, Problem, Refusal, Reply, Time, Verb, Window, now};
+use ottla_vocabulary::Timestamp;
+use serde::Serialize;
+use ts_rs::TS;
+
+use self::put_back::PutBackInput;
+use self::visible::Sight;
+use crate::typescript::Types;
+
+/// The later changes that stand above the chosen minute.
+const LATER_ROWS: usize = 5;
+
+/// The times around an action at which the console may notice its effect. An action is recorded after it is made, and
+/// an operator may take a while to carry it out.
+const ECHO_MS: std::ops::Range<i64> = -10_000..90_000;
+
+/// The changes in sight, newest first.
+#[derive(Debug, Serialize, TS)]
+#[serde(rename_all = "camelCase")]
+struct TimeLine {
+    sentence: String,
+    /// The last millisecond of the minute or the period that `?at=` names.
+    moment: Option<Time>,
+    /// The time from which changes outside of the console are known.
+    noticed_since: Time,
+    /// Sentences about changes that may be missing or not stored.
+    warnings: Vec<String>,
+    /// The reason why nothing can be put back.
+    refusal: Option<Refusal>,
+    page: Page<ChangeRow>,
+}
+
+#[derive(Debug, Serialize, TS)]
+#[serde(rename_all = "camelCase")]
+struct ChangeRow {
+    id: String,
+    at: Time,
+    source: ChangeSource,
+    /// The principal of an action, or the object of an event.
+    who: Option<String>,
+    what: String,
+    is_warning: bool,
+    /// The screen and the name of the subject's page, if it still has one.
+    page: Option<(String, String)>,
+    differences: Vec<ValueChange>,
+    more_differences: usize,
+    command: Option<String>,
+    /// The input of `put-back`, if it can be put back.
+    put_back: Option<PutBackInput>,
+    /// The reason why it cannot be put back.
+    lasting: Option<String>,
+    /// The time at which it was put back.
+    put_back_at: Option<Time>,
+    is_unsaved: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, TS)]
+#[serde(rename_all = "kebab-case")]
+enum ChangeSource {
+    Console,
+    Cluster,
+    Kubernetes,
+}
+
+/// A value before and after; `null` where it is not set.
+#[derive(Debug, Serialize, TS)]
+struct ValueChange {
+    name: String,
+    before: Option<String>,
+    after: Option<String>,
+}
+
+enum Item<'a> {
+    /// An entry, and whether it is unsaved.
+    Entry(&'a Entry, bool),
+    Event(&'a Event),
+}
+
+pub(crate) fn types(types: &mut Types) {
+    types.add::<TimeLine>().add::<put_back::PutBackDetails>();
+}
+
+pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
+    match (call.verb, call.path().as_slice()) {
+        (Verb::Get, []) => Box::pin(time_line(call)).await,
+        (Verb::Post, ["put-back"]) => Box::pin(put_back::act(call)).await,
+        _ => Err(call.unknown()),
+    }
+}
+
+async fn time_line(call: &Call) -> Result<Reply, Problem> {
+    let (mut window, moment) = (call.window(&["time"])?, moment(call)?);
+    let (view, contents) = (call.view().await?, call.cluster.journal().read().await);
+    let sight = Sight::observe(call, &view, contents.entries.iter().map(|(entry, _)| &**entry)).await;
+    let facts = call.cluster.platform().filter(|_| view.may_describe_cluster()).map(|platform| platform.facts());
+    let shown = contents.entries.iter().filter(|(entry, _)| sight.shows(&entry.change));
+    let mut actions: Vec<&Entry> =
+        shown.clone().map(|(entry, _)| &**entry).filter(|entry| entry.who.is_some()).collect();
+    actions.sort_by_key(|action| action.at);
+    let entries =
+        shown.filter(|(entry, _)| !is_echo(entry, &actions)).map(|(entry, unsaved)| Item::Entry(entry, *unsaved));
+    let mut items: Vec<Item<'_>> =
+        entries.chain(facts.iter().flat_map(|facts| &facts.events).map(Item::Event)).collect();
+    items.sort_by_key(|item| std::cmp::Reverse(item.at()));
+    let times: Vec<Timestamp> = items.iter().map(Item::at).collect();
+    let label = moment.map(|at| without_seconds(&call.zone.show(at)));
+    // Entries of one millisecond get consecutive times, which may be slightly ahead of the clock.
+    let until = moment.unwrap_or_else(|| times.first().copied().unwrap_or_default().max(now()));
+    let sentence = summarize(&times, until, label.as_deref(), Timestamp(contents.noticed_since));
+    let is_console_only = call.query("source") == Some("console");
+    items.retain(|item| item.matches(&window) && (!is_console_only || item.source() == ChangeSource::Console));
+    if let Some(moment) = moment.filter(|_| call.query("start").is_none()) {
+        window.start = items.partition_point(|item| moment < item.at()).saturating_sub(LATER_ROWS);
+    }
+    // A filter may have shortened the line since the address was made.
+    if items.len() <= window.start {
+        window.start = 0;
+    }
+    let put_back: BTreeMap<&str, i64> =
+        actions.iter().filter_map(|one| Some((one.puts_back.as_deref()?, one.at))).collect();
+    let page = window.cut(items.into_iter().enumerate()).map(|(place, item)| match item {
+        Item::Entry(entry, is_unsaved) => {
+            let put_back_at = put_back.get(entry.id.as_str()).copied().map(Time);
+            ChangeRow { put_back_at, is_unsaved, ..entry_row(call, entry, &sight) }
+        }
+        Item::Event(event) => event_row(place, event),
+    });
+    let mut warnings = warnings(call, &contents, sight.is_partial);
+    warnings.extend(facts.iter().flat_map(|facts| &facts.gaps).map(|gap| format!("Events may be missing: {gap}")));
+    let (moment, noticed_since) = (moment.map(Time::from), Time(contents.noticed_since));
+    Ok(Reply::json(&TimeLine { sentence, moment, noticed_since, warnings, refusal: Refusal::of_read_only(call), page }))
+}
+
+fn moment(call: &Call) -> Result<Option<Timestamp>, Problem> {
+    let Some(phrase) = call.query("at") else { return Ok(None) };
+    let period = call.zone.parse("at", phrase, now())?;
+    let end_of_minute = period.from.0.saturating_add(59_999 - period.from.0.rem_euclid(60_000));
+    Ok(Some(Timestamp(if period.is_range { period.until.0.saturating_sub(1) } else { end_of_minute })))
+}
+
+/// Turns "2026-03-01 14:05:59 CET" into "2026-03-01 14:05 CET".
+fn without_seconds(time: &str) -> String {
+    match (time.get(..16), time.rsplit_once(' ')) {
+        (Some(minute), Some((_, zone))) => format!("{minute} {zone}"),
+        _ => time.to_owned(),
+    }
+}
+
+/// Returns whether the console has merely noticed one of its own actions. `actions` are sorted by time.
+fn is_echo(noticed: &Entry, actions: &[&Entry]) -> bool {
+    let first = actions.partition_point(|action| ECHO_MS.end <= noticed.at - action.at);
+    let near = actions[first..].iter().take_while(|action| ECHO_MS.contains(&(noticed.at - action.at)));
+    let mut near = near.map(|action| &action.change).filter(|change| change.subject == noticed.change.subject);
+    let differences = &noticed.change.differences;
+    noticed.who.is_none()
+        && near.any(|action| {
+            // An action that removes a topic's own value does not know the value that is then inherited.
+            let is_listed = |one: &Difference| {
+                let mut listed = action.differences.iter();
+                listed.any(|own| own.name == one.name && (own.after.is_none() || own.after == one.after))
+            };
+            let has_same_words = action.what.starts_with(noticed.change.what.trim_end_matches('.'));
+            // The image has no key `cleanup.policy`, only its effect.
+            let sets_policy = action.differences.iter().any(|own| own.name == "cleanup.policy");
+            let is_explained = |one: &Difference| is_listed(one) || (sets_policy && one.name == "compaction");
+            if differences.is_empty() { has_same_words } else { differences.iter().all(is_explained) }
+        })
+}
+
+fn warnings(call: &Call, contents: &Contents, is_partial: bool) -> Vec<String> {
+    let rights = "The console's own user needs Create, Describe, Read and Write on that topic.";
+    let unsaved = contents.write_error.as_ref().map(|error| {
+        format!("Some actions are only in this console's memory, because `{TOPIC}` cannot be written: {error}. It keeps trying. {rights}")
+    });
+    let unread = contents.read_error.as_ref().filter(|_| unsaved.is_none());
+    let unread =
+        unread.map(|error| format!("Actions may be missing, because `{TOPIC}` cannot be read: {error}. {rights}"));
+    let dropped = contents.dropped_until.map(|at| {
+        format!(
+            "Some actions up to {} are not shown, for lack of room. `ottla consume {TOPIC}` prints them.",
+            call.zone.show(Timestamp(at))
+        )
+    });
+    let partial =
+        is_partial.then(|| "Changes are left out where your right to see them is not confirmed yet.".to_owned());
+    [unsaved, unread, dropped, partial].into_iter().flatten().collect()
+}
+
+fn entry_row(call: &Call, entry: &Entry, sight: &Sight<'_>) -> ChangeRow {
+    let (change, shows_values) = (&entry.change, sight.shows_values(&entry.change));
+    let has_old_values = !matches!(change.undo, Undo::Nothing | Undo::Impossible { .. });
+    let page = match &change.subject {
+        Subject::Topic(name) => sight.view.topic(name).ok().map(|_| ("topics", name.clone())),
+        Subject::Group(id) => sight.view.group(id).ok().map(|_| ("groups", id.clone())),
+        Subject::Broker(_) => Some(("brokers", String::new())),
+        Subject::Cluster | Subject::Access(_) | Subject::Schema(_) | Subject::Connector(_) => None,
+    };
+    ChangeRow {
+        id: entry.id.clone(),
+        at: Time(entry.at),
+        source: Item::Entry(entry, false).source(),
+        who: entry.who.clone(),
+        what: change.what.clone(),
+        is_warning: false,
+        page: page.map(|(screen, name)| (screen.to_owned(), name)),
+        differences: change.differences.iter().filter(|_| shows_values).cloned().map(ValueChange::from).collect(),
+        more_differences: if shows_values { change.more_differences } else { 0 },
+        command: change.command.clone().filter(|_| shows_values),
+        put_back: (shows_values && has_old_values).then(|| PutBackInput::new(call, &entry.id, change)),
+        lasting: if let Undo::Impossible { reason } = &change.undo { Some(reason.clone()) } else { None },
+        put_back_at: None,
+        is_unsaved: false,
+    }
+}
+
+fn event_row(place: usize, event: &Event) -> ChangeRow {
+    ChangeRow {
+        id: format!("event-{place}"),
+        at: event.at.into(),
+        source: ChangeSource::Kubernetes,
+        who: Some(format!("{}/{}", event.kind.to_lowercase(), event.name)),
+        what: format!("{}: {}", event.reason, event.message),
+        is_warning: event.is_warning,
+        page: None,
+        differences: Vec::new(),
+        more_differences: 0,
+        command: None,
+        put_back: None,
+        lasting: None,
+        put_back_at: None,
+        is_unsaved: false,
+    }
+}
+
+impl Item<'_> {
+    fn at(&self) -> Timestamp {
+        match self {
+            Item::Entry(entry, _) => Timestamp(entry.at),
+            Item::Event(event) => event.at,
+        }
+    }
+
+    fn source(&self) -> ChangeSource {
+        match self {
+            Item::Entry(Entry { who: Some(_), .. }, _) => ChangeSource::Console,
+            Item::Entry(..) => ChangeSource::Cluster,
+            Item::Event(_) => ChangeSource::Kubernetes,
+        }
+    }
+
+    /// Applies the filter. It does not look at values, which may be hidden from the visitor.
+    fn matches(&self, window: &Window) -> bool {
+        match self {
+            Item::Entry(entry, _) => {
+                let texts = entry.who.as_deref().into_iter().chain([entry.change.what.as_str()]);
+                texts.chain(entry.change.topics()).any(|text| window.admits(text))
+            }
+            Item::Event(event) => [&event.name, &event.reason, &event.message].iter().any(|text| window.admits(text)),
+        }
+    }
+}
+
+impl From<Difference> for ValueChange {
+    fn from(Difference { name, before, after }: Difference) -> ValueChange {
+        ValueChange { name, before, after }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_console_cluster::journal::Change;
+
+    use super::*;
+
+    #[test]
+    fn only_the_effect_of_an_action_is_left_out_and_not_another_change_near_it() {
+        let entry = |seconds: i64, who: Option<&str>, topic: &str, value: &str| {
+            let change = Change::new(Subject::Topic(topic.to_owned()), "Changed the settings.");
+            let change = change.with_differences([Difference::new("retention.ms", None, Some(value))]);
+            Entry { id: String::new(), at: seconds * 1000, who: who.map(str::to_owned), puts_back: None, change }
+        };
+        let action = entry(100, Some("User:alice"), "orders", "1");
+        let check = |noticed: Entry| is_echo(&noticed, &[&action]);
+        assert!(check(entry(99, None, "orders", "1")) && check(entry(130, None, "orders", "1")));
+        assert!(!check(entry(200, None, "orders", "1")) && !check(entry(50, None, "orders", "1")));
+        assert!(!check(entry(101, None, "orders", "2")) && !check(entry(101, None, "other", "1")));
+        assert!(!check(action.clone()));
+    }
+}

@@ -1,0 +1,133 @@
+//! Hides the secrets in a connector's configuration, and where its errors quote them. Workers return both in clear.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+use serde_json::Value;
+use ts_rs::TS;
+
+/// Parts of keys whose values are secret.
+const KEY_PARTS: [&str; 13] = [
+    "pass",
+    "pwd",
+    "secret",
+    "token",
+    "credential",
+    "jaas",
+    "private",
+    "apikey",
+    "keyfile",
+    "keytab",
+    "user.info",
+    "authorization",
+    "headers",
+];
+/// Words that come before a secret within a value, such as a JDBC URL.
+const ASSIGNMENTS: [&str; 6] = ["password=", "pwd=", "secret=", "token=", "key=", "sig="];
+/// A shorter secret is not replaced in errors, where it would match all over the text.
+const SECRET_BYTES_MIN: usize = 4;
+/// The secrets of one kind that are looked for in a text. An error may quote a record, which its producer has chosen.
+const MATCHES_MAX: usize = 32;
+const HIDDEN: &str = "[hidden]";
+
+/// One key of a configuration.
+#[derive(Debug, Serialize, TS)]
+pub(super) struct Setting {
+    key: String,
+    /// The value; `null` if it is hidden.
+    value: Option<String>,
+}
+
+/// A configuration without its secrets. It has no `Debug`, since it remembers them.
+pub(super) struct Secrets {
+    pub(super) settings: Vec<Setting>,
+    /// The longest first.
+    texts: Vec<String>,
+}
+
+impl Secrets {
+    /// Sorts out a configuration. `declared` are the keys that the connector's class declares as passwords.
+    pub(super) fn of(config: &Value, declared: &BTreeSet<String>) -> Secrets {
+        let mut secrets = Secrets { settings: Vec::new(), texts: Vec::new() };
+        for (key, value) in config.as_object().into_iter().flatten() {
+            let value = value.as_str().map_or(value.to_string(), str::to_owned);
+            let inner = embedded(&value);
+            let is_secret =
+                declared.contains(key) || is_secret_key(key) || !inner.is_empty() || value.contains("PRIVATE KEY");
+            let is_hidden = is_secret && !is_placeholder(&value);
+            if is_hidden {
+                secrets.texts.extend(inner.into_iter().chain([value.as_str()]).map(str::to_owned));
+            }
+            secrets.settings.push(Setting { key: key.clone(), value: (!is_hidden).then_some(value) });
+        }
+        secrets.settings.sort_by(|one, other| one.key.cmp(&other.key));
+        secrets.texts.retain(|text| SECRET_BYTES_MIN <= text.len() && !["true", "false"].contains(&text.as_str()));
+        secrets.texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
+        secrets
+    }
+
+    /// Returns a text without the configuration's secrets, and without what looks like one that a placeholder stood for.
+    pub(super) fn scrubbed(&self, text: &str) -> String {
+        let assigned = embedded(text).into_iter().filter(|secret| SECRET_BYTES_MIN <= secret.len());
+        let secrets = self.texts.iter().map(String::as_str).chain(assigned);
+        secrets.fold(text.to_owned(), |text, secret| text.replace(secret, HIDDEN))
+    }
+}
+
+fn is_secret_key(key: &str) -> bool {
+    let key = key.to_ascii_lowercase().replace(['_', '-'], ".");
+    KEY_PARTS.iter().any(|part| key.contains(part)) || key.ends_with("key") || key.ends_with("key.id")
+}
+
+/// Returns whether a value only says where a config provider finds the secret.
+fn is_placeholder(value: &str) -> bool {
+    value.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).is_some_and(|inner| !inner.contains('}'))
+}
+
+/// Returns the secrets within a text: the passwords of URLs, and the values of [`ASSIGNMENTS`].
+fn embedded(text: &str) -> Vec<&str> {
+    let lower = text.to_ascii_lowercase();
+    let after =
+        |word: &&'static str| lower.match_indices(*word).take(MATCHES_MAX).map(|(place, word)| place + word.len());
+    let places = ASSIGNMENTS.iter().flat_map(after);
+    let assigned = places.filter_map(|place| {
+        let rest = &text[place..];
+        match rest.chars().next()? {
+            quote @ ('"' | '\'') => rest[1..].split(quote).next(),
+            _ => rest.split(['&', ';', ' ', ',', '\n']).next(),
+        }
+    });
+    let in_urls = text.split("://").skip(1).filter_map(|rest| {
+        let (login, _) = rest.split([' ', '\n']).next()?.rsplit_once('@')?;
+        Some(login.split_once(':').map_or(login, |(_, password)| password))
+    });
+    assigned.chain(in_urls.take(MATCHES_MAX)).filter(|secret| !secret.is_empty()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn no_secret_is_shown_in_a_setting_or_in_a_trace() {
+        let config = json!({
+            "connection.password": "canary-1",
+            "connection.url": "jdbc:postgresql://db/shop?user=ada&Password=canary-2",
+            "mongodb.uri": "mongodb://ada:canary-3@db/shop",
+            "source.cluster.sasl.jaas.config": "Module required username=\"ada\" password=\"canary 4\";",
+            "aws.access_key": "canary-5",
+            "pin": "canary-6",
+            "ssl.key.password": "${file:/secrets/tls:password}",
+            "key.converter": "StringConverter",
+        });
+        let secrets = Secrets::of(&config, &BTreeSet::from(["pin".to_owned()]));
+        let shown: Vec<&str> = secrets.settings.iter().filter(|one| one.value.is_some()).map(|one| &*one.key).collect();
+        assert_eq!(shown, ["key.converter", "ssl.key.password"]);
+        let trace = "refused canary-1, canary-2, canary-3, canary 4, canary-6 at jdbc:mysql://db?password=resolved&ssl";
+        let expected =
+            "refused [hidden], [hidden], [hidden], [hidden], [hidden] at jdbc:mysql://db?password=[hidden]&ssl";
+        assert_eq!(secrets.scrubbed(trace), expected);
+    }
+}

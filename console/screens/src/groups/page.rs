@@ -1,0 +1,186 @@
+//! The page of one group: the report of `ottla why`, the things that its remedies are about, members and partitions.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_advice::group::{Member, Progress};
+use ottla_advice::{GroupFacts, Kind, Lead, PartitionName};
+use ottla_console_cluster::{
+    Advice, Call, Exact, Operation, Page, Problem, Refusal, Reply, Series, Time, WatchedGroup, Window, command,
+};
+use serde::Serialize;
+use ts_rs::TS;
+
+use super::members::{MemberRow, locate};
+
+/// One group.
+#[derive(Debug, Serialize, TS)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct GroupPage {
+    advice: Advice,
+    /// True if further causes may show in a few seconds.
+    is_still_watching: bool,
+    /// The command that prints the same advice.
+    command: String,
+    offers: Vec<Offer>,
+    /// The first unread message of the partition that is stuck, or that has waited longest without a reader.
+    next_message: Option<MessagePlace>,
+    /// `classic`, `consumer`, `share` or `streams`.
+    kind: Option<String>,
+    /// Kafka's name of its state.
+    state: String,
+    lag: Option<Exact>,
+    seconds_behind: Option<f64>,
+    read_per_second: Option<f64>,
+    written_per_second: Option<f64>,
+    /// The seconds behind in the last hour.
+    history: Option<Series>,
+    /// The last time at which the console saw it with members, if it has none now.
+    had_members_at: Option<Time>,
+    member_count: usize,
+    members: Vec<MemberRow>,
+    /// The members that have left in the last half minute.
+    former_members: Vec<MemberRow>,
+    topics: Vec<String>,
+    /// The longest wait first.
+    partitions: Page<PartitionRow>,
+}
+
+/// A remedy that the page offers as a button, by the kind of its finding.
+#[derive(Debug, Serialize, TS)]
+#[serde(tag = "kind", rename_all = "kebab-case", rename_all_fields = "camelCase")]
+enum Offer {
+    /// `value` is twice the present limit.
+    DeletedUnread {
+        topic: String,
+        key: String,
+        value: String,
+    },
+    OpenTransaction {
+        place: MessagePlace,
+    },
+    /// The user or the client id that the rule names; `null` for a default.
+    Quota {
+        name: Option<String>,
+    },
+}
+
+/// The place of a message.
+#[derive(Clone, Debug, Serialize, TS)]
+pub(super) struct MessagePlace {
+    topic: String,
+    partition: i32,
+    offset: Exact,
+}
+
+#[derive(Debug, Serialize, TS)]
+#[serde(rename_all = "camelCase")]
+struct PartitionRow {
+    topic: String,
+    partition: i32,
+    committed: Option<Exact>,
+    /// The offset of the first unread message.
+    next: Option<Exact>,
+    end: Exact,
+    lag: Option<Exact>,
+    seconds_behind: Option<f64>,
+    is_behind: bool,
+    /// The client ids of the members that it is assigned to. Only a share group has several.
+    readers: Vec<String>,
+}
+
+/// The reasons why the visitor cannot use the page's buttons.
+#[derive(Debug, Serialize, TS)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct GroupRights {
+    move_refusal: Option<Refusal>,
+    delete_refusal: Option<Refusal>,
+}
+
+pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
+    let (id, view, window) = (call.required("id")?, call.view().await?, call.window(&["behind"])?);
+    let watched = call.visitor.watch_group(&view, id).await?;
+    let WatchedGroup { facts, report, is_still_watching } = watched.ok_or_else(|| Problem::not_found("group", id))?;
+    let (listed, progress, latest) = (view.group(id).ok(), facts.progress(), &facts.latest.value);
+    let row = |(id, one): (&String, &Member)| MemberRow::new(id, &one.client_id, &one.host, one.partitions.len());
+    let former = facts.earlier.iter().flat_map(|sample| &sample.value.members);
+    let former: BTreeMap<_, _> = former.filter(|(id, _)| !latest.members.contains_key(*id)).collect();
+    let (members, former_members) = (latest.members.iter().map(row).collect(), former.into_iter().map(row).collect());
+    let leads = report.findings.iter().filter_map(|finding| finding.lead.as_ref());
+    let stuck =
+        leads.clone().find_map(|lead| if let Lead::Record(name, at) = lead { Some(place(name, at.0)) } else { None });
+    // A consumer that crashes on a message leaves the group, so that no partition counts as stuck.
+    let may_crash = report.findings.iter().any(|one| matches!(one.kind, Kind::NobodyReads | Kind::MembersChurn));
+    let oldest = progress.iter().find(|one| may_crash && one.is_behind);
+    let rates = listed.and_then(|one| one.lag);
+    let page = GroupPage {
+        is_still_watching,
+        command: command(["ottla", "why"].into_iter().chain(id.starts_with('-').then_some("--")).chain([id])),
+        offers: leads.filter_map(offer).collect(),
+        next_message: stuck.or_else(|| Some(place(oldest?.name, facts.unread.get(oldest?.name)?.value?.offset.0))),
+        kind: listed.map(|one| one.group.kind.to_string()),
+        state: latest.state.clone(),
+        lag: progress.iter().map(|one| one.lag).reduce(usize::saturating_add).map(Exact::from),
+        seconds_behind: progress.iter().filter_map(|one| one.seconds_behind).max_by(f64::total_cmp),
+        read_per_second: rates.map(|lag| lag.read_per_second),
+        written_per_second: rates.map(|lag| lag.written_per_second),
+        history: listed.and_then(|one| one.history()),
+        had_members_at: listed
+            .and_then(|one| one.group.had_members_at)
+            .filter(|_| latest.members.is_empty())
+            .map(Time::from),
+        member_count: latest.members.len(),
+        members: locate(call, members).await,
+        former_members: locate(call, former_members).await,
+        topics: latest.partitions.keys().map(|name| name.0.clone()).collect::<BTreeSet<_>>().into_iter().collect(),
+        partitions: partitions(&facts, &progress, &window),
+        advice: report.into(),
+    };
+    Ok(Reply::json(&page))
+}
+
+pub(super) async fn rights(call: &Call) -> Result<Reply, Problem> {
+    let id = call.required("id")?;
+    let (allowed, resource) = (call.visitor.group_operations(id).await?, format!("group {id}"));
+    let refusal = |needed| Refusal::of_read_only(call).or_else(|| Refusal::of_right(allowed, needed, &resource));
+    Ok(Reply::json(&GroupRights { move_refusal: refusal(Operation::Read), delete_refusal: refusal(Operation::Delete) }))
+}
+
+fn place((topic, partition): &PartitionName, offset: i64) -> MessagePlace {
+    MessagePlace { topic: topic.clone(), partition: *partition, offset: Exact(offset) }
+}
+
+fn offer(lead: &Lead) -> Option<Offer> {
+    Some(match lead {
+        Lead::Record(..) => return None,
+        Lead::Transaction(name, offset) => Offer::OpenTransaction { place: place(name, offset.0) },
+        Lead::Retention(topic, key, value) => {
+            let value = (value * 2).min(i64::MAX as u128).to_string();
+            Offer::DeletedUnread { topic: topic.clone(), key: (*key).to_owned(), value }
+        }
+        Lead::Quota(user, client_id) => Offer::Quota { name: user.clone().flatten().or(client_id.clone().flatten()) },
+    })
+}
+
+fn partitions(facts: &GroupFacts, progress: &[Progress<'_>], window: &Window) -> Page<PartitionRow> {
+    let latest = &facts.latest.value;
+    let measured: BTreeMap<_, _> = progress.iter().map(|one| (one.name, one)).collect();
+    // The others stay in the order of their names.
+    let behind = progress.iter().filter(|one| one.is_behind).map(|one| one.name);
+    let others = latest.partitions.keys().filter(|name| !measured.get(name).is_some_and(|one| one.is_behind));
+    let names: Vec<_> = behind.chain(others).filter(|name| window.admits(&format!("{}-{}", name.0, name.1))).collect();
+    window.cut(names.into_iter()).map(|name| {
+        let (position, progress) = (latest.partitions[name], measured.get(name));
+        let readers = latest.members.values().filter(|member| member.partitions.contains(name));
+        PartitionRow {
+            topic: name.0.clone(),
+            partition: name.1,
+            committed: position.committed.map(Exact::from),
+            next: facts.unread.get(name).and_then(|seen| seen.value).map(|unread| unread.offset.into()),
+            end: position.end.into(),
+            lag: progress.map(|one| one.lag.into()),
+            seconds_behind: progress.and_then(|one| one.seconds_behind),
+            is_behind: progress.is_some_and(|one| one.is_behind),
+            readers: readers.map(|member| member.client_id.clone()).collect(),
+        }
+    })
+}

@@ -1,0 +1,127 @@
+//! "Send to": copies chosen messages to a topic. Keys, values and headers keep their bytes, and one more header says
+//! where each came from. A copy gets a new timestamp, or the target's retention might delete it at once.
+
+use ottla_client::{Header, NewRecord};
+use ottla_console_cluster::journal::{Change, Subject};
+use ottla_console_cluster::{Action, Call, Preview, Problem, Reply, Severity, command};
+use ottla_http::StatusCode;
+use ottla_search::{Filter, Match};
+use serde::Deserialize;
+use ts_rs::TS;
+
+use super::export::{Stretch, stretches};
+use super::reader::{Job, Source};
+use super::{open, send, slots};
+
+/// The header whose value is the topic, the partition and the offset of the original, as in `orders/3/4711`.
+const ORIGIN_HEADER: &str = "ottla.copied-from";
+/// The size of all copies, which are held in memory twice.
+const BYTES_MAX: usize = 16 << 20;
+/// A longer command is left out of the journal, whose entries are all kept in memory.
+const JOURNAL_COMMAND_BYTES_MAX: usize = 2048;
+
+#[derive(Deserialize, TS)]
+#[ts(rename = "MessageSelection")]
+pub(super) struct Selection {
+    topic: String,
+    /// Such as `3:4711`.
+    places: Vec<String>,
+    to: String,
+}
+
+pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
+    let action: Action<Selection> = call.json()?;
+    let Selection { topic, places, to } = &action.input;
+    let stretches = stretches(places.iter().map(String::as_str))?;
+    let count: usize = stretches.iter().map(|(_, offsets)| offsets.clone().count()).sum();
+    let (messages, source, target) =
+        (ottla_advice::count(count, "message"), Source::new(call, topic), Source::new(call, to));
+    let title = format!("Send {messages} to {to}");
+    // A producer would create a missing topic, if the brokers allow that.
+    if let Err(problem) = target.reader().describe().await {
+        if problem.status != StatusCode::NOT_FOUND && problem.status != StatusCode::UNPROCESSABLE_ENTITY {
+            return Err(problem);
+        }
+        let preview =
+            Preview::new(call, title).refused(format!("There is no topic {to} that you may see."), "Choose another.");
+        return action.is_cleared(&preview).map(|_| preview.reply(()));
+    }
+    let mut preview = send::preview(call, title, to, call.visitor.topic_operations(to).await?).await?;
+    if !target.masks.covers(&source.masks) {
+        let reason = format!("Topic {topic} has masks that {to} lacks, so the copies would reveal what they hide.");
+        preview = preview.refused(reason, "Choose a topic with the same masks.");
+    }
+    let records = slots::glance(call, Box::pin(read(&source, &stretches))).await?;
+    let (shell, tombstones) =
+        (copy_command(topic, &stretches, to), records.iter().filter(|one| one.value.is_none()).count());
+    let kept = format!(
+        "Keys, values and headers keep their bytes. Each copy gets a new time, and the header {ORIGIN_HEADER}."
+    );
+    preview = preview.consequence(Severity::Note, kept).command(&shell);
+    if records.len() < count {
+        let reason = format!("Only {} of the {messages} still exist in {topic}.", records.len());
+        preview = preview.refused(reason, "Search again, and select from the new result.");
+    }
+    if 0 < tombstones {
+        let text = format!("{tombstones} of them have no value. In a compacted topic, that deletes their keys.");
+        preview = preview.consequence(Severity::Look, text);
+    }
+    if topic == to {
+        preview = preview.consequence(Severity::Look, "This is their own topic, so its readers get them twice.");
+    }
+    if !action.is_cleared(&preview)? {
+        return Ok(preview.reply(()));
+    }
+    Box::pin(send::produce(call, to, &records)).await?;
+    let what = format!("Sent {messages} from topic {topic} to topic {to}.");
+    let mut change = Change::new(Subject::Topic(to.clone()), &what).irreversible("Messages cannot be taken back.");
+    change.other_topics.push(topic.clone());
+    change.command = Some(shell).filter(|shell| shell.len() <= JOURNAL_COMMAND_BYTES_MAX);
+    call.cluster.journal().record(call.visitor.principal(), change).await;
+    Ok(preview.done(what, ()))
+}
+
+async fn read(source: &Source, stretches: &[Stretch]) -> Result<Vec<NewRecord>, Problem> {
+    let (mut reader, topic) = (source.reader(), source.topic.clone());
+    let job = Job::new(Filter::all(), move |found| Ok((found.record.bytes, copy_of(&topic, found))));
+    let (mut records, mut bytes) = (Vec::new(), 0);
+    for (partition, offsets) in stretches {
+        let mut merge = open::along(*partition, offsets.clone(), usize::MAX);
+        while !merge.is_over() {
+            for (size, record) in reader.next_hits(&mut merge, &job).await? {
+                bytes += size;
+                records.push(record);
+            }
+            if BYTES_MAX < bytes {
+                let (answer, remedy) = ("Together they are larger than 16 MiB.", "Select fewer messages.");
+                return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "copy the messages", answer, remedy));
+            }
+        }
+    }
+    Ok(records)
+}
+
+fn copy_of(topic: &str, Match { partition, record, .. }: &Match<'_>) -> NewRecord {
+    let own = record.headers.iter().map(|one| Header { name: one.key.to_vec(), value: one.value.map(<[u8]>::to_vec) });
+    let origin = format!("{topic}/{partition}/{}", record.offset.0);
+    NewRecord {
+        key: record.key.map(<[u8]>::to_vec),
+        value: record.value.map(<[u8]>::to_vec),
+        headers: own.chain([Header { name: ORIGIN_HEADER.into(), value: Some(origin.into()) }]).collect(),
+        ..NewRecord::default()
+    }
+}
+
+/// Returns the pipeline that copies the same bytes. It does not add the header.
+fn copy_command(topic: &str, stretches: &[Stretch], to: &str) -> String {
+    let consume = |(partition, offsets): &Stretch| {
+        let place =
+            format!("--partition {partition} --offset {} --count {}", offsets.start, offsets.end - offsets.start);
+        format!("{} {place} --end --output json", command(["ottla", "consume", topic]))
+    };
+    let produce = command(["ottla", "produce", to, "--json"]);
+    match stretches {
+        [only] => format!("{} |\n  {produce}", consume(only)),
+        _ => format!("{{\n  {}\n}} | {produce}", Vec::from_iter(stretches.iter().map(consume)).join("\n  ")),
+    }
+}

@@ -1,0 +1,152 @@
+//! The download of all matches of a line, or of chosen messages, partition by partition and oldest first.
+//!
+//! It is produced as fast as the browser takes it. A failure breaks the connection, so a file that is incomplete is
+//! never saved as if it were whole.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use futures::{StreamExt, stream};
+use ottla_console_cluster::{Call, Problem, Reply, Zone};
+use ottla_http::{Body, Bytes};
+use ottla_search::{Format, Match, Part, SchemaId, Side};
+use serde_json::{Value, json};
+
+use super::reader::Job;
+use super::{open, plan, slots};
+
+/// The messages that can be chosen: the rows of the page.
+const PLACES_MAX: usize = 500;
+
+/// Adjacent offsets of one partition.
+pub(super) type Stretch = (i32, Range<i64>);
+
+/// Answers `export?q=LINE&as=jsonl|csv`, optionally with `places`, `format`, and `zone`, since a link has no headers.
+pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
+    let extension = call.required("as")?;
+    if !["jsonl", "csv"].contains(&extension) {
+        return Err(Problem::invalid("as", "must be jsonl or csv", extension, "Correct the address."));
+    }
+    let mut call = call.clone();
+    call.zone = call.query("zone").map(Zone::named).transpose()?.unwrap_or_default();
+    let places = call.query("places").map(|places| stretches(places.split(','))).transpose()?;
+    let slot = slots::take(&call).await?;
+    let (plan, filter, reader) =
+        Box::pin(plan::prepare(&call, call.required("q")?, open::format(&call)?, None)).await?;
+    let stretches: VecDeque<Stretch> = match places {
+        Some(places) => places.into(),
+        None => plan.failures.into_values().try_for_each(Err).map(|()| plan.ranges.into_iter().collect())?,
+    };
+    let (topic, is_csv) = (plan.line.topic.clone(), extension == "csv");
+    let job = Job::new(filter, move |found| if is_csv { csv_line(found) } else { json_line(&topic, found) });
+    let state = Box::new((reader, job, stretches, open::along(0, 0..0, 0), slot));
+    let chunks = stream::try_unfold(state, |mut state| async move {
+        let (reader, job, stretches, merge, _) = &mut *state;
+        while merge.is_over() {
+            let Some((partition, offsets)) = stretches.pop_front() else { return Ok(None) };
+            *merge = open::along(partition, offsets, usize::MAX);
+        }
+        let lines = Box::pin(reader.next_hits(merge, job)).await.map_err(std::io::Error::other)?;
+        Ok(Some((Bytes::from(lines.concat()), state)))
+    });
+    let heading =
+        stream::iter(is_csv.then(|| Ok(Bytes::from_static(b"partition,offset,timestamp,key,value,headers\r\n"))));
+    let name = format!("{}.{extension}", plan.line.topic);
+    Ok(Reply::Download { name, body: Body::Stream(heading.chain(chunks).boxed()) })
+}
+
+/// Reads places such as `3:4711`, and joins adjacent ones.
+pub(super) fn stretches<'p>(places: impl Iterator<Item = &'p str>) -> Result<Vec<Stretch>, Problem> {
+    let parse = |text: &str| {
+        let (partition, offset) = text.split_once(':')?;
+        Some((
+            partition.parse::<i32>().ok()?,
+            offset.parse::<i64>().ok().filter(|offset| (0..i64::MAX).contains(offset))?,
+        ))
+    };
+    let invalid =
+        |text| Problem::invalid("places", "must be like PARTITION:OFFSET", text, "Select the messages again.");
+    let mut places: Vec<_> = places.map(|text| parse(text).ok_or_else(|| invalid(text))).collect::<Result<_, _>>()?;
+    if !(1..=PLACES_MAX).contains(&places.len()) {
+        let rule = format!("must name 1 to {PLACES_MAX} messages");
+        return Err(Problem::invalid("places", &rule, &places.len().to_string(), "Select fewer messages."));
+    }
+    places.sort_unstable();
+    places.dedup();
+    let runs = places.chunk_by(|one, next| (one.0, one.1 + 1) == *next);
+    Ok(runs.map(|run| (run[0].0, run[0].1..run[0].1 + run.len() as i64)).collect())
+}
+
+/// Returns bytes as `ottla consume --output json` prints them, and `ottla produce --json` reads them.
+pub(super) fn as_json(bytes: Option<&[u8]>) -> Value {
+    bytes.map_or(Value::Null, |bytes| match str::from_utf8(bytes) {
+        Ok(text) => json!(text),
+        Err(_) => json!({ "base64": BASE64_STANDARD.encode(bytes) }),
+    })
+}
+
+/// Returns a message with its bytes. A masked part has the text that the page shows.
+fn json_line(topic: &str, found: &Match<'_>) -> Result<String, SchemaId> {
+    let Match { partition, record, decoder, .. } = *found;
+    let field = |part: &Part<'_>| if part.is_masked() { json!(part.text()) } else { as_json(part.raw) };
+    let side = |side, bytes| {
+        if decoder.has_masks() { decoder.part(record, side).map(|part| field(&part)) } else { Ok(as_json(bytes)) }
+    };
+    let headers = record.headers.iter().zip(decoder.headers(record));
+    let headers = headers.map(|(raw, header)| json!({ "key": as_json(Some(raw.key)), "value": field(&header.value) }));
+    let line = json!({
+        "topic": topic,
+        "partition": partition,
+        "offset": record.offset.0,
+        "timestamp": timestamp(found),
+        "key": side(Side::Key, record.key)?,
+        "value": side(Side::Value, record.value)?,
+        "headers": headers.collect::<Value>(),
+    });
+    Ok(format!("{line}\n"))
+}
+
+/// Returns a message with the texts that the page shows.
+fn csv_line(found: &Match<'_>) -> Result<String, SchemaId> {
+    let Match { partition, record, decoder, .. } = *found;
+    let (key, value) = (decoder.part(record, Side::Key)?, decoder.part(record, Side::Value)?);
+    let header = |name: &str, value: &Part<'_>| match value.format {
+        Format::Null => name.to_owned(),
+        _ => format!("{name}={}", value.text()),
+    };
+    let headers: Vec<String> = decoder.headers(record).map(|one| header(&one.name, &one.value)).collect();
+    let [key, value, headers] = [&*key.text(), &value.text(), &headers.join("\n")].map(cell);
+    Ok(format!("{partition},{},{},{key},{value},{headers}\r\n", record.offset.0, timestamp(found).unwrap_or_default()))
+}
+
+/// Quotes a cell. A spreadsheet would run one that begins like a formula, unless an apostrophe comes first.
+fn cell(text: &str) -> String {
+    let is_formula = text.starts_with(['\t', '\r']) || text.trim_start().starts_with(['=', '+', '-', '@']);
+    format!("\"{}{}\"", if is_formula { "'" } else { "" }, text.replace('"', "\"\""))
+}
+
+fn timestamp(found: &Match<'_>) -> Option<String> {
+    let millis = Some(found.record.timestamp.0).filter(|millis| 0 <= *millis)?;
+    Some(jiff::Timestamp::from_millisecond(millis).map_or(millis.to_string(), |time| format!("{time:.3}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cell_is_never_a_formula() {
+        let cells = ["=cmd|'/c calc'!A1", " @SUM(A1)", "\t1", "a,\"b\"\n"].map(cell);
+        assert_eq!(cells, ["\"'=cmd|'/c calc'!A1\"", "\"' @SUM(A1)\"", "\"'\t1\"", "\"a,\"\"b\"\"\n\""]);
+    }
+
+    #[test]
+    fn adjacent_places_are_read_together() {
+        let check = |text: &str| stretches(text.split(',')).map_err(|problem| problem.status);
+        assert_eq!(check("1:8,0:6,0:5,0:6,0:8,1:9"), Ok(vec![(0, 5..7), (0, 8..9), (1, 8..10)]));
+        for text in ["", "0:-1", "0:9223372036854775807", &["0:1"; 501].join(",")] {
+            assert_eq!(check(text), Err(400), "{text:.30}");
+        }
+    }
+}

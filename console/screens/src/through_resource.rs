@@ -1,0 +1,53 @@
+//! The steps of an action that changes a custom resource, because the operator would revert a direct change.
+//!
+//! The console writes the resource with its own rights, so the preview must already require the visitor's.
+
+use ottla_console_cluster::kubernetes::{Change, ChangeError, Kind};
+use ottla_console_cluster::{Call, Preview, Problem, Severity};
+use ottla_http::StatusCode;
+
+/// Replaces a preview's command by the change of the resource, and refuses a change that cannot be written. The YAML has only
+/// the changed `field` of the spec, because others may hold secrets, or take other rights to see.
+pub(crate) async fn preview(call: &Call, preview: Preview, change: &Change, field: &str) -> Preview {
+    let resource = format!("{} {}", change.kind.map_or("Pod", Kind::name), change.name);
+    let part = serde_json::json!({"spec": {field: change.manifest()["spec"][field]}});
+    let yaml = serde_yaml::to_string(&part).expect("a manifest is a tree of plain values");
+    let preview = Preview { command: None, ..preview }.yaml(format!("# Part of the {resource}\n{yaml}"));
+    if let Some(owner) = &change.owner {
+        return preview.refused(format!("The {resource} is managed by {owner}."), owner.remedy());
+    }
+    let preview = preview.command(change.command());
+    let preview =
+        preview.consequence(Severity::Note, format!("This changes the {resource}, which the operator applies."));
+    let Some(platform) = call.cluster.platform().filter(|_| preview.refusal.is_none()) else { return preview };
+    match platform.check(change).await {
+        Ok(()) => preview,
+        Err(error) => preview.refused(error.to_string(), error.remedy()),
+    }
+}
+
+/// Warns of a direct change while the console may not know that a resource of this kind would revert it.
+pub(crate) fn doubt(call: &Call, preview: Preview, kind: Kind) -> Preview {
+    if call.cluster.platform().is_none_or(|platform| platform.facts().gaps.is_empty()) {
+        return preview;
+    }
+    let text = format!("The console cannot read all resources now. A {} would revert this change.", kind.name());
+    preview.consequence(Severity::Unknown, text)
+}
+
+/// Writes a change whose preview is cleared.
+pub(crate) async fn apply(call: &Call, change: &Change) -> Result<(), Problem> {
+    let written = match call.cluster.platform() {
+        Some(platform) => platform.apply(change).await,
+        None => Err(ChangeError::Outdated),
+    };
+    written.map_err(|error| {
+        let status = match error {
+            ChangeError::Owned(_) | ChangeError::Forbidden(_) => StatusCode::FORBIDDEN,
+            ChangeError::Outdated => StatusCode::CONFLICT,
+            ChangeError::Invalid(_) => StatusCode::UNPROCESSABLE_ENTITY,
+            ChangeError::Unavailable(_) => StatusCode::BAD_GATEWAY,
+        };
+        Problem::new(status, format!("change {}", change.name), error.to_string(), error.remedy())
+    })
+}

@@ -1,0 +1,123 @@
+//! Today: the sentence of `ottla status`, the groups that are behind, and the traffic of the last hour.
+
+use std::cmp::Reverse;
+
+use ottla_advice::{ClusterFacts, Gap, inspect_cluster};
+use ottla_console_cluster::image::{Direction, Lag};
+use ottla_console_cluster::{
+    Advice, Call, Exact, Freshness, GroupLag, Problem, Reply, Series, Traffic, Verb, View, now,
+};
+use serde::Serialize;
+use ts_rs::TS;
+
+use crate::typescript::Types;
+
+/// The groups that are listed. Groups has the rest.
+const GROUPS_MAX: usize = 5;
+
+/// The values of a group's small chart.
+const POINTS_MAX: usize = 60;
+
+/// The whole screen.
+#[derive(Debug, Serialize, TS)]
+#[serde(rename_all = "camelCase")]
+struct Today {
+    freshness: Freshness,
+    /// The sentence of `ottla status`. It differs from that of `advice` only while the cluster does not answer.
+    sentence: String,
+    /// The report of `ottla status`, from the latest image.
+    advice: Advice,
+    /// The number of topics, without internal ones.
+    topics: usize,
+    /// The number of groups.
+    groups: usize,
+    /// The number of groups that are behind.
+    groups_behind: usize,
+    /// The worst of them.
+    behind: Vec<GroupBehind>,
+    /// The reason why groups may be missing.
+    groups_problem: Option<Problem>,
+    traffic: Traffic,
+    /// The disks; `null` if the visitor may not see them.
+    storage: Option<Storage>,
+}
+
+/// The log directories of the brokers that answer.
+#[derive(Debug, Serialize, TS)]
+#[serde(rename_all = "camelCase")]
+struct Storage {
+    /// The size of all replicas.
+    bytes: Exact,
+    /// The bytes that are written per second, without replication.
+    bytes_per_second: f64,
+    /// The used share of the fullest volume, from 0 to 1.
+    fullest: Option<f64>,
+}
+
+/// A group in which a message has waited long.
+#[derive(Debug, Serialize, TS)]
+#[serde(rename_all = "camelCase")]
+struct GroupBehind {
+    id: String,
+    /// The wait of its oldest unread message; `null` if it is not known yet.
+    seconds: Option<f64>,
+    messages: Exact,
+    direction: Direction,
+    /// The wait over the last hour.
+    history: Option<Series>,
+}
+
+pub(crate) fn types(types: &mut Types) {
+    types.add::<Today>();
+}
+
+pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
+    match (call.verb, call.path().as_slice()) {
+        (Verb::Get, []) => Ok(Reply::json(&today(&call.view().await?))),
+        _ => Err(call.unknown()),
+    }
+}
+
+/// Returns the advice about a cluster that does not answer. A stale "The cluster is healthy" must not open the page.
+pub(crate) fn outage(view: &View) -> Option<Advice> {
+    let gap = Gap { what: "the brokers".to_owned(), error: view.freshness().problem?.answer, as_of: now() };
+    Some(inspect_cluster(&ClusterFacts { gaps: vec![gap], ..ClusterFacts::default() }, now()).into())
+}
+
+fn today(view: &View) -> Today {
+    let behind = view.groups().filter_map(|group| Some((group, group.lag.filter(Lag::is_behind)?)));
+    let mut behind: Vec<(GroupLag<'_>, Lag)> = behind.collect();
+    // Groups that were abandoned long ago would otherwise crowd out the one that broke today.
+    behind.sort_by_key(|(_, lag)| (lag.direction == Direction::Stopped && lag.moved_at.is_none(), Reverse(lag.time)));
+    let rows = behind.iter().take(GROUPS_MAX).map(|(one, lag)| GroupBehind {
+        id: one.group.id.to_string(),
+        seconds: lag.time.map(|time| time.as_secs_f64()),
+        messages: lag.messages.into(),
+        direction: lag.direction,
+        history: one.history().map(|history| history.thinned(POINTS_MAX)),
+    });
+    let advice = Advice::from(view.report());
+    Today {
+        freshness: view.freshness(),
+        sentence: outage(view).map_or_else(|| advice.summary.clone(), |outage| outage.summary),
+        advice,
+        topics: view.topics().filter(|topic| !topic.is_internal && !topic.name.starts_with("__")).count(),
+        groups: view.groups().count(),
+        groups_behind: behind.len(),
+        behind: rows.collect(),
+        groups_problem: view.groups_gap().cloned(),
+        traffic: view.traffic(),
+        storage: storage(view),
+    }
+}
+
+fn storage(view: &View) -> Option<Storage> {
+    let directories = view.directories().filter(|directories| !directories.is_empty())?;
+    let spaces = directories.iter().filter_map(|directory| directory.facts.space).filter(|(total, _)| 0 < *total);
+    let sizes = view.topics().filter(|topic| !topic.is_internal).filter_map(|topic| view.size(topic));
+    Some(Storage {
+        bytes: directories.iter().map(|directory| directory.bytes).fold(0, u64::saturating_add).into(),
+        bytes_per_second: sizes.fold(0.0, |sum, size| sum + size.bytes_per_second),
+        fullest: spaces.map(|(total, free)| 1.0 - free as f64 / total as f64).reduce(f64::max),
+    })
+}

@@ -1,0 +1,188 @@
+//! Deletes a topic, or its oldest messages. Both show what goes and who uses it, and ask for the topic's name.
+
+use ottla_advice::Severity;
+use ottla_advice::topics::change::{Cut, of_deletion, of_loss, of_users};
+use ottla_client::Admin;
+use ottla_client::consumer::Offsets;
+use ottla_console_cluster::image::Topic;
+use ottla_console_cluster::journal::{Change, Difference, Subject};
+use ottla_console_cluster::kubernetes::Resource;
+use ottla_console_cluster::{Action, Basis, Call, Operation, Operations, Preview, Problem, Reply, Tried, now};
+use ottla_vocabulary::{Offset, Timestamp, TopicId};
+use serde::Deserialize;
+use ts_rs::TS;
+
+use super::ages;
+use super::draft::{Draft, topic_command};
+use super::logs::{self, PREVIEW_WAIT};
+
+const IRREVERSIBLE: &str = "Deleted messages cannot be put back.";
+
+/// The input of `topics/delete`.
+#[derive(Debug, Deserialize, TS)]
+pub(super) struct DeleteInput {
+    topic: String,
+}
+
+/// The input of `topics/delete-records`.
+#[derive(Debug, Deserialize, TS)]
+pub(super) struct DeleteRecordsInput {
+    topic: String,
+    range: RecordRange,
+}
+
+/// The messages to delete. The values are the texts of the form's fields.
+#[derive(Debug, Deserialize, TS)]
+#[serde(rename_all = "kebab-case", tag = "kind")]
+enum RecordRange {
+    All,
+    BeforeTime { time: String },
+    BeforeOffset { partition: String, offset: String },
+}
+
+/// A range that has been checked against a topic.
+struct Selection {
+    numbers: Vec<i32>,
+    time: Option<Timestamp>,
+    offset: Option<i64>,
+    /// The options of the equivalent command.
+    options: Vec<String>,
+}
+
+pub(super) async fn topic(call: &Call) -> Result<Reply, Problem> {
+    let (action, view): (Action<DeleteInput>, _) = (call.json()?, call.view().await?);
+    let name = action.input.topic.as_str();
+    // DeleteTopics has no dry run, and a KafkaTopic is deleted with the console's rights.
+    let (topic, allowed) = (view.topic(name)?, call.visitor.topic_operations(name).await?);
+    let mut draft = begin(call, format!("Delete topic {name}"), topic, allowed);
+    draft.preview.command = Some(topic_command("delete", name, Vec::new()));
+    let usage = logs::usage(call, &view, topic, PREVIEW_WAIT).await;
+    draft.explain(of_deletion(&usage, now()));
+    draft.explain(logs::hidden_readers(&view, topic));
+    draft.explain([(Severity::Look, "This cannot be put back.".to_owned())]);
+    let draft = draft.managed(call, (name, allowed.contains(Operation::DescribeConfigs)), Resource::delete).await;
+    if !action.is_cleared(&draft.preview)? {
+        return Ok(draft.preview.reply(()));
+    }
+    let done = if draft.write(call).await? {
+        format!("The KafkaTopic is deleted. The operator deletes topic {name} in a few seconds.")
+    } else {
+        delete(&mut call.visitor.admin().await?, topic).await?;
+        format!("Topic {name} is deleted.")
+    };
+    let entry = Change::new(Subject::Topic(name.to_owned()), format!("Deleted topic {name}."))
+        .with_differences([Difference::new("partitions", Some(topic.partitions.len()), None)])
+        .with_differences([Difference::new("messages", usage.messages, None)])
+        .irreversible(IRREVERSIBLE);
+    draft.record(call, entry).await;
+    Ok(draft.preview.done(done, ()))
+}
+
+pub(super) async fn records(call: &Call) -> Result<Reply, Problem> {
+    let (action, view): (Action<DeleteRecordsInput>, _) = (call.json()?, call.view().await?);
+    let name = action.input.topic.as_str();
+    let topic = view.topic(name)?;
+    let moment = action.moment();
+    let Selection { numbers, time, offset, options } = select(call, topic, &action.input.range, moment)?;
+    let mut draft = begin(call, format!("Delete messages of {name}"), topic, view.operations(topic));
+    draft.preview.command = Some(topic_command("delete-records", name, options));
+    let mut cuts = logs::cuts(call, (&view, topic), &numbers, (time, PREVIEW_WAIT)).await;
+    if time.is_none() {
+        cuts.values_mut().for_each(|cut| cut.kept = offset.unwrap_or(cut.end));
+    }
+    draft.preview.basis = Some(hold(&mut cuts, topic, action.basis.as_ref(), moment));
+    let loss = logs::loss(&view, topic, &cuts, numbers.len(), time);
+    if let Some(Cut { kept, end, .. }) = cuts.values().find(|cut| cut.end < cut.kept) {
+        let rule = format!("must be at most the partition's end, {end}");
+        return Err(Problem::invalid("offset", &rule, &kept.to_string(), "Enter a lower offset."));
+    }
+    cuts.retain(|_, cut| 0 < cut.messages());
+    // A visitor who may not read the policy learns of it from the brokers' refusal.
+    let policy = call.visitor.admin().await?.topic_values(&[name], "cleanup.policy").await.unwrap_or_default();
+    if policy.get(name).is_some_and(|policy| policy == "compact") {
+        let reason = "Brokers delete no messages of a topic that is only compacted.";
+        draft = draft.invalid(reason, "Send a tombstone for each key, or add delete to its cleanup.policy.");
+    } else if 0 < loss.unmeasured {
+        draft = draft.invalid("A partition has no leader that answers.", "Try again when its broker is back.");
+    } else if cuts.is_empty() {
+        draft = draft.invalid("There is no message in this range.", "Choose another range.");
+    } else {
+        draft.explain(of_loss(&loss));
+        draft.explain(of_users(&logs::usage(call, &view, topic, PREVIEW_WAIT).await, now()));
+        draft.explain(logs::hidden_readers(&view, topic));
+        draft.explain([(Severity::Look, IRREVERSIBLE.to_owned())]);
+    }
+    if !action.is_cleared(&draft.preview)? {
+        return Ok(draft.preview.reply(()));
+    }
+    let before: Offsets = cuts.iter().map(|(number, cut)| ((name.to_owned(), *number), Offset(cut.kept))).collect();
+    let deleted = call.visitor.admin().await?.delete_records(&before).await;
+    let starts = cuts
+        .iter()
+        .map(|(number, cut)| Difference::new(format!("start of partition {number}"), Some(cut.start), Some(cut.kept)));
+    // Each leader deletes by itself, so an error in one partition leaves others changed.
+    let is_partial = deleted.as_ref().is_err_and(|error| error.is_retriable());
+    let what = if is_partial { "Began to delete messages" } else { "Deleted messages" };
+    if deleted.is_ok() || is_partial {
+        let entry = Change::new(Subject::Topic(name.to_owned()), format!("{what} of topic {name}."));
+        ages::forget(call, topic);
+        draft.record(call, entry.with_differences(starts).irreversible(IRREVERSIBLE)).await;
+    }
+    deleted.tried(format!("delete messages of topic {name}"))?;
+    Ok(draft.preview.done(format!("The messages of {name} are deleted."), ()))
+}
+
+/// Limits cuts to those of an earlier preview, and returns their basis. It names the topic by its id, so that nothing
+/// is deleted from a topic that has taken the name since.
+fn hold(cuts: &mut logs::Cuts, topic: &Topic, earlier: Option<&Basis>, moment: Timestamp) -> Basis {
+    let key = |number: i32| (topic.id.to_string(), number);
+    if let Some(previewed) = earlier.map(Basis::offsets) {
+        for (number, cut) in &mut *cuts {
+            cut.kept = previewed.get(&key(*number)).map_or(cut.start, |kept| kept.0.min(cut.kept).max(cut.start));
+        }
+    }
+    Basis::new(moment, cuts.iter().map(|(number, cut)| (key(*number), Offset(cut.kept))))
+}
+
+fn begin(call: &Call, title: String, topic: &Topic, allowed: Operations) -> Draft {
+    let resource = format!("topic {}", topic.name);
+    let preview = Preview::new(call, title).requires(allowed, Operation::Delete, &resource).confirmed_by(&topic.name);
+    match topic.is_internal {
+        true => Draft::new(preview).invalid("Kafka keeps its own state in this topic.", "Leave the topic as it is."),
+        false => Draft::new(preview),
+    }
+}
+
+/// Deletes by id, so that a topic that has taken the name since the last image stays. Brokers before 2.8 have no ids.
+async fn delete(admin: &mut Admin, topic: &Topic) -> Result<(), Problem> {
+    let attempt = format!("delete topic {}", topic.name);
+    if topic.id == TopicId::default() {
+        return admin.delete_topic(&topic.name).await.tried(attempt);
+    }
+    let answers = admin.delete_topics_by_id(&[topic.id]).await.tried(&attempt)?;
+    answers.into_values().collect::<Result<(), _>>().tried(attempt)
+}
+
+fn select(call: &Call, topic: &Topic, range: &RecordRange, now: Timestamp) -> Result<Selection, Problem> {
+    let all = Selection { numbers: logs::numbers(topic), time: None, offset: None, options: vec!["--all".to_owned()] };
+    match range {
+        RecordRange::All => Ok(all),
+        RecordRange::BeforeTime { time } => {
+            let time = call.zone.parse("time", time, now)?.from;
+            let text = jiff::Timestamp::from_millisecond(time.0).unwrap_or(jiff::Timestamp::MAX).to_string();
+            let options = vec!["--before-time".to_owned(), text];
+            Ok(Selection { time: Some(time), options, ..all })
+        }
+        RecordRange::BeforeOffset { partition, offset } => {
+            let rule = format!("must be a number from 0 to {}", all.numbers.len().saturating_sub(1));
+            let number = partition.trim().parse::<i32>().ok().filter(|number| all.numbers.contains(number));
+            let number = number.ok_or_else(|| Problem::invalid("partition", &rule, partition, "Correct it."))?;
+            let first = offset.trim().parse::<i64>().ok().filter(|offset| 0 <= *offset);
+            let first = first.ok_or_else(|| {
+                Problem::invalid("offset", "must be a whole number", offset, "Enter the first offset that stays.")
+            })?;
+            let options = vec!["--partition".to_owned(), number.to_string(), "--before".to_owned(), first.to_string()];
+            Ok(Selection { numbers: vec![number], time: None, offset: Some(first), options })
+        }
+    }
+}

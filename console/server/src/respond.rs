@@ -1,0 +1,154 @@
+//! Routes a request: through the checks of `guard`, to the page's files, a login, or a screen.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use futures::{StreamExt, stream};
+use ottla_console_cluster::{Call, Problem};
+use ottla_http::{Body, Method, Request, Response, Route, StatusCode, Stop, empty, header, response};
+use serde_json::Value;
+
+use crate::{Console, guard};
+
+/// Anybody can send reports, so only this many are logged. The metrics count all.
+const REPORTS_LOGGED_MAX: u64 = 100;
+/// The routes of the screens, for the metrics. A screen that is missing here is counted as `other`.
+const SCREENS: [&str; 11] = [
+    "/api/clusters/{cluster}/today",
+    "/api/clusters/{cluster}/live",
+    "/api/clusters/{cluster}/jump",
+    "/api/clusters/{cluster}/messages",
+    "/api/clusters/{cluster}/topics",
+    "/api/clusters/{cluster}/groups",
+    "/api/clusters/{cluster}/brokers",
+    "/api/clusters/{cluster}/schemas",
+    "/api/clusters/{cluster}/access",
+    "/api/clusters/{cluster}/changes",
+    "/api/clusters/{cluster}/connectors",
+];
+
+impl Console {
+    pub(crate) async fn respond(self: Arc<Self>, request: Request) -> Response {
+        let segments = request.segments();
+        let (route, mut response) = match segments.split_first() {
+            _ if !guard::is_own_host(&self.config, &request) => {
+                let text =
+                    "This console does not answer to that host name. Use its address on loopback, or set public.url.\n";
+                ("other", response(StatusCode::MISDIRECTED_REQUEST, "text/plain; charset=utf-8", text))
+            }
+            _ if request.method == Method::POST && request.uri.path() == guard::REPORT_PATH => {
+                (guard::REPORT_PATH, self.on_report(&request))
+            }
+            Some((api, path)) if api == "api" => {
+                let (route, result) = Box::pin(self.respond_in_api(&request, path)).await;
+                (route, result.unwrap_or_else(Problem::into_response))
+            }
+            _ if request.method == Method::GET || request.method == Method::HEAD => {
+                ("/", self.page.respond(&request).await)
+            }
+            _ => ("other", empty(StatusCode::METHOD_NOT_ALLOWED)),
+        };
+        guard::protect(&mut response);
+        response.extensions_mut().insert(Route(route));
+        response
+    }
+
+    async fn respond_in_api(
+        self: &Arc<Self>,
+        request: &Request,
+        path: &[String],
+    ) -> (&'static str, Result<Response, Problem>) {
+        if let Err(rule) = guard::check_origin(request) {
+            return (
+                "other",
+                Err(Problem::new(StatusCode::FORBIDDEN, "accept the request", rule, "Use the console's own page.")),
+            );
+        }
+        let words: Vec<&str> = path.iter().map(String::as_str).collect();
+        match (request.method == Method::GET, words.as_slice()) {
+            (true, ["session"]) => ("/api/session", self.describe(request)),
+            (true, ["login"]) => ("/api/login", Ok(self.offer(request))),
+            (false, ["login", "oidc", "begin"]) => ("/api/login", Box::pin(self.begin_at_provider(request)).await),
+            (false, ["login", method]) => ("/api/login", Box::pin(self.log_in(method, request)).await),
+            (false, ["logout"]) => ("/api/logout", Ok(self.log_out(request).await)),
+            (_, ["clusters", cluster, screen, ..]) => {
+                let route = SCREENS.into_iter().find(|route| route.rsplit('/').next() == Some(screen));
+                (route.unwrap_or("other"), Box::pin(self.call_screen(request, cluster, &path[2..])).await)
+            }
+            _ => {
+                let remedy = "Reload the page: the console may have been upgraded.";
+                ("other", Err(Problem::new(StatusCode::NOT_FOUND, "answer", "There is no such route.", remedy)))
+            }
+        }
+    }
+
+    async fn call_screen(
+        self: &Arc<Self>,
+        request: &Request,
+        cluster: &str,
+        path: &[String],
+    ) -> Result<Response, Problem> {
+        let session = self.session(request)?;
+        let served = self.clusters.get(cluster).ok_or_else(|| {
+            let (answer, remedy) = ("This console does not show a cluster of that name.", "Choose another cluster.");
+            Problem::new(StatusCode::NOT_FOUND, format_args!("find cluster {cluster}"), answer, remedy)
+        })?;
+        let visitor = self.visitor(session.as_ref(), &served).await?;
+        let call = Call::new(request, path, Arc::clone(&served.cluster), visitor)?;
+        let response = Box::pin(ottla_console_screens::route(&call)).await?.into_response();
+        Ok(cut_at(session.map(|session| session.ended.clone()).unwrap_or_default(), self.stop.clone(), response))
+    }
+
+    /// Logs a browser's report without its addresses, which hold search terms.
+    fn on_report(&self, request: &Request) -> Response {
+        if self.violations.fetch_add(1, Relaxed) < REPORTS_LOGGED_MAX {
+            let report: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+            let directive = report["csp-report"]["effective-directive"].as_str().unwrap_or_default();
+            let directive: String = directive.chars().filter(char::is_ascii_graphic).take(32).collect();
+            tracing::warn!("a browser reports a violation of the content security policy: {directive}");
+        }
+        empty(StatusCode::NO_CONTENT)
+    }
+}
+
+/// Ends a streamed response when its session ends or the server stops. Only a stream of events ends without an error: a
+/// download that is cut short must not look complete.
+fn cut_at(ended: Stop, stop: Stop, response: Response) -> Response {
+    let is_events = response.headers().get(header::CONTENT_TYPE).is_some_and(|kind| kind == "text/event-stream");
+    response.map(|body| {
+        let Body::Stream(chunks) = body else { return body };
+        let cut = async move {
+            tokio::select! {
+                () = ended.requested() => {}
+                () = stop.requested() => {}
+            }
+        };
+        let chunks = stream::unfold(Some((chunks, Box::pin(cut))), move |state| async move {
+            let (mut chunks, mut cut) = state?;
+            tokio::select! {
+                biased;
+                () = &mut cut => (!is_events).then(|| (Err(io::Error::other("the session has ended")), None)),
+                chunk = chunks.next() => chunk.map(|chunk| (chunk, Some((chunks, cut)))),
+            }
+        });
+        Body::Stream(chunks.boxed())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_http::Bytes;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_download_fails_at_logout_and_a_stream_of_events_just_ends() {
+        for (kind, is_complete) in [("application/octet-stream", false), ("text/event-stream", true)] {
+            let (ended, endless) = (Stop::default(), Body::stream(stream::pending::<Bytes>()));
+            let body = cut_at(ended.clone(), Stop::default(), response(StatusCode::OK, kind, endless)).into_body();
+            ended.request();
+            assert_eq!(body.collect(0).await.is_ok(), is_complete, "{kind}");
+        }
+    }
+}
