@@ -19,9 +19,9 @@ use ottla_vocabulary::{NodeId, TopicName};
 use regex_lite::Regex;
 
 use self::proposal::Proposal;
-use crate::console::{print_error, print_line};
 use crate::help::Examples;
 use crate::output::{Output, cell, nodes};
+use crate::print::{print_error, print_line};
 use crate::{Administration, values};
 
 pub(crate) const EXAMPLES: Examples = &[

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 use ottla_client::{Settings, Tls};
+use ottla_config::Properties;
 use ottla_crds::{CustomResource, Kafka, WorkerResource, resource::Marker};
 use ottla_local::{View, folder};
 use ottla_plan::{names, topics::topic_name};
@@ -73,6 +74,26 @@ impl Target {
     /// Returns whether the options name a cluster by its address or by a properties file.
     pub(crate) fn is_explicit(&self) -> bool {
         !self.bootstrap_server.is_empty() || self.command_config.is_some()
+    }
+
+    /// Returns whether `--cluster` is given.
+    pub(crate) fn is_named(&self) -> bool {
+        self.cluster.is_some()
+    }
+
+    /// Returns all properties of `--command-config`, with the addresses that [`Target::connection`] would use.
+    ///
+    /// # Errors
+    /// If the file cannot be read, or no address is known.
+    pub(crate) fn client_properties(&self, state: &Path) -> Result<Properties> {
+        let mut properties =
+            self.command_config.as_deref().map(ottla_http::program::load).transpose()?.unwrap_or_default();
+        if !self.bootstrap_server.is_empty() {
+            properties.set("bootstrap.servers", self.bootstrap_server.join(","));
+        } else if !properties.contains("bootstrap.servers") {
+            properties.set("bootstrap.servers", self.connection(state, "")?.0.join(","));
+        }
+        Ok(properties)
     }
 
     /// Returns the local clusters that `--cluster` selects: all of them if it is not given.

@@ -7,9 +7,9 @@ use ottla_client::{Admin, ConfigChange};
 use ottla_config::catalogue;
 use serde_json::{Value, json};
 
-use crate::console::print_line;
 use crate::help::Examples;
 use crate::output::{Output, Table, cell};
+use crate::print::print_line;
 use crate::values::Changes;
 
 pub(crate) const EXAMPLES: Examples = &[

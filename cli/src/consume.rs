@@ -17,9 +17,9 @@ use serde_json::{Value, json};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clusters::{self, Target};
-use crate::console::print_error;
 use crate::help::Examples;
 use crate::output::{Output, bytes, cell};
+use crate::print::print_error;
 use crate::topics;
 use crate::values::{self, OneTopic};
 

@@ -10,7 +10,7 @@ use ottla_local::{Folder, folder};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::clusters;
-use crate::console::print_line;
+use crate::print::print_line;
 
 /// How often to check whether the supervisor has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

@@ -15,9 +15,9 @@ use ottla_commit_log::producer_snapshot;
 use ottla_vocabulary::Offset;
 use serde_json::json;
 
-use crate::console::print_error;
 use crate::help::Examples;
 use crate::output::{Output, Table, Unit, count, progress};
+use crate::print::print_error;
 use decode::{Detail, Printer};
 use segment::Summary;
 

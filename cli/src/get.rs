@@ -8,7 +8,7 @@ use ottla_local::folder;
 use serde_json::{Value, json};
 
 use crate::clusters;
-use crate::console::print_line;
+use crate::print::print_line;
 
 /// Options of `ottla get`.
 #[derive(Debug, Args)]

@@ -171,7 +171,7 @@ fn member_row(group: &str, member: &GroupMember) -> Value {
 
 /// Returns a row for each partition that a group reads or has an offset for, and prints the total lag as a remark.
 async fn lag_rows(admin: &mut Admin, id: &str, group: &Group, output: Output) -> Result<Vec<Value>> {
-    let committed = admin.group_offsets(id).await?;
+    let committed = admin.offsets_of_group(id, group.is_share()).await?;
     let mut owners: BTreeMap<&PartitionName, Option<&GroupMember>> =
         committed.keys().map(|name| (name, None)).collect();
     for member in &group.members {

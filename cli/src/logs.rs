@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 
 use crate::clusters;
-use crate::console::{print_line, try_print_line};
+use crate::print::{print_line, try_print_line};
 use crate::status::table;
 
 /// How often the file is polled for new lines.

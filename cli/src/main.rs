@@ -5,6 +5,7 @@
 //! node is this same executable, run as `ottla broker`. Workers and HTTP servers are started as `ottla connect`,
 //! `ottla bridge` and `ottla registry`.
 
+mod acls;
 mod balance;
 mod clusters;
 mod configs;
@@ -22,6 +23,7 @@ mod login;
 mod logs;
 mod output;
 mod perf;
+mod print;
 mod produce;
 mod quorum;
 mod quotas;
@@ -29,6 +31,7 @@ mod reassign;
 mod sender;
 mod state;
 mod status;
+mod tokens;
 mod topics;
 mod transactions;
 mod up;
@@ -54,6 +57,7 @@ Examples:
   ottla produce orders            send lines of text to a topic
   ottla consume orders            print its records
   ottla status                    show their state, and where clients connect
+  ottla console                   open the web console
   ottla down                      stop them; the data is kept for the next `ottla up`
   ottla topics -b kafka:9092      list the topics of any other cluster
 
@@ -76,6 +80,8 @@ enum Command {
     Status(status::Arguments),
     /// Say why a consumer group is behind.
     Why(why::Arguments),
+    /// Open the web console in the browser.
+    Console(console::Arguments),
     /// Show the log output of a node, a Connect worker or an HTTP server.
     Logs(logs::Arguments),
     /// Print resources and planned objects as YAML.
@@ -96,6 +102,10 @@ enum Command {
     Configs(Administration<configs::Action>),
     /// Show and change the limits of users, client ids and addresses.
     Quotas(Administration<quotas::Action>),
+    /// List, add and remove access rules (ACLs).
+    Acls(Administration<acls::Action>),
+    /// List and revoke delegation tokens.
+    Tokens(Administration<tokens::Action>),
     /// Show transactions and producers, and abort hanging transactions.
     Transactions(Administration<transactions::Action>),
     /// Show how evenly the brokers are loaded, and even them out.
@@ -157,6 +167,7 @@ fn main() -> ExitCode {
         Command::Up(arguments) => up::run(&state, &arguments),
         Command::Status(arguments) => status::run(&state, &arguments),
         Command::Why(arguments) => why::run(&state, &arguments),
+        Command::Console(arguments) => console::run(&state, &arguments),
         Command::Logs(arguments) => logs::run(&state, &arguments),
         Command::Get(arguments) => get::run(&state, &arguments),
         Command::Down(arguments) => down::run(&state, &arguments),
@@ -166,6 +177,8 @@ fn main() -> ExitCode {
         Command::Groups(arguments) => arguments.run(&state, groups::run),
         Command::Configs(arguments) => arguments.run(&state, configs::run),
         Command::Quotas(arguments) => arguments.run(&state, quotas::run),
+        Command::Acls(arguments) => arguments.run(&state, acls::run),
+        Command::Tokens(arguments) => arguments.run(&state, tokens::run),
         Command::Transactions(arguments) => arguments.run(&state, transactions::run),
         Command::Balance(arguments) => balance::run(&state, arguments),
         Command::Reassign(arguments) => arguments.run(&state, reassign::run),
@@ -177,7 +190,7 @@ fn main() -> ExitCode {
         Command::Completion { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut program(), "ottla", &mut script);
-            console::print_line(String::from_utf8_lossy(&script).trim_end());
+            print::print_line(String::from_utf8_lossy(&script).trim_end());
             Ok(())
         }
         Command::Broker(options) => return ottla_server::program::run(&options),
@@ -186,9 +199,9 @@ fn main() -> ExitCode {
         Command::Connect(arguments) => return ottla_connect::run(*arguments),
     };
     let Err(error) = done else { return ExitCode::SUCCESS };
-    console::print_error(&format!("ottla: {error:#}"));
+    print::print_error(&format!("ottla: {error:#}"));
     if let Some(hint) = hints::after(&error) {
-        console::print_error(&format!("hint: {hint}"));
+        print::print_error(&format!("hint: {hint}"));
     }
     ExitCode::FAILURE
 }
@@ -213,12 +226,15 @@ fn program() -> clap::Command {
         let examples = match command.get_name() {
             "status" => status::EXAMPLES,
             "why" => why::EXAMPLES,
+            "console" => console::EXAMPLES,
             "produce" => produce::EXAMPLES,
             "consume" => consume::EXAMPLES,
             "topics" => topics::EXAMPLES,
             "groups" => groups::EXAMPLES,
             "configs" => configs::EXAMPLES,
             "quotas" => quotas::EXAMPLES,
+            "acls" => acls::EXAMPLES,
+            "tokens" => tokens::EXAMPLES,
             "transactions" => transactions::EXAMPLES,
             "balance" => balance::EXAMPLES,
             "reassign" => reassign::EXAMPLES,

@@ -11,7 +11,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
-use crate::console::{print_error, print_line};
+use crate::print::{print_error, print_line};
 
 /// The option that chooses the format.
 #[derive(Clone, Copy, Debug, Args)]

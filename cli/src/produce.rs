@@ -14,9 +14,9 @@ use serde_json::Value;
 use tokio::sync::mpsc;
 
 use crate::clusters::{self, Target};
-use crate::console::print_error;
 use crate::help::Examples;
 use crate::output::{Unit, count, progress};
+use crate::print::print_error;
 use crate::sender::{self, Sender};
 use crate::values::{self, OneTopic};
 

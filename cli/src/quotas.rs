@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
+use ottla_advice::access::read_limit;
 use ottla_client::Admin;
 use ottla_client::admin::quotas::{CLIENT_ID, IP, QuotaChanges, QuotaEntity, USER};
 use serde_json::json;
@@ -107,7 +108,8 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
             );
             let number = |(key, text): (&String, &Option<String>)| {
                 let value = text.as_deref().map(|text| {
-                    rate(text).with_context(|| format!("{key} must be a number, such as 50 or 10MiB (got {text})"))
+                    read_limit(text)
+                        .with_context(|| format!("{key} must be a number, such as 50 or 10MiB (got {text})"))
                 });
                 Ok((key.clone(), value.transpose()?))
             };
@@ -126,11 +128,4 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
 
 fn shown(name: Option<&str>) -> &str {
     name.unwrap_or(DEFAULT)
-}
-
-/// Parses a number with an optional binary unit.
-pub(crate) fn rate(text: &str) -> Option<f64> {
-    let units = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("", 1)];
-    let (number, unit) = units.into_iter().find_map(|(name, unit)| Some((text.strip_suffix(name)?, unit)))?;
-    number.trim().parse::<f64>().ok().filter(|number| number.is_finite()).map(|number| number * f64::from(unit))
 }

@@ -17,9 +17,9 @@ use ottla_client::{Admin, ClientError};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
-use crate::console::print_error;
 use crate::help::Examples;
 use crate::output::{Output, Table, Unit, count, nodes, progress};
+use crate::print::print_error;
 use crate::{topics, values};
 
 pub(crate) const EXAMPLES: Examples = &[

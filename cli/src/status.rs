@@ -14,9 +14,9 @@ use ottla_observer::{Observer, conditions, gap, now};
 use serde_json::{Value, json};
 
 use crate::clusters::{self, Target, addresses, readiness};
-use crate::console::print_line;
 use crate::help::Examples;
 use crate::output::Output;
+use crate::print::print_line;
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Show how the cluster is doing", "ottla status"),

@@ -21,6 +21,8 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Find partitions that lack a replica", "ottla topics describe --under-replicated-partitions"),
     ("Add partitions", "ottla topics alter orders --partitions 6"),
     ("Show where each partition begins and ends", "ottla topics offsets orders"),
+    ("Give the partitions back to their preferred leaders", "ottla topics elect-leaders"),
+    ("Delete old records", "ottla topics delete-records orders --before-time 2026-03-01"),
     ("Delete all records and keep the topic", "ottla topics delete-records orders --all"),
     ("Delete a topic", "ottla topics delete old-orders --if-exists"),
 ];
@@ -64,6 +66,12 @@ pub(crate) enum Action {
     },
     /// Delete the oldest records of a topic.
     DeleteRecords(DeleteRecords),
+    /// Make the first replica of each partition its leader, where that replica is in sync.
+    ElectLeaders {
+        /// The topics; all if none is named.
+        #[arg(value_name = "TOPIC")]
+        names: Vec<String>,
+    },
 }
 
 /// Options of `ottla topics describe`.
@@ -112,8 +120,11 @@ pub(crate) struct DeleteRecords {
     /// Delete the records before this offset.
     #[arg(long, value_name = "OFFSET", requires = "partition", value_parser = clap::value_parser!(i64).range(0..))]
     before: Option<i64>,
+    /// Delete the records before the first one of this time or later, such as 2026-03-01T14:30:00 (UTC).
+    #[arg(long, value_name = "TIME", conflicts_with = "before", value_parser = values::time)]
+    before_time: Option<Timestamp>,
     /// Delete all records.
-    #[arg(long, required_unless_present = "before", conflicts_with = "before")]
+    #[arg(long, required_unless_present_any = ["before", "before_time"], conflicts_with_all = ["before", "before_time"])]
     all: bool,
 }
 
@@ -147,6 +158,7 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
         }
         Action::Offsets { topic, time } => offsets(admin, topic.name(), time, output).await,
         Action::DeleteRecords(options) => delete_records(admin, options, output).await,
+        Action::ElectLeaders { names } => elect_leaders(admin, &names, output).await,
     }
 }
 
@@ -271,9 +283,25 @@ async fn delete_records(admin: &mut Admin, options: DeleteRecords, output: Outpu
     const ALL: i64 = -1;
     let topic = options.topic.name();
     let partitions = select(admin, topic, options.partition.as_slice()).await?;
-    let before = partitions.into_iter().map(|name| (name, Offset(options.before.unwrap_or(ALL)))).collect();
+    let before = match options.before_time {
+        Some(time) => admin.offsets_from(&partitions, time).await?,
+        None => partitions.into_iter().map(|name| (name, Offset(options.before.unwrap_or(ALL)))).collect(),
+    };
     let starts = admin.delete_records(&before).await.with_context(|| format!("cannot delete records of {topic}"))?;
     let rows = starts.iter().map(|((topic, partition), start)| json!([topic, partition, start.0]));
     output.table(&Table::new("topic partition log-start-offset", rows), "the topic has no partitions");
+    Ok(())
+}
+
+async fn elect_leaders(admin: &mut Admin, names: &[String], output: Output) -> Result<()> {
+    let topics = named(admin, names).await?;
+    let is_due = |one: &Partition| one.replicas.first().is_some_and(|id| *id != one.leader && one.in_sync.contains(id));
+    let due: BTreeSet<_> = partitions(&topics).filter(|(_, one)| is_due(one)).map(|(name, _)| name).collect();
+    let refused = admin.elect_preferred_leaders(&due).await.context("cannot elect leaders")?;
+    if let Some(((topic, number), error)) = refused.first_key_value() {
+        bail!("{} of {} kept the leader; {topic}-{number}: {error}", refused.len(), count(due.len(), "partition"));
+    }
+    let sentence = format!("elected the preferred leaders of {}", count(due.len(), "partition"));
+    output.done(&sentence, &json!({"elected": due.len()}));
     Ok(())
 }

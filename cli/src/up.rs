@@ -18,7 +18,7 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
 use crate::clusters::{self, addresses, readiness};
-use crate::console::{print_error, print_line};
+use crate::print::{print_error, print_line};
 
 /// How often the state of the clusters is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

@@ -113,7 +113,7 @@ pub(crate) fn duration(text: &str) -> Result<Duration> {
 
 /// Reads a rate of at least one byte per second, such as `50MiB`.
 pub(crate) fn bytes_per_second(text: &str) -> Result<u64> {
-    let rate = crate::quotas::rate(text).filter(|rate| 1.0 <= *rate);
+    let rate = ottla_advice::access::read_limit(text).filter(|rate| 1.0 <= *rate);
     Ok(rate.context("expected at least 1 byte per second, such as 50000000 or 50MiB")? as u64)
 }
 

@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::Options;
-use crate::console::print_error;
 use crate::output::{Unit, count, progress};
+use crate::print::print_error;
 use crate::values;
 
 /// The pause after a step that did something, and the longest pause. It doubles while nothing happens.

@@ -10,8 +10,8 @@ use ottla_balance::{
 use serde_json::{Value, json};
 
 use super::Options;
-use crate::console::{print_error, print_line};
 use crate::output::{Table, cell, count, nodes};
+use crate::print::{print_error, print_line};
 
 /// The most moves and obstacles that are printed without `--verbose`.
 const LINES_MAX: usize = 20;

@@ -1,12 +1,13 @@
 //! `ottla groups reset-offsets`: computes a group's new offsets, shows them beside the old ones, and commits them on request.
 
-use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use ottla_client::admin::members::PartitionName;
-use ottla_client::{Admin, Edge, OffsetQuery, Offsets};
+use ottla_client::admin::groups::Group;
+use ottla_client::admin::reset;
+use ottla_client::{Admin, Edge, Offsets};
 use ottla_vocabulary::{Offset, Timestamp};
 use serde_json::json;
 
@@ -20,7 +21,7 @@ pub(crate) struct Reset {
     #[command(flatten)]
     group: OneGroup,
     /// The topic, or some of its partitions as `orders:0,2`; may be repeated.
-    #[arg(long, required_unless_present = "all_topics")]
+    #[arg(long, required_unless_present_any = ["all_topics", "from_file"])]
     topic: Vec<String>,
     /// All partitions for which the group has an offset.
     #[arg(long, conflicts_with = "topic")]
@@ -57,36 +58,39 @@ struct Destination {
     /// To the first record that is at most this old, such as 2h or PT2H.
     #[arg(long, value_name = "DURATION", value_parser = values::duration)]
     by_duration: Option<Duration>,
+    /// To the offsets in a file with lines such as `orders,2,4711`: topic, partition, offset.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["topic", "all_topics"])]
+    from_file: Option<PathBuf>,
 }
 
 /// Shows the new offsets, and commits them with `--execute`.
 pub(super) async fn run(admin: &mut Admin, options: &Reset, output: Output) -> Result<()> {
     let id = options.group.name();
-    let current = admin.group_offsets(id).await?;
-    let partitions =
-        if options.all_topics { current.keys().cloned().collect() } else { select(admin, &options.topic).await? };
+    let is_share = admin.group(id).await?.as_ref().is_some_and(Group::is_share);
+    let (current, to) = (admin.offsets_of_group(id, is_share).await?, options.to.read()?);
+    let partitions = match &to {
+        reset::Destination::Each(offsets) => offsets.keys().cloned().collect(),
+        _ if options.all_topics => current.keys().cloned().collect(),
+        _ => select(admin, &options.topic).await?,
+    };
     ensure!(!partitions.is_empty(), "group {id} has no offsets; check its name, or name a topic with --topic");
-    let starts = admin.offsets(&partitions, OffsetQuery::Edge(Edge::Beginning)).await?;
-    let ends = admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await?;
-    let wanted = destinations(admin, &options.to, &partitions, &current).await?;
-    let (mut new, mut rows, mut is_limited) = (Offsets::new(), Vec::new(), false);
-    for name in &partitions {
-        let range = starts.get(name).zip(ends.get(name));
-        let (start, end) =
-            range.with_context(|| format!("the leader of {}-{} does not report its offsets", name.0, name.1))?;
-        let asked = wanted.get(name).unwrap_or(if options.to.to_earliest { start } else { end });
-        let offset = *asked.max(start).min(end);
-        is_limited |= offset != *asked;
-        let old = current.get(name).map(|old| old.0);
-        rows.push(json!([id, name.0, name.1, old, offset.0, old.map(|old| offset.0 - old), end.0 - offset.0]));
-        new.insert(name.clone(), offset);
-    }
+    let resets = match admin.plan_reset(&current, &partitions, &to).await {
+        // Hints are chosen by the client's error.
+        Err(reset::ResetError::Client(error)) => return Err(error.into()),
+        planned => planned?,
+    };
     if options.execute {
         ensure_idle(admin, id).await?;
-        admin.set_group_offsets(id, &new).await.with_context(|| format!("cannot set the offsets of group {id}"))?;
+        let new = resets.iter().map(|one| (one.partition.clone(), one.new)).collect();
+        let set = admin.set_offsets_of_group(id, is_share, &new).await;
+        set.with_context(|| format!("cannot set the offsets of group {id}"))?;
     }
+    let rows = resets.iter().map(|reset::Reset { partition, old, new, end, .. }| {
+        let old = old.map(|old| old.0);
+        json!([id, partition.0, partition.1, old, new.0, old.map(|old| new.0 - old), end.0 - new.0])
+    });
     output.table(&Table::new("group topic partition current-offset new-offset change new-lag", rows), "");
-    if is_limited {
+    if resets.iter().any(|one| one.is_clamped) {
         output.remark("offsets outside of a partition were moved to its nearer end");
     }
     output.remark(if options.execute {
@@ -97,27 +101,28 @@ pub(super) async fn run(admin: &mut Admin, options: &Reset, output: Output) -> R
     Ok(())
 }
 
-/// Returns the requested offsets, omitting partitions that move to their start or end.
-async fn destinations(
-    admin: &mut Admin,
-    to: &Destination,
-    partitions: &BTreeSet<PartitionName>,
-    current: &Offsets,
-) -> Result<Offsets> {
-    if let Some(time) = to.to_datetime.or(to.by_duration.map(values::ago)) {
-        return Ok(admin.offsets(partitions, OffsetQuery::Time(time)).await?);
+impl Destination {
+    fn read(&self) -> Result<reset::Destination> {
+        use reset::Destination as To;
+        if let Some(path) = &self.from_file {
+            return read_file(path).map(To::Each).with_context(|| format!("--from-file {}", path.display()));
+        }
+        let time = self.to_datetime.or(self.by_duration.map(values::ago)).map(To::Time);
+        let named = time.or(self.shift_by.map(To::Shift)).or(self.to_offset.map(|offset| To::Offset(Offset(offset))));
+        Ok(named.unwrap_or(To::Edge(if self.to_earliest { Edge::Beginning } else { Edge::End })))
     }
-    if let Some(shift) = to.shift_by {
-        let shifted = partitions.iter().map(|name| {
-            let missing = || {
-                format!(
-                    "the group has no offset to shift in {}-{}; use --to-offset, or name other partitions",
-                    name.0, name.1
-                )
-            };
-            Ok((name.clone(), Offset(current.get(name).with_context(missing)?.0.saturating_add(shift))))
-        });
-        return shifted.collect();
-    }
-    Ok(partitions.iter().filter_map(|name| Some((name.clone(), Offset(to.to_offset?)))).collect())
+}
+
+/// Reads the format that `kafka-consumer-groups.sh --export` writes for one group.
+fn read_file(path: &Path) -> Result<Offsets> {
+    let parse = |line: &str| match line.split(',').map(str::trim).collect::<Vec<_>>()[..] {
+        [topic, partition, offset] => {
+            Some(((topic.trim_matches('"').to_owned(), partition.parse().ok()?), Offset(offset.parse().ok()?)))
+        }
+        _ => None,
+    };
+    let text = std::fs::read_to_string(path)?;
+    ensure!(!text.trim().is_empty(), "the file is empty; write lines such as orders,2,4711");
+    let lines = text.lines().filter(|line| !line.trim().is_empty());
+    lines.map(|line| parse(line).with_context(|| format!("expected TOPIC,PARTITION,OFFSET, got {line:?}"))).collect()
 }

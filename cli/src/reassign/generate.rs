@@ -11,8 +11,8 @@ use ottla_client::Admin;
 use ottla_vocabulary::{NodeId, PartitionIndex, TopicName, TopicPartition};
 
 use super::{Plan, before_moves, file};
-use crate::console::{print_error, print_line};
 use crate::output::{count, nodes};
+use crate::print::{print_error, print_line};
 use crate::topics;
 
 /// Options of `ottla reassign generate`.

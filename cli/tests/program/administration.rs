@@ -24,6 +24,9 @@ fn a_topic_is_created_grown_trimmed_and_deleted() {
     assert_eq!(offsets, "0 0 null; 2 5 2; 0 0 null");
     let sizes = shell.cells("ottla log-dirs describe --topic-list a", "size");
     assert!(sizes.starts_with("0; ") && sizes != "0; 0; 0", "{sizes}");
+    let start_after =
+        |time| shell.cells(&format!("ottla topics delete-records a --before-time {time}"), "logStartOffset");
+    assert_eq!([start_after("2001-01-01"), start_after("2201-01-01")], ["0; 2; 0", "0; 5; 0"]);
 
     shell.run("ottla topics delete a");
     shell.fails("ottla topics delete a", "there is no topic a");

@@ -227,7 +227,7 @@ fn status_follows_a_cluster_from_health_to_the_loss_of_its_quorum() {
         let finding = shell.await_finding("ottla status", kind);
         assert!(finding.contains(words), "{finding}");
     }
-    assert!(shell.run("ottla status").starts_with("30 partitions have no leader"));
+    assert!(shell.run("ottla status").lines().next().unwrap().contains(" is away. 30 partitions have no leader"));
 
     cluster.kill_node(2).unwrap();
     until("the quorum is reported lost", || {
@@ -258,5 +258,7 @@ fn status_finds_an_expiring_certificate() {
     );
     std::fs::write(shell.folder.path().join("client.properties"), trust).unwrap();
     let finding = shell.await_finding("ottla status --command-config client.properties", "certificate-expiry");
-    assert!(finding.contains("The certificate of CN=broker expires in 9 days 23 h"), "{finding}");
+    // In the second in which the certificate was issued, the time is still rounded up.
+    let says = |left| finding.contains(&format!("The certificate of CN=broker expires in {left}."));
+    assert!(says("9 days 23 h") || says("10 days"), "{finding}");
 }

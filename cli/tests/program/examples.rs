@@ -6,14 +6,23 @@ use crate::shell::Shell;
 
 /// Ordered so that each command finds what the earlier ones created.
 const COMMANDS: &str = "topics produce consume status why groups configs quotas transactions reassign balance log-dirs quorum features perf completion";
-/// These are tested in `tests/local` and in the server's tests.
-const OF_LOCAL_CLUSTERS: &str = "up logs get down broker bridge registry help";
+/// These are tested in `tests/local`, in the console's journeys and in the server's tests.
+const OF_LOCAL_CLUSTERS: &str = "up console logs get down broker bridge registry help";
 
-fn run_examples(shell: &Shell, command: &str) {
+fn examples(shell: &Shell, command: &str) -> Vec<String> {
     let help = shell.run(&format!("ottla {command} --help"));
     let (_, examples) = help.split_once("Examples:\n").unwrap_or_else(|| panic!("{command} has no examples"));
-    for line in examples.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        shell.run(line);
+    examples
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty() && !line.starts_with('#'))
+        .map(str::to_owned)
+        .collect()
+}
+
+fn run_examples(shell: &Shell, command: &str) {
+    for line in examples(shell, command) {
+        shell.run(&line);
     }
 }
 
@@ -25,7 +34,7 @@ fn every_command_has_examples_that_run() {
     let help = shell.run("ottla --help");
     let listed = help.split_once("Commands:\n").unwrap().1.lines().map_while(|line| line.split_whitespace().next());
     for command in listed {
-        let known = format!("{COMMANDS} dump-log {OF_LOCAL_CLUSTERS}");
+        let known = format!("{COMMANDS} acls tokens dump-log {OF_LOCAL_CLUSTERS}");
         assert!(known.split(' ').any(|one| one == command), "the examples of {command} are not run");
     }
     COMMANDS.split(' ').for_each(|command| run_examples(&shell, command));
@@ -35,4 +44,30 @@ fn every_command_has_examples_that_run() {
     std::os::unix::fs::symlink(directory, shell.folder.path().join("data")).unwrap();
     cluster.end_node(1).unwrap();
     run_examples(&shell, "dump-log");
+}
+
+#[test]
+fn the_examples_for_rules_and_tokens_run_on_a_secured_broker() {
+    let login = "org.apache.kafka.common.security.plain.PlainLoginModule required username=ada password=pencil";
+    let (shell, _broker) = Shell::with_broker(&[
+        "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+        "sasl.enabled.mechanisms=PLAIN",
+        "sasl.mechanism.inter.broker.protocol=PLAIN",
+        &format!("listener.name.plaintext.plain.sasl.jaas.config={login} user_ada=pencil;"),
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users=User:ada;User:ANONYMOUS",
+        "delegation.token.secret.key=secret",
+    ]);
+    let properties = format!("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={login};\n");
+    std::fs::write(shell.folder.path().join("ada.properties"), properties).unwrap();
+    let as_ada = |line: &str| format!("{line} --command-config ada.properties");
+    let list = as_ada("ottla acls list");
+    for (line, rules) in examples(&shell, "acls").iter().chain(&examples(&shell, "tokens")).zip([1, 2, 1, 1, 1]) {
+        shell.run(&as_ada(line));
+        // The broker learns of a rule a moment after the controller.
+        shell.await_cells(&list, "principal", &vec!["User:bob"; rules].join("; "));
+    }
+    assert_eq!(shell.cells(&list, "operation patternType name"), "Read Prefixed orders-");
+    shell.fails(&as_ada("ottla acls remove --deny-principal User:bob --operation Read --topic a"), "no such rule");
+    shell.fails(&as_ada("ottla tokens revoke -unknown"), "there is no token -unknown");
 }

@@ -26,7 +26,9 @@ fn offsets_are_previewed_and_reset_but_not_under_a_running_member() {
             assert_eq!(shell.cells(&reset(how), "newOffset change newLag"), expected, "{how}");
         }
         assert_eq!(lag(), "4 10 6", "a preview changes nothing");
-        shell.run(&reset("--shift-by -2 --execute"));
+        let from_file = format!("echo a,0,5 | ottla groups reset-offsets {protocol} --from-file /dev/stdin --execute");
+        assert_eq!(shell.cells(&from_file, "currentOffset newOffset"), "4 5");
+        shell.run(&reset("--shift-by -3 --execute"));
         assert_eq!(shell.run(&format!("{consume} -n 1")), "2\n");
 
         let log = shell.folder.path().join(format!("{protocol}.log"));

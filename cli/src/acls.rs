@@ -1,0 +1,149 @@
+//! `ottla acls`: lists, adds and removes access rules. The options are those of Kafka's script.
+
+use anyhow::{Context, Result};
+use clap::{ArgGroup, Args, Subcommand, ValueEnum};
+use ottla_advice::access::rule_text;
+use ottla_client::Admin;
+use ottla_client::admin::acls::{ALL, exactly};
+use ottla_client::authorization::resource::CLUSTER_NAME;
+use ottla_client::authorization::{Filter, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
+use serde_json::{Value, json};
+
+use crate::help::Examples;
+use crate::output::{Output, Table};
+
+pub(crate) const EXAMPLES: Examples = &[
+    (
+        "Let a user read all topics with a prefix",
+        "ottla acls add --allow-principal User:bob --operation Read --topic orders- --resource-pattern-type prefixed",
+    ),
+    ("Let a user see the cluster", "ottla acls add --allow-principal User:bob --operation Describe --whole-cluster"),
+    ("Remove that rule", "ottla acls remove --allow-principal User:bob --operation Describe --whole-cluster"),
+    ("Show the rules of a user", "ottla acls list --principal User:bob"),
+];
+
+const COLUMNS: &str = "principal permission operation resource-type pattern-type name host";
+
+/// The subcommands of `ottla acls`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Action {
+    /// List the rules (the default).
+    List {
+        /// Only the rules that name this principal, such as `User:alice`.
+        #[arg(long)]
+        principal: Option<String>,
+    },
+    /// Add a rule for each operation.
+    Add(Rules),
+    /// Remove exactly these rules.
+    Remove(Rules),
+}
+
+/// Rules that differ only in their operation.
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("who").required(true)), group(ArgGroup::new("what").required(true)))]
+pub(crate) struct Rules {
+    /// The principal that is allowed, such as `User:alice` or `User:*`.
+    #[arg(long, group = "who", value_name = "PRINCIPAL")]
+    allow_principal: Option<String>,
+    /// The principal that is denied.
+    #[arg(long, group = "who", value_name = "PRINCIPAL")]
+    deny_principal: Option<String>,
+    /// The address or the range of addresses that the principal connects from.
+    #[arg(long, aliases = ["allow-host", "deny-host"], default_value = "*")]
+    host: String,
+    /// An operation, such as Read, Write or All. May be repeated.
+    #[arg(long, required = true, value_parser = operation)]
+    operation: Vec<Operation>,
+    /// A topic, or `*` for all.
+    #[arg(long, group = "what", value_name = "NAME")]
+    topic: Option<String>,
+    /// A group, or `*` for all.
+    #[arg(long, group = "what", value_name = "ID")]
+    group: Option<String>,
+    /// A transactional id, or `*` for all.
+    #[arg(long, group = "what", value_name = "ID")]
+    transactional_id: Option<String>,
+    /// A delegation token, or `*` for all.
+    #[arg(long, group = "what", value_name = "ID")]
+    delegation_token: Option<String>,
+    /// A user, for the operations on its tokens.
+    #[arg(long, group = "what", value_name = "PRINCIPAL")]
+    user_principal: Option<String>,
+    /// The cluster as a whole. The option `--cluster` chooses among local clusters.
+    #[arg(long, group = "what")]
+    whole_cluster: bool,
+    /// How the name is matched.
+    #[arg(long, value_enum, value_name = "TYPE", default_value_t = Matching::Literal)]
+    resource_pattern_type: Matching,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Matching {
+    Literal,
+    Prefixed,
+}
+
+/// Runs a subcommand.
+pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
+    let (rules, results, done) = match action.unwrap_or(Action::List { principal: None }) {
+        Action::List { principal } => {
+            let mut rules = admin.acls(&Filter { principal, ..ALL }).await?;
+            rules.sort_by(|one, other| (&one.principal, one).cmp(&(&other.principal, other)));
+            output.table(&Table::new(COLUMNS, rules.iter().map(row)), "there are no such rules");
+            return Ok(());
+        }
+        Action::Add(rules) => {
+            let rules = rules.each();
+            let results = admin.create_acls(&rules).await?;
+            (rules, results, "added")
+        }
+        Action::Remove(rules) => {
+            let rules = rules.each();
+            for rule in &rules {
+                let found = admin.acls(&exactly(rule)).await?;
+                found.first().with_context(|| format!("there is no such rule: {}", rule_text(rule)))?;
+            }
+            let results = admin.delete_acls(&rules.iter().map(exactly).collect::<Vec<_>>()).await?;
+            (rules, results, "removed")
+        }
+    };
+    for (rule, result) in rules.iter().zip(results) {
+        let text = rule_text(rule);
+        result.with_context(|| format!("the rule was not {done}: {text}"))?;
+        output.done(&format!("{done} the rule: {text}"), &json!({done: text}));
+    }
+    Ok(())
+}
+
+impl Rules {
+    fn each(self) -> Vec<Rule> {
+        let named = [
+            (ResourceType::Topic, self.topic),
+            (ResourceType::Group, self.group),
+            (ResourceType::TransactionalId, self.transactional_id),
+            (ResourceType::DelegationToken, self.delegation_token),
+            (ResourceType::User, self.user_principal),
+            (ResourceType::Cluster, self.whole_cluster.then(|| CLUSTER_NAME.to_owned())),
+        ];
+        let named = named.into_iter().find_map(|(kind, name)| Some((kind, name?)));
+        let (resource_type, name) = named.expect("one resource is required");
+        let is_prefix = self.resource_pattern_type == Matching::Prefixed;
+        let pattern_type = if is_prefix { PatternType::Prefixed } else { PatternType::Literal };
+        let permission = if self.allow_principal.is_some() { Permission::Allow } else { Permission::Deny };
+        let principal = self.allow_principal.or(self.deny_principal).expect("one principal is required");
+        let (pattern, host) = (Pattern { resource_type, pattern_type, name }, self.host);
+        let rule = Rule { pattern, principal, host, operation: Operation::All, permission };
+        self.operation.into_iter().map(|operation| Rule { operation, ..rule.clone() }).collect()
+    }
+}
+
+fn operation(name: &str) -> Result<Operation, &'static str> {
+    Operation::named(name).ok_or("must be an operation, such as Read, Write, Describe, AlterConfigs or All")
+}
+
+fn row(Rule { pattern, principal, host, operation, permission }: &Rule) -> Value {
+    let Pattern { resource_type, pattern_type, name } = pattern;
+    let [permission, operation] = [format!("{permission:?}"), format!("{operation:?}")];
+    json!([principal, permission, operation, format!("{resource_type:?}"), format!("{pattern_type:?}"), name, host])
+}
