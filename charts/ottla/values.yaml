@@ -54,7 +54,7 @@ kafkaMirrorMaker2:
     tag: ""
     digest: ""
 
-# The image of bridges and schema registries.
+# The image of bridges, schema registries and the console.
 kafkaBridge:
   image:
     registry: ""
@@ -62,6 +62,59 @@ kafkaBridge:
     name: http
     tag: ""
     digest: ""
+
+# The web console (docs/console.md). Enabling it restarts the nodes of each cluster once, unless its Kafka resource has the annotation
+# ottla.io/console: "false". Its pod uses the operator's security contexts, nodeSelector and tolerations.
+console:
+  enabled: false
+  # A list of password, oidc and mtls. The last two let the console act as any Kafka user. With [none], whoever may use
+  # `kubectl port-forward` in this namespace acts as the console's own user.
+  login: [password]
+  # Without TLS the console listens on loopback, where only `kubectl port-forward` reaches it.
+  tls:
+    # A Secret with tls.crt and tls.key.
+    secretName: ""
+    # Serves plain HTTP instead, to a proxy that provides TLS.
+    terminatedByProxy: false
+    # For mtls: a Secret with ca.crt. Whoever this CA certifies can log in to every cluster under that name.
+    clientCaSecretName: ""
+  # The NetworkPolicy peers that may connect, such as your ingress controller; nobody if it is empty.
+  allowFrom: []
+  # The address that browsers use, such as https://console.example.com. The chart creates no Ingress.
+  publicUrl: ""
+  # The provider must accept the redirect address <publicUrl>/login.
+  oidc:
+    issuer: ""
+    clientId: ""
+    # A Secret with client-secret.
+    clientSecretName: ""
+    # A Secret with ca.crt, if the provider's certificate is not publicly trusted.
+    caSecretName: ""
+    # The claim with the name of the Kafka user; sub by default.
+    usernameClaim: ""
+    usernamePrefix: ""
+    # A condition on the claims of those who may log in, such as "'kafka' in @.groups".
+    claimCheck: ""
+    # openid profile email by default.
+    scopes: ""
+  # Refuses all changes, and removes the console's permissions to write resources.
+  readOnly: false
+  # A cluster without authorization would let every visitor do everything, so it is read-only unless this is true.
+  allowChangesWithoutAuthorization: false
+  # Lets visitors ask for the restart of a broker. It needs the permission to patch pods, which Kubernetes cannot limit to annotations.
+  allowRestarts: false
+  # Fields of messages to hide, such as {topics: [payments-*], fields: [card.number], method: hash}.
+  masks: []
+  # Further keys of the console, such as cluster.kafka_production.read.only: true.
+  config: {}
+  podAnnotations: {}
+  resources:
+    requests:
+      cpu: 50m
+      memory: 48Mi
+    limits:
+      cpu: "2"
+      memory: 512Mi
 
 # error, warn, info, debug or trace, and optionally levels of single loggers: info,kube_client=debug.
 logLevel: info

@@ -19,6 +19,7 @@ pub mod manifest;
 pub mod notation;
 pub mod resource;
 pub mod schema;
+pub mod shallow;
 mod workers;
 
 pub use kind::{GROUP, Kind, RELEASE, STORED_VERSION};

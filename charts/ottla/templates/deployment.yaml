@@ -144,6 +144,12 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             {{- end }}
+            {{- if (.Values.console).enabled }}
+            - name: OTTLA_CONSOLE_SECRET
+              value: ottla-console
+            - name: OTTLA_CONSOLE_IMPERSONATES
+              value: {{ include "ottla.console.impersonates" . | quote }}
+            {{- end }}
             {{- with .Values.extraEnvs }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -45,4 +45,21 @@ spec:
   podMetricsEndpoints:
     - port: http
       {{- include "ottla.endpoint" $values | nindent 6 }}
+{{- if (.Values.console).enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: ottla-console
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "ottla.labelsWith" (list . $values.labels) | nindent 4 }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "ottla.console.selector" . | nindent 6 }}
+  podMetricsEndpoints:
+    - port: management
+      {{- include "ottla.endpoint" $values | nindent 6 }}
+{{- end }}
 {{- end }}

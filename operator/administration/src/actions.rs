@@ -18,6 +18,7 @@ pub async fn execute(action: &Action) -> Option<Result<(), ClientError>> {
     Some(match action {
         Action::Configure { access, scope, settings, .. } => configure(access, *scope, settings).await,
         Action::SetDefaultQuotas { access, quotas, .. } => set_default_quotas(access, quotas).await,
+        Action::ChangeUser { access, name, change, .. } => crate::users::change_one(access, name, change).await,
         Action::Replicate { access, partitions, .. } => reassign(access, partitions).await,
         Action::CreateTopic { access, name, partitions, replicas, config, .. } => {
             let (partitions, replication_factor) = (i32::try_from(*partitions).ok(), i16::try_from(*replicas).ok());

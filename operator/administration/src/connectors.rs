@@ -4,7 +4,7 @@
 //! no other; see [`MirrorPasses`] for those of one mirror. They never fail: every error ends up in the status.
 
 mod mirror;
-pub(crate) mod rest;
+mod rest;
 #[cfg(test)]
 mod tests;
 
@@ -20,7 +20,7 @@ use tokio::time::timeout;
 
 pub use self::mirror::MirrorPasses;
 pub use self::rest::RestApi;
-pub use ottla_connect_plan::connector::RestError;
+pub use ottla_connect_plan::connector::{Call, RestError, trace_summary};
 
 /// The deadline for connecting to the source of a mirror. It allows for two lost packets.
 const SOURCE_CONNECT_MAX: Duration = Duration::from_secs(4);

@@ -5,7 +5,7 @@
 //! Deliberately not here: decisions, which `ottla-plan` makes; Kubernetes, so that plans can be carried out without it;
 //! and the clock, which callers pass in.
 //!
-//! Reading order: [`answer`], [`execute`], [`topics`], [`users`], [`balancing`], [`balancer`], [`connect`], [`connectors`], [`schemas`].
+//! Reading order: [`answer`], [`execute`], [`topics`], [`users`], [`balancing`], [`balancer`], [`connect`], [`rest`], [`connectors`], [`schemas`].
 //!
 //! ```no_run
 //! # async fn example(access: ottla_plan::Access) -> Result<(), ottla_client::ClientError> {
@@ -30,6 +30,7 @@ pub mod balancing;
 mod connection;
 pub mod connectors;
 mod questions;
+pub mod rest;
 pub mod schemas;
 pub mod topics;
 pub mod users;

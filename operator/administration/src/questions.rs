@@ -16,6 +16,7 @@ use ottla_plan::{Access, Answer, Question};
 use ottla_vocabulary::NodeId;
 
 use crate::connection::connect_for_plan;
+use crate::users::login;
 
 /// A voter that lags by more than this is not caught up. Voters fetch twice a second.
 const BEHIND_MAX: Duration = Duration::from_secs(10);
@@ -34,6 +35,9 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         Question::Members(access) => Answer::Members(members(access).await.map_err(text)),
         Question::Directories(access) => Answer::Directories(directories(access).await.map_err(text)),
         Question::DefaultQuotas(access) => Answer::DefaultQuotas(default_quotas(access).await.map_err(text)),
+        Question::Login { access, name, with_rules } => {
+            Answer::Login(login(access, name, *with_rules).await.map_err(text))
+        }
         Question::Settings { broker, access, keys } => {
             Answer::Settings(settings(*broker, access, keys).await.map_err(text))
         }
@@ -42,6 +46,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         | Question::MachineAddresses(_)
         | Question::MissingMachine(_)
         | Question::Ports(_)
+        | Question::Password(_)
         | Question::PrivateKey { .. } => return None,
     })
 }

@@ -2,32 +2,22 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
-use hyper::{Method, Request};
+use hyper::Method;
 use ottla_crds::SchemaResource;
-use ottla_http::{Origin, Peers};
+use ottla_http::Peers;
 use ottla_http_plan::RegistryApi;
 use ottla_http_plan::schema::{Call, OUT_OF_TURN, Pass, REFUSED, REGISTRY_NOT_READY};
 use ottla_plan::World;
 use ottla_plan::status::condition;
-use ottla_vocabulary::Timestamp;
+use ottla_vocabulary::{Secret, Timestamp};
 use serde_json::{Value, json};
 
-use crate::connectors::RestError;
-use crate::connectors::rest::{RESPONSE_BYTES_MAX, escaped, read_response};
+use crate::rest::{RestClient, RestError, escaped};
 
 /// The deadline of a call. Registering waits for the registry's leader and its brokers.
 const CALL_MAX: Duration = Duration::from_secs(15);
 /// The most rounds over refused Schemas. Each resolves one more level of references, and the next pass goes on.
 const ROUNDS_MAX: usize = 10;
-
-/// A client of one registry.
-struct Registry<'a> {
-    api: &'a RegistryApi,
-    origin: Origin,
-    client: Peers,
-}
 
 /// Reconciles Schemas in the order given, and returns their statuses. `api` is `None` while the registry is not ready.
 /// `world` has the ConfigMaps that the Schemas name.
@@ -37,7 +27,7 @@ pub async fn reconcile(
     world: &World,
     now: fn() -> Timestamp,
 ) -> Vec<Value> {
-    let mut registry = api.ok_or_else(|| "it is not ready, and its status says why".to_owned()).and_then(Registry::new);
+    let mut registry = api.ok_or_else(|| "it is not ready, and its status says why".to_owned()).and_then(client);
     let (mut statuses, mut open) = (vec![Value::Null; resources.len()], Vec::from_iter(0..resources.len()));
     for _ in 0..ROUNDS_MAX {
         for &index in &open {
@@ -69,7 +59,7 @@ fn has_reason(status: &Value, reason: &str) -> bool {
 }
 
 /// Makes the calls of one pass. A registry that does not respond is not asked again, so that it costs only one timeout.
-async fn drive(mut pass: Pass<'_>, registry: &mut Result<Registry<'_>, String>, now: fn() -> Timestamp) -> Value {
+async fn drive(mut pass: Pass<'_>, registry: &mut Result<RestClient, String>, now: fn() -> Timestamp) -> Value {
     let subject = escaped(&pass.subject);
     loop {
         let (method, path, body) = match &pass.call {
@@ -80,7 +70,7 @@ async fn drive(mut pass: Pass<'_>, registry: &mut Result<Registry<'_>, String>, 
             Call::Register => (Method::POST, format!("/subjects/{subject}/versions"), Some(pass.body.clone())),
         };
         let reply = match &*registry {
-            Ok(registry) => registry.send(method, &path, body.as_ref()).await,
+            Ok(registry) => registry.send(method, &path, body.as_ref(), CALL_MAX).await,
             Err(why) => Err(RestError::Unanswered(why.clone())),
         };
         match &reply {
@@ -94,31 +84,8 @@ async fn drive(mut pass: Pass<'_>, registry: &mut Result<Registry<'_>, String>, 
     }
 }
 
-impl<'a> Registry<'a> {
-    fn new(api: &'a RegistryApi) -> Result<Registry<'a>, String> {
-        let origin = Origin::parse(&api.url).ok_or_else(|| format!("{} is not a URL", api.url))?;
-        let client = api.certificate.as_deref().map_or_else(|| Ok(Peers::default()), Peers::pinned);
-        Ok(Registry { api, origin, client: client.map_err(|why| format!("spec.http.tls.certificateAndKey: {why}"))? })
-    }
-
-    async fn send(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, RestError> {
-        let mut request = Request::builder().method(method).uri(path).header(CONTENT_TYPE, "application/json");
-        if let Some(token) = &self.api.token {
-            request = request.header(AUTHORIZATION, format!("Bearer {token}"));
-        }
-        let body = body.map(|body| Bytes::from(body.to_string())).unwrap_or_default();
-        // Only a subject that is too long for a URL gets here.
-        let request =
-            request.body(body).map_err(|error| RestError::Refused { status: 400, message: error.to_string() })?;
-        let unanswered = |why: &dyn std::fmt::Display| RestError::Unanswered(why.to_string());
-        let exchange = async {
-            let response = self.client.send(&self.origin, request, CALL_MAX).await.map_err(|why| unanswered(&why))?;
-            let status = response.status();
-            let body = response.into_body().collect(RESPONSE_BYTES_MAX).await.map_err(|why| unanswered(&why))?;
-            read_response(&self.api.url, status, &body)
-        };
-        let late =
-            |_| Err(unanswered(&format_args!("{} did not respond within {} s", self.origin, CALL_MAX.as_secs())));
-        tokio::time::timeout(CALL_MAX, exchange).await.unwrap_or_else(late)
-    }
+fn client(api: &RegistryApi) -> Result<RestClient, String> {
+    let peers = api.certificate.as_deref().map_or_else(|| Ok(Peers::default()), Peers::pinned);
+    let peers = peers.map_err(|why| format!("spec.http.tls.certificateAndKey: {why}"))?;
+    Ok(RestClient::new(&api.url, peers, api.token.as_ref().map(|token| Secret::new(format!("Bearer {token}")))))
 }

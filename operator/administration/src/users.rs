@@ -3,16 +3,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_authorization::{Permission, Rule};
+use ottla_authorization::{Filter, Permission, Rule};
 use ottla_client::admin::acls::{ALL, exactly};
 use ottla_client::admin::credentials::NewCredential;
 use ottla_client::admin::quotas::{QuotaEntity, USER, user_entity};
 use ottla_client::{Admin, ClientError, Effect};
+use ottla_plan::Access;
 use ottla_plan::model::UserController;
+use ottla_plan::question::ObservedLogin;
 use ottla_plan::quotas::{self, QuotaChanges, Quotas};
 use ottla_plan::users::{PasswordChange, UserChange, UserQuotas, name_of};
 use ottla_vocabulary::{ScramMechanism, Secret};
 use ottla_wire::ErrorCode;
+
+use crate::connection::{connect, connect_for_plan};
 
 /// The most rules created or deleted by one request. The controller writes a request's records as one batch, which
 /// Kafka limits to 10,000 records.
@@ -264,6 +268,29 @@ impl KnownUsers {
             }
         }
     }
+}
+
+/// Reads one user, without the rules of all others.
+pub(crate) async fn login(access: &Access, name: &str, with_rules: bool) -> Result<ObservedLogin, ClientError> {
+    let mut admin = connect_for_plan(access).await?;
+    let has_password = admin.scram_credentials().await?.get(name).is_some_and(|has| has.contains(&MECHANISM));
+    if !with_rules {
+        return Ok(ObservedLogin { rules: None, has_password });
+    }
+    let rules = match admin.acls(&Filter { principal: Some(format!("User:{name}")), ..ALL }).await {
+        Ok(found) => Some(found.into_iter().collect()),
+        Err(error) if is_unserved(&error, ErrorCode::SecurityDisabled) => None,
+        Err(error) => return Err(error),
+    };
+    Ok(ObservedLogin { rules, has_password })
+}
+
+/// Changes one user.
+pub(crate) async fn change_one(access: &Access, name: &str, change: &UserChange) -> Result<(), ClientError> {
+    let mut admin = connect(access).await?;
+    let mut known = KnownUsers { rules: None, passwords: Ok(BTreeSet::new()), quotas: None };
+    let refused = known.change(&mut admin, &BTreeMap::from([(name.to_owned(), change.clone())])).await?;
+    refused.into_values().next().map_or(Ok(()), Err)
 }
 
 /// Derives credentials from names, passwords and salts, on several threads.

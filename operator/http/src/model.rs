@@ -7,7 +7,7 @@ use ottla_connect_plan::model::{Connection, Logging, Metrics, Properties, Secret
 use ottla_connect_plan::names::Names;
 use ottla_connect_plan::workload::Workload;
 use ottla_crds::Kind;
-use ottla_plan::model::Probes;
+use ottla_plan::model::{Probes, Rack};
 use ottla_plan::names::Keys;
 
 /// The name of the management port.
@@ -26,6 +26,8 @@ pub(crate) struct Servers {
     /// The user's own image.
     pub(crate) image: Option<String>,
     pub(crate) role: Role,
+    /// The source of the rack of a bridge's consumers.
+    pub(crate) rack: Option<Rack>,
     pub(crate) resources: Option<ResourceRequirements>,
     pub(crate) probes: Probes,
     pub(crate) logging: Logging,
@@ -117,7 +119,7 @@ impl Servers {
             down_max: self.down_max,
             resources: self.resources.as_ref(),
             probes: &self.probes,
-            rack: None,
+            rack: self.rack.as_ref(),
             templates: &self.templates,
         }
     }

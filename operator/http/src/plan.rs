@@ -3,18 +3,19 @@
 //!
 //! On Kubernetes a Deployment replaces outdated pods. On a machine the plan restarts them one at a time.
 
-use ottla_connect_plan::names::WORKER_GROUP;
+use ottla_connect_plan::names::{Names, WORKER_GROUP};
 use ottla_connect_plan::references::{self, References};
 use ottla_connect_plan::trouble::{self, Trouble};
 use ottla_connect_plan::validate::WORKERS;
 use ottla_connect_plan::{WantedWorker, inspect, roll};
 use ottla_crds::{Kafka, ServerResource};
 use ottla_pki::CryptoError;
+use ottla_plan::console::{Publication, Publishing};
 use ottla_plan::finding::{Findings, Reason};
 use ottla_plan::question::Inquiry;
 use ottla_plan::roll::why_not_ready;
 use ottla_plan::status::with_failures;
-use ottla_plan::{Action, Object, ObjectKind, Plan, Progress, Settings, Wait, World, difference, names, world};
+use ottla_plan::{Action, Object, ObjectKind, Plan, Progress, Settings, Wait, World, difference, names, racks, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -94,6 +95,25 @@ impl ServersPlan {
     }
 }
 
+impl RegistryApi {
+    /// Returns the API of a registry as its status and its Secret have it. `world` must be complete.
+    pub fn within(world: &World, resource: &ServerResource) -> Option<RegistryApi> {
+        let names = Names { kind: resource.kind, resource: resource.name() };
+        let mut stored = references::stored(names.credentials(), &Inquiry::new(world));
+        let token = stored.remove(TOKEN_FILE).and_then(|bytes| String::from_utf8(bytes).ok());
+        let url = resource.status["url"].as_str()?.to_owned();
+        Some(RegistryApi { url, token, certificate: stored.remove(CERTIFICATE_FILE) })
+    }
+
+    /// Returns the facts with which the web console reaches the registry.
+    pub fn publication(&self, resource: &ServerResource) -> Publication {
+        let certificate = self.certificate.as_ref().map(|pem| String::from_utf8_lossy(pem).into_owned());
+        let all = [("url", Some(self.url.clone())), ("token", self.token.clone()), ("certificate", certificate)];
+        let properties = all.into_iter().filter_map(|(key, value)| Some((format!("registry.{key}"), value?))).collect();
+        Publication { uid: resource.metadata.uid.clone().unwrap_or_default(), properties, ..Publication::default() }
+    }
+}
+
 impl core::fmt::Debug for RegistryApi {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.debug_struct("RegistryApi").field("url", &self.url).finish_non_exhaustive()
@@ -102,9 +122,15 @@ impl core::fmt::Debug for RegistryApi {
 
 fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> ServersPlan {
     let Inputs { resource, world, now, .. } = *inputs;
+    let own = Names { kind: resource.kind, resource: resource.name() };
+    // Pods of a paused or refused resource can still be evicted, and their successors need a rack.
+    let (rack_labels, without_rack) = racks::decide_labels(|pod| own.has_labels(pod), inquiry);
     if resource.annotation(names::PAUSE) == Some("true") {
         let status = ottla_connect_plan::status::paused(resource, now);
-        return ServersPlan { plan: Plan { status, ..Plan::default() }, ..ServersPlan::default() };
+        return ServersPlan {
+            plan: Plan { status, actions: rack_labels, ..Plan::default() },
+            ..ServersPlan::default()
+        };
     }
     let (mut servers, mut findings) = validate::servers(resource, &world.platform, inputs.settings);
     if servers.is_some() {
@@ -114,7 +140,15 @@ fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> ServersPlan {
     // After a refusal, the running servers are left as they are.
     let (mut planned, obstacle) = decided.filter(|_| findings.refusals.is_empty()).unwrap_or_default();
     let servers = servers.as_ref().filter(|_| findings.refusals.is_empty());
+    for racks::Unknown { pod, key, why } in without_rack {
+        let message = format!("spec.rack.topologyKey is {key}, and {why}; the bridge of pod {pod} runs without a rack");
+        findings.warn(WORKERS, Reason::Rack, message);
+    }
     let plan = &mut planned.plan;
+    plan.actions.extend(rack_labels);
+    if let Some(api) = planned.api.as_ref().filter(|_| inputs.settings.console.is_some()) {
+        plan.console = Publishing::Set(Box::new(api.publication(resource)));
+    }
     plan.notes = findings.notes.iter().map(|note| note.message.clone()).collect();
     let is_unwatched = |reason| [Reason::MissingResource, Reason::ForeignObject].contains(&reason);
     let is_polled =

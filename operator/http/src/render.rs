@@ -195,9 +195,11 @@ fn peers_service(servers: &Servers) -> Object {
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
-/// Renders the NetworkPolicy. The API also admits the other servers and the operator; the management port admits everyone.
+/// Renders the NetworkPolicy. The API also admits the other servers, the operator and the console; the management
+/// port admits everyone.
 fn policy(servers: &Servers, mut callers: Vec<NetworkPolicyPeer>, settings: &Settings) -> Object {
     callers.extend([parts::peer(servers.names().selector(), None), parts::operator_peer(settings)]);
+    callers.extend(parts::console_peer(settings).filter(|_| !servers.is_bridge()));
     let [(_, api), (_, management)] = ports(servers);
     let spec = NetworkPolicySpec {
         pod_selector: Some(parts::selector(servers.names().selector())),

@@ -4,9 +4,9 @@
 mod bridge;
 mod registry;
 
-use ottla_connect_plan::client;
 use ottla_connect_plan::model::{Authentication, Connection, Properties};
 use ottla_connect_plan::validate::{WORKERS, check_name, connection, process, replicas, templates, unread};
+use ottla_connect_plan::{client, names};
 use ottla_crds::{Kind, ServerResource};
 use ottla_plan::Settings;
 use ottla_plan::document::{Document, Place};
@@ -14,7 +14,7 @@ use ottla_plan::finding::{Findings, Reason};
 use ottla_plan::model::Probes;
 use ottla_plan::platform::Platform;
 use ottla_plan::validate::unread::report_with;
-use ottla_plan::validate::{self as shared, template};
+use ottla_plan::validate::{self as shared, rack, template};
 
 pub(crate) use self::registry::storage;
 use crate::model::{Https, Servers, management_port};
@@ -22,14 +22,13 @@ use crate::model::{Https, Servers, management_port};
 const NO_PODS: &str = "the servers are processes of this machine, not pods";
 
 /// The SASL mechanisms of the servers' Kafka client.
-const MECHANISMS: [&str; 3] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
+const MECHANISMS: [&str; 4] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"];
 
 /// Parts of the names of images with Strimzi's bridge, including mirrored ones and Red Hat's.
 const JAVA_IMAGES: [&str; 4] = ["strimzi/", "/kafka-bridge", "amq-streams", "amq7/"];
 
 /// Why fields have no effect, in addition to the reasons for workers.
-const REASONS: [(&str, &str); 6] = [
-    ("spec.rack", "the consumers of the bridge read only from leaders, not from the nearest replica"),
+const REASONS: [(&str, &str); 5] = [
     ("spec.enableMetrics", "spec.metricsConfig takes precedence"),
     ("spec.listener", "spec.bootstrapServers takes precedence"),
     ("spec.tls", "the listener's own certificates are trusted; set spec.bootstrapServers to choose others"),
@@ -38,10 +37,9 @@ const REASONS: [(&str, &str); 6] = [
 ];
 
 /// Why fields are unnecessary. They get a note rather than a warning.
-const INAPPLICABLE: [(&str, &str); 4] = [
-    ("spec.template.initContainer", "the pods have no init container"),
+const INAPPLICABLE: [(&str, &str); 3] = [
     ("spec.jvmOptions", "the bridge has no Java virtual machine"),
-    ("spec.clientRackInitImage", "the pods have no init container"),
+    ("spec.clientRackInitImage", "the operator tells the servers their racks"),
     ("spec.template.clusterRoleBinding", "the servers need no rights in Kubernetes"),
 ];
 
@@ -60,11 +58,16 @@ pub(crate) fn servers(
     }
     let document = Document::new("spec", &resource.spec);
     let (spec, has_pods) = (document.place(), platform.machine().is_none());
-    let role = match kind {
+    let mut role = match kind {
         Kind::KafkaBridge => bridge::read(resource.name(), &spec, findings),
         _ => registry::read(resource, &spec, platform, settings, findings),
     };
     check_mechanism(&role.connection, findings);
+    let rack =
+        (has_pods && kind == Kind::KafkaBridge).then(|| rack::read(&spec.field("rack"), WORKERS, findings)).flatten();
+    if rack.is_some() {
+        role.properties.entry("kafka.consumer.client.rack".to_owned()).or_insert_with(|| names::RACK.to_owned());
+    }
     let servers = Servers {
         kind,
         name: resource.name().to_owned(),
@@ -74,6 +77,7 @@ pub(crate) fn servers(
         replicas: replicas(&spec.field("replicas"), 1, findings),
         image: has_pods.then(|| image(&spec.field("image"), findings)).flatten(),
         role,
+        rack,
         resources: has_pods.then(|| template::resources(&spec.field("resources").enter(), WORKERS, findings)).flatten(),
         probes: if has_pods { template::probes(&spec, WORKERS, findings) } else { Probes::default() },
         logging: process::logging(&spec.field("logging"), findings),
@@ -102,18 +106,10 @@ fn check_mechanism(connection: &Connection, findings: &mut Findings) {
     let is_unknown = |name: &&String| {
         !name.contains("${") && !MECHANISMS.iter().any(|known| known.eq_ignore_ascii_case(name.trim()))
     };
-    let message = match &connection.authentication {
-        Some(Authentication::OAuth(_)) => {
-            "spec.authentication.type: the servers cannot get tokens from an OAuth provider \
-                                           yet (got oauth); use tls, scram-sha-512, scram-sha-256 or plain"
-                .to_owned()
-        }
-        Some(Authentication::Custom { uses_sasl: true, config }) => {
-            let Some(name) = config.get("sasl.mechanism").filter(is_unknown) else { return };
-            format!("spec.authentication.config: sasl.mechanism must be one of {} (got {name})", MECHANISMS.join(", "))
-        }
-        _ => return,
-    };
+    let Some(Authentication::Custom { uses_sasl: true, config }) = &connection.authentication else { return };
+    let Some(name) = config.get("sasl.mechanism").filter(is_unknown) else { return };
+    let known = MECHANISMS.join(", ");
+    let message = format!("spec.authentication.config: sasl.mechanism must be one of {known} (got {name})");
     findings.refuse_as(WORKERS, Reason::NotSupported, message);
 }
 

@@ -5,11 +5,11 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use ottla_crds::Kafka;
-use ottla_plan::Access;
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};
+use ottla_plan::{Access, World};
 use rustix::fs::{FlockOperation, flock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -188,12 +188,25 @@ pub fn objects(path: &Path) -> Result<Vec<Value>, FolderError> {
 /// # Errors
 /// When the state cannot be read.
 pub fn access(path: &Path, kafka: &Kafka) -> Result<Access, FolderError> {
+    Ok(Access::within(&world(path, kafka.namespace())?, kafka.name(), kafka.namespace()))
+}
+
+/// Returns the objects of a namespace in a folder, including its Secrets.
+///
+/// # Errors
+/// When the state cannot be read.
+pub fn world(path: &Path, namespace: &str) -> Result<World, FolderError> {
     let mut state: State = read(&path.join(STATE))?.unwrap_or_default();
-    let namespace = state.namespaces.remove(kafka.namespace()).unwrap_or_default();
+    let namespace = state.namespaces.remove(namespace).unwrap_or_default();
     let mut world = namespace.world();
     let machine = Machine { host: LOOPBACK, folder: String::new(), ports: namespace.ports() };
     world.platform = Platform::Machine(machine);
-    Ok(Access::within(&world, kafka.name(), kafka.namespace()))
+    Ok(world)
+}
+
+/// Returns when the state and the view in a folder last changed.
+pub fn changed(path: &Path) -> [Option<SystemTime>; 2] {
+    [STATE, VIEW].map(|file| path.join(file).metadata().and_then(|file| file.modified()).ok())
 }
 
 /// Deletes everything except volumes without `deleteClaim`, and returns their names. A later cluster of the same name

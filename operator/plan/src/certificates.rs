@@ -110,6 +110,7 @@ pub(crate) fn decide(
         findings.warn(&Subject::Kafka, Reason::CertificateAuthority, complaint);
     }
     read_named_secrets(cluster, inquiry, now, findings, &mut certificates);
+    crate::console::find_token_key(cluster, inquiry);
     issue::to_all(cluster, &cluster_ca, &clients_ca, inquiry, now, findings, &mut certificates);
     algorithm::check_cipher_suites(cluster, findings);
     cert_manager::hold_new_nodes(cluster, &certificates.waits, inquiry.world);

@@ -11,6 +11,7 @@ use serde_json::Value;
 use crate::access;
 use crate::addresses;
 use crate::certificates::{self, Certificates};
+use crate::console;
 use crate::cruise_control;
 use crate::difference;
 use crate::finding::{Findings, Reason, Subject};
@@ -157,8 +158,12 @@ fn decide(
     cluster.trusted.clone_from(&certificates.authorities);
     let log_levels = logging::decide(cluster, inquiry, findings);
     metrics::decide(cluster, inquiry, findings);
+    let console = console::decide(cluster, settings, inquiry, now, findings);
+    cluster.may_have_console_user = console.may_exist;
     let cluster = &*cluster;
-    let objects = render::objects(cluster, &certificates, world, settings, now);
+    let mut objects = render::objects(cluster, &certificates, world, settings, now);
+    objects.extend(console.secret);
+    let unguarding = console.after_restarts.filter(|_| console::have_restarted(cluster, &objects, world));
     check(kafka, cluster, &objects, inquiry, findings);
     let changes = difference::changes(&objects, world);
     let (mut actions, mut waits) = (removal.actions, removal.waits);
@@ -186,15 +191,15 @@ fn decide(
     actions.extend(roll::propagate_requests(cluster, world));
     let services_at = services::inspect(cluster, inquiry, now, findings);
     let times = [certificates.due_at, services_at, removal.again_at, volume_removal.again_at, exposure.again_at];
-    let times = times.into_iter().chain([offsets.again_at, transactions.again_at, quotas.again_at]);
+    let times = times.into_iter().chain([offsets.again_at, transactions.again_at, quotas.again_at, console.again_at]);
     let nodes = cluster.platform.machine().map(|_| render::nodes(cluster, &objects, world));
     let mut plan = Plan { objects, nodes, actions, waits, again_at: times.flatten().min(), ..Plan::default() };
     let of_volumes = (volume_removal.moves, volume_removal.occupied);
     decide_for_pods(&mut plan, cluster, &certificates, of_volumes, inquiry, now, findings);
     replacement.add_to(&mut plan);
     // Last, because after a refusal no further action on the same pod is tried.
-    plan.actions.extend(quotas.action);
-    Plan { issued: certificates.issued, log_levels, ..plan }
+    plan.actions.extend(quotas.action.into_iter().chain(console.actions).chain(unguarding));
+    Plan { issued: certificates.issued, log_levels, console: console.publishing, ..plan }
 }
 
 /// Adds the steps for running pods to a plan that has the steps for all other objects: in-place changes and the next

@@ -12,6 +12,7 @@
 //! - `founding`, `removal`, `add_volume` and `remove_volume` handle the changes whose order matters most.
 //! - [`lost_disks`] replaces volumes that are gone, and [`upkeep`] lists the facts for healing and automatic rebalances.
 //! - [`cruise_control`] holds the settings for rebalances.
+//! - [`console`] prepares a cluster for the web console.
 //! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
 //! - `addresses` finds the addresses for clients, and `hosts` those of machines for node ports.
 //! - `certificates` issues certificates, and [`window`] decides when they may be renewed.
@@ -37,6 +38,7 @@ mod add_volume;
 mod addresses;
 pub mod binding;
 mod certificates;
+pub mod console;
 pub mod cruise_control;
 pub mod difference;
 pub mod document;

@@ -71,6 +71,10 @@ pub struct Cluster {
     pub default_quotas: crate::quotas::Quotas,
     /// Whether brokers may have default quotas that the operator has set.
     pub may_have_default_quotas: bool,
+    /// The web console's part, if it is enabled.
+    pub console: Option<crate::console::Console>,
+    /// True if brokers may have the console's user.
+    pub may_have_console_user: bool,
     /// The image of every pod.
     pub image: String,
     /// The user's templates for cluster-wide objects.

@@ -65,6 +65,10 @@ pub const MANAGED: &str = "strimzi.io/managed";
 pub const ALLOW_ACCESS_FROM: &str = "ottla.io/allow-access-from";
 /// Annotation of a user's Secret whose password was copied from another Secret: the [`ALLOW_ACCESS_FROM`] of that Secret, or empty.
 pub const PASSWORD_CONSENT: &str = "ottla.io/password-consent";
+/// Annotation that users set on a cluster: `false` leaves it out of the web console.
+pub const CONSOLE: &str = "ottla.io/console";
+/// Annotation of a pool's ConfigMap: brokers may have the console's user.
+pub const CONSOLE_USER: &str = "ottla.io/console-user";
 /// Label of a cluster's topic record: the cluster. [`CLUSTER`] is not used, because it marks the objects of the Kafka
 /// resource.
 pub const TOPICS_OF: &str = "ottla.io/topics-of";
@@ -155,6 +159,8 @@ pub const REQUESTED_CERTIFICATES: &str = "ottla.io/requested-certificates";
 /// Annotation of all applied objects: fingerprint of the applied document, which reveals removed fields.
 pub const APPLIED: &str = "ottla.io/applied";
 
+/// The port of the web console's listener. The user's listeners start at 9092.
+pub const CONSOLE_PORT: u16 = 9089;
 /// The port of the controller listener.
 pub const CONTROL_PLANE_PORT: u16 = 9090;
 /// The port of the inter-broker listener, which the operator also uses.
@@ -339,6 +345,11 @@ pub fn authority(cluster: &str, role: Role) -> [String; 2] {
 /// Returns the name of the Secret with the operator's client certificate.
 pub fn operator_certificates(cluster: &str) -> String {
     format!("{cluster}-{OPERATOR_IDENTITY}-certs")
+}
+
+/// Returns the name of the Secret with the password of the console's user.
+pub fn console_secret(cluster: &str) -> String {
+    format!("{cluster}-ottla-console")
 }
 
 /// Returns the name of the Secret with a pool's node certificates. No Strimzi Secret has this suffix, whatever the

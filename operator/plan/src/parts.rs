@@ -185,3 +185,9 @@ pub fn operator_peer(settings: &Settings) -> NetworkPolicyPeer {
     let namespace = names::keys([("kubernetes.io/metadata.name", &settings.operator_namespace)]);
     peer(settings.operator_labels.clone(), Some(namespace))
 }
+
+/// Returns the pods of the web console as a peer, if it is enabled.
+pub fn console_peer(settings: &Settings) -> Option<NetworkPolicyPeer> {
+    let pods = selector(names::keys([("app.kubernetes.io/name", "ottla-console")]));
+    settings.console.as_ref().map(|_| NetworkPolicyPeer { pod_selector: Some(pods), ..operator_peer(settings) })
+}

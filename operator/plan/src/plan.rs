@@ -58,6 +58,8 @@ pub struct Plan {
     pub upkeep: Option<crate::upkeep::Upkeep>,
     /// The settings for rebalances.
     pub balancing: crate::cruise_control::Balancing,
+    /// The step for the resource's entry in the Secret of the web console.
+    pub console: crate::console::Publishing,
 }
 
 /// One change to Kubernetes or to the brokers.
@@ -118,6 +120,17 @@ pub enum Action {
         access: Access,
         /// The changes.
         quotas: crate::quotas::QuotaChanges,
+    },
+    /// Change the ACLs and the password of a user that no KafkaUser describes.
+    ChangeUser {
+        /// The pod of a broker.
+        pod: String,
+        /// Where the brokers are reached.
+        access: Access,
+        /// The user.
+        name: &'static str,
+        /// The changes.
+        change: crate::users::UserChange,
     },
     /// Create an internal topic, unless a broker has done so in the meantime.
     CreateTopic {
@@ -286,6 +299,7 @@ impl Action {
             Action::RestartPod { pod, .. }
             | Action::Configure { pod, .. }
             | Action::SetDefaultQuotas { pod, .. }
+            | Action::ChangeUser { pod, .. }
             | Action::Relabel { pod, .. }
             | Action::CreateTopic { pod, .. }
             | Action::Replicate { pod, .. }
@@ -379,6 +393,7 @@ impl fmt::Display for Action {
             Action::SetDefaultQuotas { quotas, .. } => {
                 write!(f, "limit    users by default: {}", listed(quotas.iter()))
             }
+            Action::ChangeUser { name, .. } => write!(f, "change   user {name}"),
             Action::CreateTopic { name, replicas, .. } => {
                 write!(f, "create   topic {name} with replication factor {replicas}")
             }

@@ -11,8 +11,9 @@ use core::fmt;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_authorization::Rule;
 use ottla_pki::{KeySize, PrivateKey};
-use ottla_vocabulary::{NodeId, Uuid};
+use ottla_vocabulary::{NodeId, Secret, Uuid};
 use serde_json::Value;
 
 use crate::access::Access;
@@ -41,6 +42,15 @@ pub enum Question {
     Directories(Access),
     /// The default quotas of users.
     DefaultQuotas(Access),
+    /// The state of one user.
+    Login {
+        /// Where the brokers are reached.
+        access: Access,
+        /// The user.
+        name: &'static str,
+        /// False if its ACLs are not needed.
+        with_rules: bool,
+    },
     /// The current values of some settings of a broker.
     Settings {
         /// The broker.
@@ -63,6 +73,8 @@ pub enum Question {
     MissingMachine(String),
     /// The local ports that the machine assigns to these sockets.
     Ports(BTreeSet<Socket>),
+    /// A new random password for this purpose.
+    Password(String),
     /// A new private key. It is requested only when it is about to be written.
     PrivateKey {
         /// The holder: a pod, or the Secret of a CA.
@@ -89,6 +101,10 @@ pub enum Answer {
     Directories(Result<Vec<ObservedDirectory>, String>),
     /// To [`Question::DefaultQuotas`]: the quotas, or why the brokers gave no answer.
     DefaultQuotas(Result<Quotas, String>),
+    /// To [`Question::Login`]: the user, or why the brokers gave no answer.
+    Login(Result<ObservedLogin, String>),
+    /// To [`Question::Password`]: a newly generated password.
+    Password(Secret),
     /// To [`Question::Settings`]: the settings that the broker knows, by key, or why it gave no answer.
     Settings(Result<BTreeMap<String, Setting>, String>),
     /// To [`Question::MachineLabel`]: its value, if there is such a label, or why the machine cannot be read.
@@ -181,6 +197,15 @@ pub struct ObservedDirectory {
     pub replicas: BTreeMap<String, u64>,
     /// The replicas that are moving here, with the bytes copied so far.
     pub arriving: BTreeMap<String, u64>,
+}
+
+/// A user as the brokers see it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ObservedLogin {
+    /// Its ACLs; `None` if they were not asked for, or the brokers keep none.
+    pub rules: Option<BTreeSet<Rule>>,
+    /// True if it has a password for SCRAM-SHA-512.
+    pub has_password: bool,
 }
 
 /// A setting as a broker has it.
@@ -281,6 +306,31 @@ impl<'a> Inquiry<'a> {
         Some(answer.as_ref().map_err(String::as_str))
     }
 
+    /// Returns the state of a user, or the error. Returns `None` while the question is open.
+    pub(crate) fn login(
+        &self,
+        access: Access,
+        name: &'static str,
+        with_rules: bool,
+    ) -> Option<Result<&'a ObservedLogin, &'a str>> {
+        let question = Question::Login { access, name, with_rules };
+        let Some(Answer::Login(answer)) = self.world.answer(&question) else {
+            self.ask(question);
+            return None;
+        };
+        Some(answer.as_ref().map_err(String::as_str))
+    }
+
+    /// Returns a new password, or `None` while the question is open.
+    pub(crate) fn password(&self, purpose: &str) -> Option<Secret> {
+        let question = Question::Password(purpose.to_owned());
+        let Some(Answer::Password(password)) = self.world.answer(&question) else {
+            self.ask(question);
+            return None;
+        };
+        Some(password.clone())
+    }
+
     /// Returns settings of a broker, or the error. Returns `None` while the question is open.
     pub(crate) fn settings(
         &self,
@@ -378,12 +428,13 @@ impl Question {
                 | Question::Members(_)
                 | Question::Directories(_)
                 | Question::DefaultQuotas(_)
+                | Question::Login { .. }
                 | Question::Settings { .. }
         )
     }
 
-    /// Returns the answer to use offline: objects do not exist, and brokers do not answer. Returns `None` for ports and
-    /// private keys, which must be allocated or generated.
+    /// Returns the answer to use offline: objects do not exist, and brokers do not answer. Returns `None` for ports,
+    /// passwords and private keys, which must be allocated or generated.
     pub fn unanswered(&self) -> Option<Answer> {
         match self {
             Question::Object(_) => Some(Answer::Object(None)),
@@ -392,11 +443,12 @@ impl Question {
             Question::Members(_) => Some(Answer::Members(Err(SILENCE.to_owned()))),
             Question::Directories(_) => Some(Answer::Directories(Err(SILENCE.to_owned()))),
             Question::DefaultQuotas(_) => Some(Answer::DefaultQuotas(Err(SILENCE.to_owned()))),
+            Question::Login { .. } => Some(Answer::Login(Err(SILENCE.to_owned()))),
             Question::Settings { .. } => Some(Answer::Settings(Err(SILENCE.to_owned()))),
             Question::MachineLabel { .. } => Some(Answer::MachineLabel(Err(ABSENCE.to_owned()))),
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
             Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
-            Question::Ports(_) | Question::PrivateKey { .. } => None,
+            Question::Ports(_) | Question::Password(_) | Question::PrivateKey { .. } => None,
         }
     }
 }
@@ -416,6 +468,8 @@ impl fmt::Display for Question {
             Question::Members(access) => write!(f, "which brokers and voters exist, as {access} sees it?"),
             Question::Directories(access) => write!(f, "which replicas are in the log directories of {access}?"),
             Question::DefaultQuotas(access) => write!(f, "which default quotas do the brokers at {access} have?"),
+            Question::Login { access, name, .. } => write!(f, "which rights does {name} have, as {access} sees it?"),
+            Question::Password(purpose) => write!(f, "which new password is there for {purpose}?"),
             Question::MachineLabel { machine, key } => write!(f, "what is the label {key} of node {machine}?"),
             Question::MachineAddresses(machine) => write!(f, "what are the addresses of node {machine}?"),
             Question::MissingMachine(volume) => write!(f, "is volume {volume} tied to a node that is gone?"),

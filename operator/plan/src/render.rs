@@ -30,7 +30,7 @@ pub use node::{Liveness, NodeState, WantedNode, WantedVolume};
 pub(crate) use pod::{has_certificates, volumes_of};
 pub(crate) use properties::{advertised_by, of_node as properties_of_node};
 pub(crate) use rack::awaited as awaited_rack;
-pub(crate) use secret::{authority, operator_certificates, pool_certificates};
+pub(crate) use secret::{authority, console_secret, operator_certificates, pool_certificates};
 
 use crate::certificates::Certificates;
 use crate::model::{Cluster, Metadata};

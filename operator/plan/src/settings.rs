@@ -86,6 +86,8 @@ pub struct Settings {
     pub labels_exclusion: Option<KeyPattern>,
     /// The users that are left alone on the brokers although they have no KafkaUser.
     pub ignored_users: Option<KeyPattern>,
+    /// The settings for the web console, if it is enabled.
+    pub console: Option<crate::console::ConsoleSettings>,
 }
 
 impl Settings {
@@ -116,6 +118,7 @@ impl Default for Settings {
             namespaces: None,
             labels_exclusion: None,
             ignored_users: None,
+            console: None,
         }
     }
 }

@@ -141,7 +141,7 @@ impl UserController {
     /// Returns whether the ACLs, quotas and password of this user are removed if it has no KafkaUser.
     pub fn forgets(&self, name: &str) -> bool {
         let is_ignored = self.ignored.as_ref().is_some_and(|pattern| pattern.matches(name));
-        !is_ignored && !self.super_users.contains(name) && name != "ANONYMOUS"
+        !is_ignored && !self.super_users.contains(name) && name != "ANONYMOUS" && name != crate::console::USER
     }
 }
 

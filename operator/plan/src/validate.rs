@@ -78,9 +78,10 @@ pub(crate) fn validate(
         return (None, findings);
     }
     let document = Document::new("spec", &kafka.spec);
-    let cluster = read(kafka, pools, &document.place(), world, settings, &mut findings);
+    let mut cluster = read(kafka, pools, &document.place(), world, settings, &mut findings);
     // If reading ended early, unread fields mean nothing.
-    if let Some(cluster) = &cluster {
+    if let Some(cluster) = &mut cluster {
+        cluster.console = crate::console::read(kafka, cluster, settings, &mut findings);
         unread::report(&document, &Subject::Kafka, &mut findings);
         if !settings.network_policies {
             listeners::warn_of_ignored_peers(&cluster.listeners, &mut findings);
@@ -160,9 +161,7 @@ fn read(
         findings.refuse(&Subject::Kafka, part.path(), "is missing");
         return None;
     }
-    if !nodes::check(kafka, pools, &part, findings) {
-        return None;
-    }
+    nodes::check(kafka, pools, &part, findings).then_some(())?;
     let broker_count = nodes::broker_count(&part, pools);
     let (asked_for, record) = (fingerprint_of_specs(kafka, pools), accepted::record(kafka, pools));
     let mut pools = nodes::read(kafka, pools, &part, world, settings, findings);
@@ -192,6 +191,8 @@ fn read(
         transactions_copies: 0,
         default_quotas: crate::quotas::read_defaults(&part.field("quotas"), findings),
         may_have_default_quotas: false,
+        console: None,
+        may_have_console_user: false,
         image: image(&part, settings, findings),
         templates: template::of_cluster(&template, &listeners::types(&part), findings),
         rack: rack::read(&part.field("rack"), &Subject::Kafka, findings),

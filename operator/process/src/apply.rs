@@ -98,6 +98,7 @@ async fn execute(
         }
         Action::Configure { .. }
         | Action::SetDefaultQuotas { .. }
+        | Action::ChangeUser { .. }
         | Action::CreateTopic { .. }
         | Action::Replicate { .. }
         | Action::Relocate { .. }
@@ -131,6 +132,7 @@ async fn execute_on_brokers(context: &Context, owner: Owner<'_>, action: &Action
             done.attempt(|| "set the default quotas of users".to_owned())?;
             ("QuotasChanged", "Configure", "the default quotas of users were changed".to_owned())
         }
+        Action::ChangeUser { name, .. } => return done.attempt(|| format!("change the user {name}")),
         Action::CreateTopic { name, .. } => return done.attempt(|| format!("create the topic {name}")),
         Action::Replicate { partitions, .. } => {
             done.attempt(|| "change the replicas of an internal topic".to_owned())?;

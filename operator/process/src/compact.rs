@@ -6,8 +6,6 @@
 //! it, and with it the watch of all others. So values beyond a depth limit are dropped, which [`CompactResource::is_within_depth_limit`]
 //! reports. Managed fields are skipped for the same reason.
 
-use core::cell::Cell;
-use core::fmt;
 use core::marker::PhantomData;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -19,17 +17,13 @@ use kube::core::DynamicResourceScope;
 use ottla_crds::resource::{
     Marker, OfKafka, OfKafkaAccess, OfKafkaConnector, OfKafkaNodePool, OfKafkaTopic, OfKafkaUser,
 };
+use ottla_crds::shallow::Content;
 use ottla_crds::{CustomResource, Kind, WorkerResource};
 use ottla_plan::names;
-use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::owner::{self, Reference};
-
-/// Values nested more deeply than this within a spec or a status are dropped. No real field is half as deep, and the
-/// JSON parser gives up at 128.
-const DEPTH_MAX: usize = 64;
 
 /// A cached Kafka.
 pub(crate) type CompactKafka = CompactResource<OfKafka>;
@@ -81,13 +75,6 @@ struct Delivered {
     spec: Content,
     #[serde(default)]
     status: Content,
-}
-
-/// A value truncated at [`DEPTH_MAX`].
-#[derive(Default)]
-struct Content {
-    value: Value,
-    is_cut: bool,
 }
 
 impl<K: Marker> From<Delivered> for CompactResource<K> {
@@ -215,87 +202,6 @@ impl CompactAny {
     /// Returns a label.
     pub(crate) fn label(&self, key: &str) -> Option<&str> {
         self.0.metadata.labels.as_ref()?.get(key).map(String::as_str)
-    }
-}
-
-impl<'de> Deserialize<'de> for Content {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Content, D::Error> {
-        let is_cut = Cell::new(false);
-        let value = Shallow { depth: DEPTH_MAX, is_cut: &is_cut }.deserialize(deserializer)?;
-        Ok(Content { value, is_cut: is_cut.get() })
-    }
-}
-
-/// Deserializes a value down to `depth`, and replaces anything deeper with null.
-#[derive(Clone, Copy)]
-struct Shallow<'a> {
-    depth: usize,
-    is_cut: &'a Cell<bool>,
-}
-
-impl Shallow<'_> {
-    fn below(self) -> Self {
-        Shallow { depth: self.depth - 1, ..self }
-    }
-}
-
-impl<'de> DeserializeSeed<'de> for Shallow<'_> {
-    type Value = Value;
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
-        if self.depth == 0 {
-            self.is_cut.set(true);
-            return IgnoredAny::deserialize(deserializer).map(|_| Value::Null);
-        }
-        deserializer.deserialize_any(self)
-    }
-}
-
-impl<'de> Visitor<'de> for Shallow<'_> {
-    type Value = Value;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a JSON value")
-    }
-
-    fn visit_bool<E>(self, value: bool) -> Result<Value, E> {
-        Ok(value.into())
-    }
-
-    fn visit_i64<E>(self, value: i64) -> Result<Value, E> {
-        Ok(value.into())
-    }
-
-    fn visit_u64<E>(self, value: u64) -> Result<Value, E> {
-        Ok(value.into())
-    }
-
-    fn visit_f64<E>(self, value: f64) -> Result<Value, E> {
-        Ok(value.into())
-    }
-
-    fn visit_str<E>(self, value: &str) -> Result<Value, E> {
-        Ok(value.into())
-    }
-
-    fn visit_unit<E>(self) -> Result<Value, E> {
-        Ok(Value::Null)
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<Value, A::Error> {
-        let mut values = Vec::new();
-        while let Some(value) = elements.next_element_seed(self.below())? {
-            values.push(value);
-        }
-        Ok(values.into())
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Value, A::Error> {
-        let mut values = Map::new();
-        while let Some(name) = fields.next_key::<String>()? {
-            values.insert(name, fields.next_value_seed(self.below())?);
-        }
-        Ok(values.into())
     }
 }
 

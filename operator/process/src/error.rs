@@ -49,6 +49,9 @@ pub(crate) enum Error {
         /// The first field that differs from what was written.
         field: String,
     },
+    /// The system has no random numbers.
+    #[error(transparent)]
+    Random(#[from] ottla_pki::CryptoError),
     /// A plan kept asking questions.
     #[error("the plan still had questions after {0} rounds of answers: this is a bug in the operator")]
     Questions(usize),
@@ -86,7 +89,7 @@ impl Error {
             Error::Kubernetes { error, .. } => matches!(&**error, kube::Error::Api(_)),
             // An error of a broker or a worker says nothing about the API server.
             Error::Kafka { .. } | Error::Connect { .. } => true,
-            Error::Questions(_) | Error::TimedOut(_) => false,
+            Error::Random(_) | Error::Questions(_) | Error::TimedOut(_) => false,
         }
     }
 
@@ -111,7 +114,7 @@ impl Error {
                 _ => None,
             },
             Error::Kafka { error, .. } => (!error.is_retriable()).then(|| error.to_string()),
-            Error::Connect { .. } | Error::Questions(_) | Error::TimedOut(_) => None,
+            Error::Connect { .. } | Error::Random(_) | Error::Questions(_) | Error::TimedOut(_) => None,
         }
     }
 }

@@ -12,6 +12,7 @@ use kube::runtime::controller::{Action, Config, Controller};
 use kube::runtime::reflector::{self, ObjectRef, Store};
 use ottla_balancing::Cluster;
 use ottla_crds::Kind;
+use ottla_plan::console::Publishing;
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::{Plan, Question, plan_kafka};
 
@@ -24,7 +25,7 @@ use crate::metrics::Present;
 use crate::observe::Observed;
 use crate::owner::{self, Owner, Reference};
 use crate::watched::Watched;
-use crate::{observe, report, wake};
+use crate::{console, observe, report, wake};
 
 /// The number of clusters that are reconciled at the same time. More of them would only wait for the API server.
 pub(crate) const CONCURRENT_MAX: u16 = 8;
@@ -75,6 +76,7 @@ pub(crate) async fn run(
         kafkas.context.balancers.forget(namespace, name);
         kafkas.context.keys.written(namespace, name);
         kafkas.context.metrics.set_expiries(namespace, name, Vec::new());
+        tokio::spawn(console::publish(&kafkas.context, Kind::Kafka, namespace, name, &Publishing::Remove));
         kafkas.context.gone(Kind::Kafka, namespace, name);
     })
     .await;
@@ -126,7 +128,9 @@ impl Kafkas {
         if let Some(error) = applied.error {
             return Err(error);
         }
-        if !plan.questions.is_empty() {
+        if plan.questions.is_empty() {
+            console::publish(context, Kind::Kafka, namespace, name, &plan.console).await;
+        } else {
             // The status is written and topics are served. Everything else has to wait for keys.
             return Ok(Action::requeue(self.next_key_turn()));
         }

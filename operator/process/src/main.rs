@@ -17,6 +17,7 @@ mod clusters;
 mod compact;
 mod connect;
 mod connection;
+mod console;
 mod context;
 mod dependents;
 mod discovery;

@@ -107,6 +107,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
         | Question::Members(_)
         | Question::Directories(_)
         | Question::DefaultQuotas(_)
+        | Question::Login { .. }
         | Question::Settings { .. } => ottla_administration::answer(question).await.expect("it is for brokers"),
         Question::MachineLabel { machine, key } => {
             let found = Api::<Node>::all(client.clone()).get_metadata(machine).await;
@@ -127,6 +128,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             Err(error) if !error.is_answer() => return Err(error),
             machine => Answer::MissingMachine(machine.map_err(|error| error.to_string())),
         },
+        Question::Password(_) => Answer::Password(ottla_vocabulary::Secret::new(ottla_pki::random_password()?)),
         Question::Ports(_) => unreachable!("pods have ports of their own"),
         Question::PrivateKey { holder, size } => {
             Answer::PrivateKey(keys.give(namespace, owner.name(), holder, *size).await)

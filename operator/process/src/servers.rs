@@ -16,6 +16,7 @@ use kube::api::Api;
 use ottla_crds::{Kafka, Kind, ServerResource};
 use ottla_http_plan::{Inputs, RegistryApi, ServersPlan, kafka_of, plan_servers};
 use ottla_plan::World;
+use ottla_plan::console::Publishing;
 use ottla_plan::question::ROUNDS_MAX;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -27,7 +28,7 @@ use crate::owner::{Owner, Reference};
 use crate::queue::{Item, Part, Queue, STOP_MAX};
 use crate::resources::{self, Change, Resources};
 use crate::watched::{self, Caches};
-use crate::{kafka, observe, report};
+use crate::{console, kafka, observe, report};
 
 /// The kinds of this controller.
 const KINDS: [Kind; 3] = [Kind::KafkaBridge, Kind::SchemaRegistry, Kind::Schema];
@@ -115,6 +116,7 @@ impl Servers<'_> {
             watched.forget(id);
             if self.apis.borrow_mut().remove(id).is_some() {
                 self.wake(id, Part::Api);
+                console::publish(self.context, id.kind, &id.namespace, &id.name, &Publishing::Remove).await;
             }
             return Ok(None);
         };
@@ -126,6 +128,7 @@ impl Servers<'_> {
         let applied = apply(self.context, Owner::from(&resource), &plan.plan, &world).await;
         plan.conclude(&resource, &applied.progress, now());
         report::status(&self.context.client, Owner::from(&resource), &plan.plan.status).await?;
+        console::publish(self.context, id.kind, &id.namespace, &id.name, &plan.plan.console).await;
         if let Some(error) = applied.error {
             return Err(error);
         }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use ottla_config::ottla::LogFormat;
+use ottla_plan::console::ConsoleSettings;
 use ottla_plan::settings::{IGNORED_USERS, KeyPattern, WATCHED_NAMESPACES};
 
 use crate::logging::LogSettings;
@@ -127,6 +128,12 @@ impl Variables<'_> {
             },
             labels_exclusion: self.pattern("STRIMZI_LABELS_EXCLUSION_PATTERN")?,
             ignored_users: self.pattern(IGNORED_USERS)?,
+            console: match self.text("OTTLA_CONSOLE_SECRET") {
+                Some(secret) => {
+                    Some(ConsoleSettings { secret, impersonates: self.flag("OTTLA_CONSOLE_IMPERSONATES", false)? })
+                }
+                None => None,
+            },
             operator_labels: defaults.operator_labels,
             operator_version: defaults.operator_version,
         })

@@ -2,24 +2,17 @@
 //! the native one serve the same API.
 
 use std::collections::BTreeSet;
-use std::error::Error;
-use std::fmt::Write;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::StreamExt;
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::header::{ACCEPT, CONTENT_TYPE};
-use hyper::{Method, Request, StatusCode};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::{TokioExecutor, TokioTimer};
+use hyper::Method;
 use ottla_connect_plan::connector::{Call, RestError};
+use ottla_http::Peers;
 use serde_json::{Map, Value};
 use tokio::time::{sleep, timeout};
 
-/// The deadline for connecting. A Service without ready pods may drop packets rather than refuse them.
-const CONNECT_MAX: Duration = Duration::from_secs(5);
+use crate::rest::{RestClient, escaped};
+
 /// The deadline of a call that only reads.
 const READ_MAX: Duration = Duration::from_secs(20);
 /// The deadline of any other call. Validating a configuration may contact a database. A worker gives up after 90
@@ -29,28 +22,30 @@ const WRITE_MAX: Duration = Duration::from_secs(100);
 /// the next pass tries again.
 const RETRY_DELAY_MIN: Duration = Duration::from_millis(200);
 const RETRIES_MAX: u32 = 5;
-/// The largest response. The statuses of 500 failed connectors with their traces fit.
-pub(crate) const RESPONSE_BYTES_MAX: usize = 16 << 20;
 /// The most connectors that are deleted at the same time.
 const DELETIONS_MAX: usize = 16;
 
 /// The REST API of one group of workers. Clones share their idle connections.
 #[derive(Clone, Debug)]
 pub struct RestApi {
-    url: String,
-    client: Client<HttpConnector, Full<Bytes>>,
+    client: RestClient,
+}
+
+impl From<RestClient> for RestApi {
+    fn from(client: RestClient) -> RestApi {
+        RestApi { client }
+    }
 }
 
 impl RestApi {
     /// Creates a client for a URL such as `http://my-connect-connect-api.streams.svc:8083`. It connects on first use.
     pub fn new(url: &str) -> RestApi {
-        let mut tcp = HttpConnector::new();
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(CONNECT_MAX));
-        let mut builder = Client::builder(TokioExecutor::new());
-        // Jetty closes a connection after 30 idle seconds, and a request that races with that fails.
-        builder.pool_timer(TokioTimer::new()).pool_idle_timeout(Duration::from_secs(10)).pool_max_idle_per_host(8);
-        RestApi { url: url.trim_end_matches('/').to_owned(), client: builder.build(tcp) }
+        RestClient::new(url, Peers::default(), None).into()
+    }
+
+    /// Returns the URL.
+    pub fn url(&self) -> &str {
+        self.client.url()
     }
 
     /// Returns the installed connector plugins, each with `class`, `type` and `version`, in a stable order.
@@ -80,6 +75,25 @@ impl RestApi {
         Ok(all.into_iter().filter_map(|(name, mut one)| Some((name, one.get_mut("status")?.take()))).collect())
     }
 
+    /// Returns every connector by name, each with its `status` and, under `info`, its configuration.
+    ///
+    /// # Errors
+    /// See [`RestApi::plugins`].
+    pub async fn connectors(&self) -> Result<Map<String, Value>, RestError> {
+        self.parse(self.send(Method::GET, "/connectors?expand=status&expand=info", None).await?)
+    }
+
+    /// Returns the keys that a connector class declares as passwords.
+    ///
+    /// # Errors
+    /// See [`RestApi::plugins`].
+    pub async fn password_keys(&self, class: &str) -> Result<BTreeSet<String>, RestError> {
+        let path = format!("/connector-plugins/{}/config", escaped(class));
+        let keys: Vec<Value> = self.parse(self.send(Method::GET, &path, None).await?)?;
+        let passwords = keys.iter().filter(|key| key["type"] == "PASSWORD");
+        Ok(passwords.filter_map(|key| Some(key["name"].as_str()?.to_owned())).collect())
+    }
+
     /// Deletes a connector, and returns whether it existed. Its offsets stay.
     ///
     /// # Errors
@@ -105,7 +119,10 @@ impl RestApi {
     }
 
     /// Makes a call about a connector, and returns the body of the response.
-    pub(super) async fn call(&self, name: &str, call: &Call) -> Result<Value, RestError> {
+    ///
+    /// # Errors
+    /// See [`RestApi::plugins`].
+    pub async fn call(&self, name: &str, call: &Call) -> Result<Value, RestError> {
         let below = |rest: &str| format!("{}/{rest}", path_of(name));
         let (method, path, body) = match call {
             Call::Config => (Method::GET, below("config"), None),
@@ -131,66 +148,24 @@ impl RestApi {
     /// Sends a request, and repeats it while the workers rebalance. The deadline covers all attempts.
     async fn send(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, RestError> {
         let limit = if method == Method::GET { READ_MAX } else { WRITE_MAX };
-        let body = body.map(|body| Bytes::from(body.to_string())).unwrap_or_default();
         let attempts = async {
             for retry in 0..RETRIES_MAX {
-                match self.send_once(&method, path, &body).await {
+                match self.client.send(method.clone(), path, body, limit).await {
                     Err(error) if error.is_transient() => sleep(RETRY_DELAY_MIN * (1 << retry)).await,
                     result => return result,
                 }
             }
-            self.send_once(&method, path, &body).await
+            self.client.send(method.clone(), path, body, limit).await
         };
-        let late = || RestError::Unanswered(format!("{} did not respond within {} s", self.url, limit.as_secs()));
-        timeout(limit, attempts).await.unwrap_or_else(|_| Err(late()))
-    }
-
-    async fn send_once(&self, method: &Method, path: &str, body: &Bytes) -> Result<Value, RestError> {
-        let request = Request::builder().method(method).uri(format!("{}{path}", self.url));
-        let request = request.header(ACCEPT, "application/json").header(CONTENT_TYPE, "application/json");
-        let request = request.body(Full::new(body.clone())).map_err(|error| self.unusable(&error))?;
-        let (head, body) = self.client.request(request).await.map_err(|error| self.unusable(&error))?.into_parts();
-        let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
-        let body = body.map_err(|error| self.unusable(&*error))?.to_bytes();
-        read_response(&self.url, head.status, &body)
+        timeout(limit, attempts).await.unwrap_or_else(|_| Err(self.client.late(limit)))
     }
 
     fn parse<T: serde::de::DeserializeOwned>(&self, body: Value) -> Result<T, RestError> {
-        serde_json::from_value(body).map_err(|error| self.unusable(&error))
-    }
-
-    /// Describes an error by its root cause. The outer errors of hyper say only "client error".
-    fn unusable(&self, error: &(dyn Error + 'static)) -> RestError {
-        let root = std::iter::successors(Some(error), |error| (*error).source()).last().unwrap_or(error);
-        RestError::Unanswered(format!("no usable response from {}: {root}", self.url))
+        serde_json::from_value(body).map_err(|error| self.client.unusable(&error))
     }
 }
 
 /// Returns the path of a connector. A name may contain any character, such as the `>` in those of mirrors.
 fn path_of(name: &str) -> String {
     format!("/connectors/{}", escaped(name))
-}
-
-/// Escapes a segment of a path.
-pub(crate) fn escaped(segment: &str) -> String {
-    let mut text = String::new();
-    for byte in segment.bytes() {
-        match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            true => text.push(char::from(byte)),
-            false => write!(text, "%{byte:02X}").expect("a string accepts any text"),
-        }
-    }
-    text
-}
-
-/// Returns the JSON of a successful response, or the message of an error. A registry's errors have the same form.
-pub(crate) fn read_response(url: &str, status: StatusCode, body: &[u8]) -> Result<Value, RestError> {
-    let parsed = if body.is_empty() { Ok(Value::Null) } else { serde_json::from_slice(body) };
-    if status.is_success() {
-        return parsed.map_err(|error| RestError::Unanswered(format!("no usable response from {url}: {error}")));
-    }
-    // A proxy in between may respond with a page of HTML.
-    let parsed = parsed.unwrap_or_default();
-    let message = parsed["message"].as_str().or(status.canonical_reason()).unwrap_or_default().to_owned();
-    Err(RestError::Refused { status: status.as_u16(), message })
 }

@@ -236,7 +236,7 @@ async fn a_response_that_is_not_connects_is_an_error() {
         (502, "<html>".to_owned(), "Bad Gateway (HTTP status 502)"),
         (200, "<html>".to_owned(), "expected value"),
         (200, "{}".to_owned(), "expected a sequence"),
-        (200, " ".repeat(17 << 20), "length limit exceeded"),
+        (200, " ".repeat(17 << 20), "more than 16777216 bytes"),
     ] {
         let api = serve(move |_, _| Some((status, body.clone()))).await;
         let error = api.plugins().await.unwrap_err().to_string();

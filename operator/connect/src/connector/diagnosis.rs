@@ -160,7 +160,7 @@ pub(super) const fn state_name(state: State) -> &'static str {
 
 /// Returns the first line of a stack trace, and its root cause. The first line alone is often only Connect's wrapper,
 /// such as "Tolerance exceeded in error handler".
-pub(super) fn summary(trace: &str) -> String {
+pub fn summary(trace: &str) -> String {
     let first = trace.lines().next().unwrap_or("the worker reports no reason").trim();
     let root = trace.lines().rev().find_map(|line| line.strip_prefix("Caused by: ")).map(str::trim);
     match root.filter(|root| !first.contains(root)) {

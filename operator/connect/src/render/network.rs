@@ -35,9 +35,10 @@ pub(super) fn api_service(workers: &Workers) -> Object {
     Object::new(ObjectKind::Service, &Service { metadata, spec: Some(spec), status: None })
 }
 
-/// Renders the NetworkPolicy. The REST API admits the workers and the operator; metrics and JMX admit everyone.
+/// Renders the NetworkPolicy. The REST API admits the workers, the operator and the console; metrics and JMX admit everyone.
 pub(super) fn policy(workers: &Workers, settings: &Settings) -> Object {
-    let callers = vec![parts::peer(workers.names().selector(), None), parts::operator_peer(settings)];
+    let mut callers = vec![parts::peer(workers.names().selector(), None), parts::operator_peer(settings)];
+    callers.extend(parts::console_peer(settings));
     let mut ingress = vec![parts::ingress_rule(names::REST_PORT, Some(callers))];
     ingress.extend(workers.metrics.as_ref().map(|_| parts::ingress_rule(METRICS_PORT, None)));
     ingress.extend(workers.jmx.map(|_| parts::ingress_rule(names::JMX_PORT, None)));

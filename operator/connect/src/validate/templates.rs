@@ -34,7 +34,7 @@ pub fn read(kind: Kind, spec: &Place<'_>, has_pods: bool, jmx: Option<Jmx>, find
         pod: metadata(&section("pod"), findings),
         pod_spec: template::pod_spec(&section("pod"), spec, WORKERS, findings),
         container: template::container(&container, WORKERS, findings),
-        init_container: match Kind::SERVERS.contains(&kind) {
+        init_container: match kind == Kind::SchemaRegistry {
             true => ContainerTemplate::default(),
             false => template::container(&section("initContainer"), WORKERS, findings),
         },

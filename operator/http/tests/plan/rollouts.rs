@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use ottla_config::broker::oauth_client::{Grant, OAuthClientConfig};
+use ottla_config::jaas::LoginModule;
 use ottla_crds::{Kind, ServerResource};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};
 use ottla_plan::{Action, ObjectKind};
@@ -100,8 +102,7 @@ fn the_status_says_why_a_new_pod_is_down() {
 
 #[test]
 fn a_refused_or_paused_resource_changes_nothing() {
-    let oauth = json!({"type": "oauth", "accessToken": {"secretName": "my-user", "key": "password"}});
-    let custom = json!({"type": "custom", "sasl": true, "config": {"sasl.mechanism": "OAUTHBEARER"}});
+    let custom = json!({"type": "custom", "sasl": true, "config": {"sasl.mechanism": "GSSAPI"}});
     for (fields, reason, part) in [
         (json!({"http": {"port": 8081}}), "InvalidResourceException", "spec.http.port must not be 8081"),
         (json!({"producer": {"config": {"acks": 7}}}), "InvalidResourceException", "kafka.producer.acks"),
@@ -115,8 +116,7 @@ fn a_refused_or_paused_resource_changes_nothing() {
             "MissingKubernetesResource",
             "Secret absent",
         ),
-        (json!({"authentication": oauth}), "NotSupported", "spec.authentication.type"),
-        (json!({"authentication": custom}), "NotSupported", "(got OAUTHBEARER)"),
+        (json!({"authentication": custom}), "NotSupported", "(got GSSAPI)"),
         (
             json!({"config": {"bridge.http.authentication.type": "basic"}}),
             "InvalidResourceException",
@@ -189,4 +189,45 @@ fn a_deleted_pod_accepts_connections_for_a_part_of_its_grace_period() {
         let pod = &namespace.get(ObjectKind::Deployment, "my-bridge")["spec"]["template"]["spec"];
         assert_eq!(pod["containers"][0]["lifecycle"]["preStop"]["sleep"]["seconds"], seconds);
     }
+}
+
+#[test]
+fn a_pod_gets_the_rack_of_its_machine_and_its_consumers_use_it() {
+    let (mut namespace, mut bridge) = (Namespace::new(), bridge());
+    bridge.spec["rack"] = json!({"topologyKey": "zone"});
+    namespace.reconcile(&mut bridge);
+    let files = namespace.get(ObjectKind::ConfigMap, "my-bridge-config");
+    let properties =
+        ottla_config::Properties::parse(files["data"]["application.properties"].as_str().unwrap()).unwrap();
+    assert_eq!(properties.get("kafka.consumer.client.rack"), Some("${strimzidir:/opt/kafka/init:rack.id}"));
+
+    namespace.start_pod("first", json!({}));
+    let mut pod = namespace.get(ObjectKind::Pod, "first");
+    pod["spec"]["nodeName"] = json!("a");
+    namespace.put(ObjectKind::Pod.named("first"), pod);
+    let labels = BTreeMap::from([("zone".to_owned(), Some("zone-of-a".to_owned()))]);
+    let relabel = Action::Relabel { pod: "first".to_owned(), labels, annotations: BTreeMap::new() };
+    assert_eq!(namespace.plan(&bridge).plan.actions, [relabel]);
+}
+
+#[test]
+fn a_bridge_can_log_in_with_the_options_that_the_operator_writes_for_oauth() {
+    let (mut namespace, mut bridge) = (Namespace::new(), bridge());
+    bridge.spec["authentication"] = json!({
+        "type": "oauth", "tokenEndpointUri": "https://example.com/token", "clientId": "bridge", "scope": "kafka",
+        "clientSecret": {"secretName": "my-user", "key": "password"}, "audience": "kafka", "grantType": "other",
+        "maxTokenExpirySeconds": 600, "connectTimeoutSeconds": 5, "readTimeoutSeconds": 5, "httpRetries": 2,
+        "httpRetryPauseMs": 10, "accessTokenIsJwt": false, "includeAcceptHeader": false, "enableMetrics": false,
+        "disableTlsHostnameVerification": true, "saslExtensions": {"pool": "a"},
+        "tlsTrustedCertificates": [{"secretName": "server", "certificate": "tls.crt"}],
+    });
+    namespace.reconcile(&mut bridge);
+    let files = namespace.get(ObjectKind::ConfigMap, "my-bridge-config");
+    let all = ottla_config::Properties::parse(files["data"]["application.properties"].as_str().unwrap()).unwrap();
+    let kafka: ottla_config::Properties =
+        all.iter().filter_map(|(key, value)| Some((key.strip_prefix("kafka.")?, value))).collect();
+    let module = LoginModule::parse(kafka.get("sasl.jaas.config").unwrap()).unwrap();
+    let config = OAuthClientConfig::read(&kafka, &module).unwrap();
+    assert!(matches!(config.grant, Grant::Requested { basic: Some(_), .. }), "{config:?}");
+    assert_eq!((config.http.truststore.is_some(), config.http.verifies_host, config.warnings), (true, false, vec![]));
 }

@@ -73,6 +73,9 @@ impl Namespace {
                 let answer = match &question {
                     Question::Object(key) => Answer::Object(object(key)),
                     Question::Ports(sockets) => Answer::Ports(sockets.iter().cloned().zip(20000..).collect()),
+                    Question::MachineLabel { machine, .. } => {
+                        Answer::MachineLabel(Ok(Some(format!("zone-of-{machine}"))))
+                    }
                     other => other.unanswered().unwrap(),
                 };
                 world.learn(question, answer);

@@ -132,6 +132,8 @@ impl Issuer<'_> {
             secret.data.extend(self.of_listeners(&present));
         }
         secret.data.extend(super::copied::entries(self.cluster, pool.is_broker));
+        let token_key = self.cluster.console.as_ref().and_then(|console| console.token_key.as_ref());
+        secret.data.extend(token_key.map(|key| (crate::console::TOKEN_KEY_FILE.to_owned(), key.reveal().into())));
         let generations = serde_json::json!(generations).to_string();
         secret.annotations.insert(names::ISSUED_UNDER.to_owned(), generations);
         secret.annotations.extend(self.algorithm_note(&present));

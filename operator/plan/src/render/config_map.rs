@@ -41,6 +41,9 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
     if cluster.may_have_default_quotas {
         annotations.insert(names::DEFAULT_QUOTAS.to_owned(), "true".to_owned());
     }
+    if cluster.may_have_console_user {
+        annotations.insert(names::CONSOLE_USER.to_owned(), "true".to_owned());
+    }
     if !pool.removed.is_empty() {
         annotations.insert(names::REMOVED_VOLUMES.to_owned(), json!(pool.removed).to_string());
     }

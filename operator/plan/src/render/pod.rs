@@ -140,7 +140,7 @@ fn container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Container {
         ports.extend(cluster.listeners.iter().map(of_listener));
     }
     let mut common = common(cluster, pool, &pool.templates.container, settings);
-    // Only this container gets the certificates: formatting needs no key.
+    // Formatting needs no certificates.
     let mounts = common.volume_mounts.get_or_insert_default();
     mounts.insert(1, mount(CERTIFICATES_VOLUME, CERTIFICATES_PATH, true));
     mounts.extend(downward_api_volume(cluster, pool).map(|volume| mount(&volume.name, rack::POD_PATH, true)));
@@ -172,6 +172,10 @@ fn init_container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Contai
         "--ignore-formatted".to_owned(),
     ];
     let mut container = common(cluster, pool, &pool.templates.init_container, settings);
+    if cluster.has_token_key_file() {
+        // Formatting resolves every placeholder of the configuration.
+        container.volume_mounts.get_or_insert_default().insert(1, mount(CERTIFICATES_VOLUME, CERTIFICATES_PATH, true));
+    }
     // Read at each container start rather than stored in the pod, because only the first pod may found the cluster.
     let quorum = EnvVarSource {
         config_map_key_ref: Some(ConfigMapKeySelector {

@@ -95,14 +95,14 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
     let served = sockets.iter().map(|socket| format!("{}:{}", socket.name, socket.protocol));
     set("listener.security.protocol.map", foreign.chain(served).collect::<Vec<_>>().join(","));
     let among_nodes = inner.iter().flat_map(|name| security::among_nodes(&cluster.platform, name, pod));
-    let for_clients = cluster.listeners.iter().filter(|_| pool.is_broker);
+    let for_clients = cluster.served_listeners().filter(|_| pool.is_broker);
     let for_clients = for_clients.flat_map(|listener| security::for_clients(&cluster.platform, listener, pod));
     among_nodes.chain(for_clients).chain(cluster.listener_settings()).for_each(|(key, value)| set(&key, value));
     let authorization = cluster
         .authorization
         .iter()
         .flat_map(|rules| security::authorization(&cluster.platform, &cluster.name, rules, pod));
-    authorization.for_each(|(key, value)| set(&key, value));
+    authorization.chain(crate::console::token_settings(cluster, pod)).for_each(|(key, value)| set(&key, value));
     set(RESERVED_PRINCIPALS, security::own_principals(&cluster.name).join(";"));
     set(UNBOUND_NODES, security::unbound_nodes(&cluster.name));
     let directory = |place: usize| cluster.platform.log_directory(pod, pool.storage.volumes[place].id, id);
@@ -137,7 +137,7 @@ fn sockets(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> Vec<Socket> {
     if pool.is_broker {
         sockets.push(inner("replication", names::REPLICATION_PORT));
         // A listener without an address yet is left out, because it would mislead clients.
-        sockets.extend(cluster.listeners.iter().filter_map(|listener| {
+        sockets.extend(cluster.served_listeners().filter_map(|listener| {
             Some(Socket {
                 name: listener.identifier(),
                 bind: for_clients.clone(),

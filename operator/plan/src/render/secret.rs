@@ -29,6 +29,13 @@ pub(crate) fn operator_certificates(cluster: &Cluster, secret: Secret) -> Object
     render(cluster, secret, &of_operator("strimzi"), Metadata::default(), true)
 }
 
+/// Renders the Secret with the password of the console's user.
+pub(crate) fn console_secret(cluster: &Cluster, secret: Secret) -> Object {
+    let mut object = render(cluster, secret, &of_operator("console"), Metadata::default(), true);
+    crate::parts::mark(&mut object);
+    object
+}
+
 /// Returns the labels of objects that belong to the whole cluster rather than to a component.
 fn of_operator(component_type: &str) -> Keys {
     names::keys([

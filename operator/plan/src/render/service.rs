@@ -34,6 +34,8 @@ pub(super) fn brokers(cluster: &Cluster) -> Object {
 pub(super) fn bootstrap(cluster: &Cluster) -> Object {
     let mut ports = vec![service_port("tcp-replication", names::REPLICATION_PORT)];
     ports.extend(for_pods(cluster).map(of_listener));
+    // No listener's name has a hyphen.
+    ports.extend(cluster.console_listener().map(|listener| service_port("tcp-web-console", listener.port)));
     let mut selector = names::selector(&cluster.name);
     selector.insert(names::BROKER_ROLE.to_owned(), "true".to_owned());
     let mut template = cluster.templates.bootstrap_service.clone();

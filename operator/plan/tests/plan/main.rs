@@ -4,6 +4,7 @@
 
 mod adoption;
 mod certificates;
+mod console;
 mod convergence;
 mod exporter;
 mod exposure;

@@ -1,5 +1,7 @@
 //! The simulated Kafka nodes: their settings, partitions, log directories and quorum.
 
+use ottla_plan::users::PasswordChange;
+
 use super::*;
 
 impl Namespace {
@@ -20,6 +22,19 @@ impl Namespace {
                 }
             }
             Action::SetDefaultQuotas { quotas, .. } => change_quotas(&mut self.default_quotas, quotas),
+            Action::ChangeUser { change, .. } => {
+                let rules = self.console_user.rules.get_or_insert_default();
+                rules.extend(change.create.iter().cloned());
+                rules.retain(|rule| !change.delete.contains(rule));
+                match &change.password {
+                    Some(PasswordChange::Set { password, .. }) => {
+                        self.console_password = Some(password.reveal().into());
+                    }
+                    Some(PasswordChange::Delete) => self.console_password = None,
+                    None => {}
+                }
+                self.console_user.has_password = self.console_password.is_some();
+            }
             Action::CreateTopic { name, replicas, config, .. } => self.create_topic(name, *replicas, config),
             Action::Replicate { partitions, .. } => {
                 let cordoned = self.cordoned();

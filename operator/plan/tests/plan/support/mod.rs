@@ -19,13 +19,13 @@ use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, KafkaUser, Step};
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_plan::plan::Scope;
 use ottla_plan::question::{
-    Answer, Assignments, Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, ROUNDS_MAX,
-    Setting,
+    Answer, Assignments, Members, ObservedBroker, ObservedDirectory, ObservedLogin, ObservedPartition, ObservedVoter,
+    ROUNDS_MAX, Setting,
 };
 use ottla_plan::quotas::{QuotaChanges, Quotas};
 use ottla_plan::{Action, Object, ObjectKey, ObjectKind, Plan, Progress, Question, Settings, World};
 use ottla_plan::{admitted, is_up_to_date, plan_kafka};
-use ottla_vocabulary::{NodeId, Timestamp, Uuid};
+use ottla_vocabulary::{NodeId, Secret, Timestamp, Uuid};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -125,6 +125,10 @@ pub struct Namespace {
     pub dynamic: BTreeMap<(Option<NodeId>, String), String>,
     /// The quotas of users that have none of their own.
     pub default_quotas: Quotas,
+    /// The console's user.
+    pub console_user: ObservedLogin,
+    /// The password that it was last given.
+    pub console_password: Option<String>,
     /// The objects for which the API server rejects writes, with the reasons.
     pub refused: BTreeMap<ObjectKey, String>,
     /// The partitions of its brokers.
@@ -191,6 +195,11 @@ impl Namespace {
             Question::DefaultQuotas(_) => {
                 Answer::DefaultQuotas(self.silence.clone().map_or(Ok(self.default_quotas.clone()), Err))
             }
+            Question::Login { with_rules, .. } => {
+                let rules = with_rules.then(|| self.console_user.rules.clone().unwrap_or_default());
+                Answer::Login(self.silence.clone().map_or(Ok(ObservedLogin { rules, ..self.console_user }), Err))
+            }
+            Question::Password(_) => Answer::Password(Secret::new(format!("random{}", self.uids))),
             Question::Directories(access) => Answer::Directories(match &self.silence {
                 Some(why) => Err(why.clone()),
                 None => Ok(self.directories(access.address.split('.').next().expect("an address begins with the pod"))),

@@ -52,6 +52,7 @@ fn fingerprint(namespace: &Namespace, kafka: &Kafka, pools: &[KafkaNodePool]) ->
         };
     }
     text += &format!("{:?}", (files, dynamic, default_quotas, partitions, lying, relocating, moving, members));
+    text += &format!("{:?}", namespace.console_user);
     let (mut hasher, mut uids) = (DefaultHasher::new(), BTreeMap::new());
     for piece in text.split("uid-") {
         let rest = piece.trim_start_matches(|letter: char| letter.is_ascii_digit());
