@@ -1,13 +1,13 @@
 //! `cargo xtask bench`: builds the release binaries and runs `tests/performance`, which measures the broker beside
 //! Apache Kafka and the operator against an API server. It writes docs/performance.md. `OTTLA_BROKER`, `OTTLA_CONNECT`,
-//! `OTTLA_BRIDGE` and `OTTLA_REGISTRY` name binaries to measure instead of building them.
+//! `OTTLA_BRIDGE`, `OTTLA_REGISTRY`, `OTTLA_CONSOLE` and `OTTLA` name binaries to measure instead of building them.
 
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::{build, images, kubernetes, packages, place};
+use crate::{build, console, images, kubernetes, packages, place};
 
 /// The arguments of `cargo xtask bench`.
 #[derive(clap::Args)]
@@ -20,7 +20,7 @@ pub struct Arguments {
     brief: bool,
     /// Run only this scenario (load, idle, waiting, coordinators, stalled, replicated, moving, tls, acls, acl-changes, planner), and
     /// write no page. May be given several times. These slow ones run only when named: partitions, lag, scrape, recovery, kills,
-    /// restarts, compaction, connect, bridge, registry. One round of connect takes about four minutes.
+    /// restarts, compaction, connect, bridge, registry, console. One round of connect takes about four minutes.
     #[arg(long = "scenario")]
     scenarios: Vec<String>,
     /// How many leaders the scenario `kills` kills. Each takes a few seconds.
@@ -29,6 +29,15 @@ pub struct Arguments {
     /// The size of the log of the scenario `compaction`, in MiB. It has a million keys for each GiB.
     #[arg(long, default_value_t = 10_240)]
     compacted_mib: u64,
+    /// The partitions of the scenario `console`.
+    #[arg(long, default_value_t = 100_000)]
+    console_partitions: u32,
+    /// Its groups.
+    #[arg(long, default_value_t = 10_000)]
+    console_groups: u32,
+    /// The messages of 1 KiB that it searches.
+    #[arg(long, default_value_t = 10_000_000)]
+    console_messages: u32,
     /// Add a round of Ottla under `perf`, and show where its CPU time goes. Needs root.
     #[arg(long)]
     profile: bool,
@@ -55,15 +64,24 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     bench.args(arguments.brief.then_some("--brief")).args(arguments.profile.then_some("--profile"));
     bench.args(["--kills", &arguments.kills.to_string()]);
     bench.args(["--compacted-mib", &arguments.compacted_mib.to_string()]);
+    bench.args(["--console-partitions", &arguments.console_partitions.to_string()]);
+    bench.args(["--console-groups", &arguments.console_groups.to_string()]);
+    bench.args(["--console-messages", &arguments.console_messages.to_string()]);
     bench.args(arguments.only.iter().flat_map(|server| ["--only", server]));
     bench.args(arguments.scenarios.iter().flat_map(|scenario| ["--scenario", scenario]));
     if arguments.scenarios.iter().any(|scenario| scenario == "connect") {
         packages::ensure(packages::CLIENTS)?;
         bench.env("OTTLA_CONNECT", build::connect_to_measure()?);
     }
-    for (scenario, variable, package) in
-        [("bridge", "OTTLA_BRIDGE", "ottla-bridge"), ("registry", "OTTLA_REGISTRY", "ottla-registry")]
-    {
+    if arguments.scenarios.iter().any(|scenario| scenario == "console") {
+        console::install_browser()?;
+        bench.env("OTTLA", build::named_or_built("OTTLA", "ottla-cli", "ottla")?);
+    }
+    for (scenario, variable, package) in [
+        ("bridge", "OTTLA_BRIDGE", "ottla-bridge"),
+        ("registry", "OTTLA_REGISTRY", "ottla-registry"),
+        ("console", "OTTLA_CONSOLE", "ottla-console"),
+    ] {
         if arguments.scenarios.iter().any(|one| one == scenario) {
             bench.env(variable, build::named_or_built(variable, package, package)?);
         }

@@ -1,5 +1,5 @@
-//! The release build that images, the demo, Kubernetes tests, benchmarks and releases share, so that the shipped
-//! binaries are the ones that are tested and measured. They are statically linked.
+//! The release build that images, the demo, Kubernetes tests, benchmarks and releases share. The binaries are statically
+//! linked. Only `cargo xtask test` chooses a cheaper [`PROFILE`].
 //!
 //! Since version 2.34, static glibc resolves names through `/etc/hosts` and DNS without loading modules. We therefore
 //! do not need the musl target, whose allocator is slow with many threads.
@@ -18,7 +18,11 @@ use serde_json::Value;
 use crate::{place, program, progress};
 
 /// The packages of the images. Selecting all gives their dependencies one set of features, so that those are compiled once.
-const IN_IMAGES: [&str; 5] = ["ottla-server", "ottla-operator", "ottla-connect", "ottla-bridge", "ottla-registry"];
+const IN_IMAGES: [&str; 6] =
+    ["ottla-server", "ottla-operator", "ottla-connect", "ottla-bridge", "ottla-registry", "ottla-console"];
+
+/// The variable that names cargo's profile for these builds. Without it, they use `release`.
+pub const PROFILE: &str = "OTTLA_PROFILE";
 
 /// A Linux platform to build for, whose standard library is installed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -158,13 +162,14 @@ pub fn release_together(binaries: &[&str], target: &Target) -> Result<()> {
 /// Runs cargo, and returns its messages.
 fn build(directories: &Directories, packages: &[&str], binaries: &[&str], target: &Target) -> Result<String> {
     let flags = rustc_flags(&std::env::var("RUSTFLAGS").unwrap_or_default(), directories, &Toolchain::current()?);
-    let what = format!("build {}", binaries.join(", "));
+    let profile = std::env::var(PROFILE).unwrap_or_else(|_| "release".to_owned());
+    let what = format!("build {} ({profile})", binaries.join(", "));
     let step = progress::step(what.clone());
     // With `--target`, the flags do not apply to macros and build scripts, which cannot be linked statically. Artifacts
     // are reported as JSON, and compiler errors as text.
     let messages = program::feed(
         Command::new("cargo")
-            .args(["build", "--release", "--locked"])
+            .args(["build", "--profile", &profile, "--locked"])
             .args(binaries.iter().flat_map(|binary| ["--bin", binary]))
             .args(packages.iter().flat_map(|package| ["--package", package]))
             .args(["--target", &target.triple, "--message-format", "json-render-diagnostics"])

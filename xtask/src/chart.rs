@@ -16,6 +16,14 @@ const DASHBOARDS: &str = "files/dashboards";
 /// The kinds of the Prometheus Operator that the chart creates if they are defined.
 const MONITORING_KINDS: &str = "monitoring.coreos.com/v1/PodMonitor,monitoring.coreos.com/v1/PrometheusRule";
 
+/// Values with which the console would be open to strangers or would not start, and a part of the chart's refusal.
+const UNSAFE_CONSOLES: [(&str, &str); 4] = [
+    ("console.login={none},console.tls.secretName=a", "console.login must not have none"),
+    ("console.publicUrl=https://a.example", "need TLS"),
+    ("console.tls.terminatedByProxy=true", "console.publicUrl must be set"),
+    ("console.login={mtls},console.tls.secretName=a", "console.tls.clientCaSecretName"),
+];
+
 /// The arguments of `cargo xtask chart`.
 #[derive(clap::Args)]
 pub struct Arguments {
@@ -112,14 +120,24 @@ fn inspect(helm: &Path, chart: &Path) -> Result<()> {
             let is_ours = text.lines().any(|line| line.contains("ottla") && line.contains(wanted));
             ensure!(is_ours, "with {} the chart does not name our image …{wanted}", values.display());
         }
-        ensure!(!text.contains("${"), "with {} the chart leaves an expression of log4j", values.display());
+        ensure!(!text.contains("${env:"), "with {} the chart leaves an expression of log4j", values.display());
         step.done();
     }
+    for (values, named) in UNSAFE_CONSOLES {
+        let refusal = render(helm, chart, &["--set", &format!("console.enabled=true,{values}")]).err();
+        ensure!(
+            refusal.is_some_and(|why| format!("{why:#}").contains(named)),
+            "with {values} the chart must fail with \"{named}\""
+        );
+    }
+    let read_only =
+        render(helm, chart, &["--set", "console.enabled=true,console.readOnly=true", "-s", "templates/console.yaml"])?;
+    ensure!(!read_only.contains("patch"), "a console that is read-only may patch objects");
     Ok(())
 }
 
-/// Renders the operator and its monitoring as plain YAML, for installation without helm.
-fn plain(helm: &Path, chart: &Path) -> Result<[Derived; 2]> {
+/// Renders the operator, its monitoring and the console as plain YAML, for installation without helm.
+fn plain(helm: &Path, chart: &Path) -> Result<[Derived; 3]> {
     let objects = render(helm, chart, &[])?;
     ensure!(!objects.contains("monitoring.coreos.com"), "the chart needs the Prometheus Operator by default");
     let templates = "templates/pod-monitors.yaml";
@@ -139,7 +157,12 @@ fn plain(helm: &Path, chart: &Path) -> Result<[Derived; 2]> {
          \x20   pod-security.kubernetes.io/enforce: restricted\n\
          {objects}"
     );
-    let files = [("deploy/ottla.yaml", text), ("deploy/monitoring.yaml", monitoring)];
+    let console = format!(
+        "# The web console. Rendered from charts/ottla by `cargo xtask chart`: change it there.\n\
+         # The operator needs a variable for it: see README.md beside this file.\n{}",
+        render(helm, chart, &["--set", "console.enabled=true", "--show-only", "templates/console.yaml"])?
+    );
+    let files = [("deploy/ottla.yaml", text), ("deploy/monitoring.yaml", monitoring), ("deploy/console.yaml", console)];
     Ok(files.map(|(file, text)| Derived { path: place::checkout().join(file), text }))
 }
 

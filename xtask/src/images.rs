@@ -94,7 +94,7 @@ enum Name {
     Connect,
     /// The native mirror.
     Mirror,
-    /// The HTTP bridge and the schema registry.
+    /// The HTTP bridge, the schema registry and the web console.
     Http,
 }
 
@@ -117,7 +117,11 @@ const MIRROR: Recipe =
     Recipe { name: "mirror", programs: &[("ottla-connect", "ottla-connect")], values: "kafkaMirrorMaker2.image" };
 const HTTP: Recipe = Recipe {
     name: "http",
-    programs: &[("ottla-bridge", "ottla-bridge"), ("ottla-registry", "ottla-registry")],
+    programs: &[
+        ("ottla-bridge", "ottla-bridge"),
+        ("ottla-registry", "ottla-registry"),
+        ("ottla-console", "ottla-console"),
+    ],
     values: "kafkaBridge.image",
 };
 

@@ -10,6 +10,7 @@ mod bench;
 mod build;
 mod chart;
 mod codegen;
+mod console;
 mod crds;
 mod dashboards;
 mod demo;
@@ -51,6 +52,8 @@ enum Task {
     Crds(crds::Arguments),
     /// Generate the chart's copy of the CRDs, its dashboards, and the plain YAML in deploy/.
     Chart(chart::Arguments),
+    /// Build the console's page, or run it in a browser: journeys, a sample cluster, pictures.
+    Console(console::Arguments),
     /// Run a real Kubernetes of one or more nodes on this machine.
     Kubernetes(kubernetes::Arguments),
     /// Build the images of the broker and the operator.
@@ -89,6 +92,7 @@ fn run(task: Task) -> Result<()> {
         Task::Codegen { check } => codegen::run(check),
         Task::Crds(arguments) => crds::run(&arguments),
         Task::Chart(arguments) => chart::run(&arguments),
+        Task::Console(arguments) => console::run(&arguments),
         Task::Kubernetes(arguments) => kubernetes::run(&arguments),
         Task::Images(arguments) => images::run(&arguments),
         Task::Dist(arguments) => dist::run(&arguments),

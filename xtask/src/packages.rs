@@ -45,10 +45,16 @@ const RUNC: &[Package] =
 pub const CLIENTS: &[Package] = &[
     package("maven", "mvn"),
     package("default-jdk-headless", "javac"),
-    package("npm", "npm"),
+    NPM,
     package("python3-venv", "python3 -m ensurepip"),
     package("openssl", "openssl"),
 ];
+
+/// For the JavaScript clients and the console's page.
+pub const NPM: Package = package("npm", "npm");
+
+/// The browser of the console's journeys: Chromium without its own user interface.
+pub const CHROMIUM: Package = package("chromium-headless-shell", "chromium-headless-shell");
 
 /// For logins with Kerberos: MIT's KDC and tools, and a librdkafka that has GSSAPI, which the one in Python's wheel lacks.
 pub const KERBEROS: &[Package] = &[

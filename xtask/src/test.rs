@@ -98,7 +98,7 @@ fn cargo(what: &str, arguments: &[&str]) -> Result<()> {
 /// Runs everything. Failures go to `report`; an error means that no test could run.
 fn full(report: &Report) -> Result<()> {
     report.phase("tidy", || report.run(&Job::xtask(&["tidy"])));
-    let release = Job::xtask(&["images", "--prepare"]).in_background().start()?;
+    let images = Job::xtask(&["images", "--prepare"]).in_background().start()?;
     let (compiled, programs) = report.phase("lint, compile and install", || {
         thread::scope(|scope| {
             let installing = scope.spawn(|| check_and_install(report));
@@ -115,22 +115,23 @@ fn full(report: &Report) -> Result<()> {
     thread::scope(|scope| {
         scope.spawn(|| {
             // The builds come first, because the end-to-end tests wait for them.
-            are_built.get_or_init(|| [programs, release].map(|build| report.wait(build)) == [true, true]);
+            are_built.get_or_init(|| [programs, images].map(|build| report.wait(build)) == [true, true]);
             report.run(&binaries::documentation_tests().in_background());
             lanes.background.run(report);
         });
         report.phase("tests that are sensitive to load", || lanes.sensitive.run(report));
-        report.phase("all other tests", || {
+        report.phase("tests with processes and an API server", || {
             thread::scope(|scope| {
                 scope.spawn(|| lanes.general.run(report));
                 lanes.api_server.run(report);
                 report.run(&Job::xtask(&["kubernetes", "down", "--control-plane-only"]));
-                if *are_built.wait() {
-                    end_to_end(&lanes, report);
-                }
                 lanes.general.run(report);
             });
         });
+        // Three nodes and their pods keep two cores busy. Beside other suites, a rolling restart took over three minutes.
+        if *are_built.wait() {
+            report.phase("tests on Kubernetes", || end_to_end(&lanes, report));
+        }
     });
     Ok(())
 }
@@ -142,14 +143,15 @@ fn check_and_install(report: &Report) -> Result<Running> {
         &[
             packages::CLIENTS,
             packages::KERBEROS,
-            &[packages::SSLSCAN, packages::POSTGRES, packages::REGISTRY],
+            &[packages::SSLSCAN, packages::POSTGRES, packages::REGISTRY, packages::CHROMIUM],
             packages::CONNECT_IMAGE,
             &packages::for_nodes(),
         ]
         .concat(),
     )?;
-    for job in [Job::cargo(FORMATTING), Job::xtask(&["chart", "--check"]), Job::xtask(&["docs"])] {
-        report.run(&job);
+    report.run(&Job::cargo(FORMATTING));
+    for check in [&["chart", "--check"][..], &["console", "--check"], &["docs"]] {
+        report.run(&Job::xtask(check));
     }
     let installed = [
         packages::unpack_prometheus(),

@@ -8,9 +8,13 @@ use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
 use anyhow::{Context, Result, bail, ensure};
+use serde_json::json;
 
 /// The operator's namespace. The demo uses the same one, so that each upgrades the other's Helm release.
 pub const OPERATOR_NAMESPACE: &str = "kafka";
+
+/// The label of a Kafka resource that the shared operator leaves to another one.
+pub const OWN_OPERATOR: &str = "own-operator";
 
 /// The environment in which commands reach the cluster.
 #[derive(Debug)]
@@ -84,6 +88,11 @@ impl Kubernetes {
         helm.args(["upgrade", "--install", "ottla"]).arg(&chart);
         helm.args(["--namespace", OPERATOR_NAMESPACE, "--create-namespace", "--skip-crds"]);
         helm.args(["--set", "watchAnyNamespace=true", "--wait", "--timeout", "3m"]);
+        // Most pods of the tests request no CPU, which counts as 2m for all of them on a node together. With its usual
+        // 50m, the operator would starve its neighbours on a busy machine whenever it generates keys.
+        helm.args(["--set", "resources.requests.cpu=2m"]);
+        let selector = json!([{"name": "STRIMZI_CUSTOM_RESOURCE_SELECTOR", "value": format!("!{OWN_OPERATOR}")}]);
+        helm.args(["--set-json", &format!("extraEnvs={selector}")]);
         // In the order in which the images are listed.
         let keys = ["kafka.image", "image", "kafkaConnect.image", "kafkaMirrorMaker2.image", "kafkaBridge.image"];
         for (key, (image, _)) in keys.iter().zip(&images) {
@@ -93,7 +102,7 @@ impl Kubernetes {
         Ok((*broker).to_owned())
     }
 
-    /// Installs a second operator with the same images, which serves only its own namespace.
+    /// Installs a second operator with the same images and the console, which serves only its own namespace.
     ///
     /// # Errors
     /// When it does not come up.
@@ -103,7 +112,8 @@ impl Kubernetes {
         let mut helm = self.command("helm");
         helm.args(["install", "own"]).arg(checkout().join("charts/ottla"));
         helm.args(["--namespace", namespace, "--skip-crds", "--wait", "--timeout", "3m", "--values", "-"]);
-        helm.args(["--set", "watchAnyNamespace=false,createGlobalResources=false"]);
+        helm.args(["--set", "watchAnyNamespace=false,createGlobalResources=false,console.enabled=true"]);
+        helm.args(["--set-json", "extraEnvs=[]"]);
         feed(&mut helm, &values).map(drop)
     }
 

@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::kubernetes::{Kubernetes, checkout, feed, kubernetes, run};
 
 /// The timeout for waits. They take seconds on an idle machine, but may take minutes on one that is compiling.
-const TIMEOUT: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(300);
 /// The polling interval. Each poll starts kubectl, which takes CPU time away from the pods.
 const POLL_INTERVAL: Duration = Duration::from_millis(600);
 /// The most lines in one section of a diagnosis: enough for the logs of three pods.

@@ -5,11 +5,13 @@
 
 use std::time::{Duration, Instant};
 
+use ottla_harness::process::Process;
 use ottla_test_clients::Record;
 use ottla_test_end_to_end::Namespace;
-use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, kubernetes, run};
+use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, OWN_OPERATOR, checkout, kubernetes, run};
 use ottla_test_end_to_end::load::kafka;
 use ottla_test_end_to_end::namespace::{CLUSTER, condition};
+use ottla_test_kubernetes::console::Browser;
 use serde_json::{Value, json};
 
 fn records() -> Vec<Record> {
@@ -152,12 +154,52 @@ fn a_new_operator_takes_over_from_a_killed_one() {
 }
 
 #[test]
-fn a_namespace_with_an_operator_of_its_own_is_deleted_within_a_minute() {
+fn a_namespace_with_its_own_operator_and_console_serves_a_visitor_and_is_deleted_within_a_minute() {
     let namespace = Namespace::new("own-operator");
     kubernetes().install_operator_into(namespace.name()).unwrap();
-    namespace.cluster("kafka-ephemeral.yaml").unwrap();
+    let example = format!("--filename={}", checkout().join("deploy/examples/kafka-ephemeral.yaml").display());
+    let label = format!("{OWN_OPERATOR}=true");
+    namespace.apply(&namespace.ask(&["label", "--local", &example, &label, "--output=json"]).unwrap()).unwrap();
+    namespace.wait_ready(&kafka()).unwrap();
+    namespace.apply_example("topic.yaml").unwrap();
+    namespace.wait_ready("kafkatopic/my-topic").unwrap();
+    visit_console(&namespace);
     // The operator, its permissions and the topics are deleted in any order, and none may block another.
     namespace.remove().unwrap();
+}
+
+/// Follows the chart's notes: forwards a port, logs in as the console's own user, and reads the first sentence.
+fn visit_console(namespace: &Namespace) {
+    let secret = format!("secret/{CLUSTER}-ottla-console");
+    namespace.wait(&secret, "there", Value::is_object).unwrap();
+    let password = namespace.ask(&["get", &secret, "--output=go-template={{.data.password | base64decode}}"]).unwrap();
+    let (mut kubectl, folder) = (kubernetes().command("kubectl"), tempfile::tempdir().unwrap());
+    kubectl.args([
+        "--namespace",
+        namespace.name(),
+        "port-forward",
+        "--address=127.0.0.1",
+        "service/ottla-console",
+        ":8080",
+    ]);
+    let mut forward = Process::start("kubectl port-forward", &mut kubectl, &folder.path().join("log")).unwrap();
+    forward.wait_for_output(" -> 8080", Duration::from_secs(60)).unwrap();
+    let output = forward.output();
+    let mut browser = Browser::new(output.split_whitespace().find(|word| word.starts_with("127.0.0.1:")).unwrap());
+    let deadline = Instant::now() + Duration::from_secs(120);
+    loop {
+        let sentence =
+            browser.log_in(CLUSTER, "ottla_console", password.trim()).and_then(|_| browser.sentence(CLUSTER));
+        // The broker's volume is the disk of this machine.
+        let is_well = |sentence: &String| sentence.starts_with("The cluster is healthy") || sentence.contains("% full");
+        if sentence.as_ref().is_ok_and(is_well) {
+            break;
+        }
+        assert!(Instant::now() < deadline, "{sentence:?}\n{:?}", namespace.ask(&["logs", "deployment/ottla-console"]));
+        std::thread::sleep(Duration::from_secs(1));
+    }
+    let session = browser.call("/api/session", None).unwrap();
+    assert_eq!(session["clusters"][0]["readOnly"], true, "the example has no authorization: {session}");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod certificates;
 mod kerberos;
 mod login;
+mod messages;
 mod oauth;
 mod records;
 mod requests;
@@ -39,6 +40,7 @@ pub const TARGETS: &[Target] = &[
     telemetry::TARGET,
     settings::TARGET,
     schemas::TARGET,
+    messages::TARGET,
     requests::TARGET,
 ];
 

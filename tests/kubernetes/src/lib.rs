@@ -4,6 +4,7 @@
 //! The control plane is started if necessary. If that fails, the test fails.
 
 pub mod broker;
+pub mod console;
 pub mod controllers;
 pub mod operator;
 pub mod pods;

@@ -81,12 +81,21 @@ pub fn service_account(server: &Kubectl, home: &str, served: Option<&[&str]>) ->
         objects.extend(namespaces.into_iter().flat_map(|namespace| role_and_binding(home, &role, namespace)));
     }
     server.apply_all(&objects);
-    let token = server.run(&["--namespace", home, "create", "token", "operator"]);
+    kubeconfig(server, home, "operator")
+}
+
+/// Returns a kubeconfig for a service account in `home`.
+///
+/// # Panics
+/// When there is no such account.
+#[must_use]
+pub fn kubeconfig(server: &Kubectl, home: &str, account: &str) -> PathBuf {
+    let token = server.run(&["--namespace", home, "create", "token", account]);
     let mut config: Value =
         serde_json::from_str(&server.run(&["config", "view", "--raw", "--output=json"])).expect("it is JSON");
     config["users"][0]["user"] = json!({"token": token.trim()});
     config["contexts"][0]["context"]["namespace"] = json!(home);
-    let file = std::env::temp_dir().join(format!("ottla-test-{home}.kubeconfig"));
+    let file = std::env::temp_dir().join(format!("ottla-test-{home}-{account}.kubeconfig"));
     std::fs::write(&file, config.to_string()).expect("the folder for temporary files can be written");
     file
 }

@@ -125,7 +125,8 @@ pub fn registry(whose: Whose, folder: &Path, extent: Extent, report: &mut Report
     Ok(())
 }
 
-fn start(program: &Path, folder: &Path, properties: &str) -> Result<Process> {
+/// Starts an HTTP server of ours with a configuration file.
+pub fn start(program: &Path, folder: &Path, properties: &str) -> Result<Process> {
     let file = folder.join("application.properties");
     std::fs::write(&file, properties)?;
     let mut command = Command::new(program);

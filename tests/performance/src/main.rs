@@ -14,6 +14,7 @@ mod batch;
 mod compaction;
 mod connect;
 mod connection;
+mod console;
 mod coordinators;
 mod crowd;
 mod floor;
@@ -72,6 +73,8 @@ struct Arguments {
     /// The size of the log of the scenario `compaction`, in MiB.
     #[arg(long, default_value_t = 10_240)]
     compacted_mib: u64,
+    #[command(flatten)]
+    console: console::Sizes,
     /// The size of an image, as NAME=BYTES.
     #[arg(long = "image", value_parser = image)]
     images: Vec<(String, u64)>,
@@ -107,7 +110,14 @@ fn main() -> Result<()> {
         None => {}
     }
     let extent = if arguments.brief {
-        Extent { produced_bytes: 20 << 20, seconds: 1, partitions: 1000, kills: 3, compacted_bytes: 100 << 20 }
+        Extent {
+            produced_bytes: 20 << 20,
+            seconds: 1,
+            partitions: 1000,
+            kills: 3,
+            compacted_bytes: 100 << 20,
+            console: arguments.console.hundredth(),
+        }
     } else {
         Extent {
             produced_bytes: 400 << 20,
@@ -115,6 +125,7 @@ fn main() -> Result<()> {
             partitions: 1000,
             kills: arguments.kills,
             compacted_bytes: arguments.compacted_mib << 20,
+            console: arguments.console,
         }
     };
     let scenarios = match &arguments.scenarios[..] {

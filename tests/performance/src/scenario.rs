@@ -12,6 +12,7 @@ use crate::batch;
 use crate::compaction;
 use crate::connect;
 use crate::connection::Connection;
+use crate::console;
 use crate::coordinators;
 use crate::crowd;
 use crate::http;
@@ -63,6 +64,8 @@ pub struct Extent {
     pub kills: usize,
     /// The size of the log that is compacted.
     pub compacted_bytes: u64,
+    /// The cluster that the console shows.
+    pub console: console::Sizes,
 }
 
 pub const MIB: f64 = 1024.0 * 1024.0;
@@ -113,6 +116,8 @@ pub enum Scenario {
     Bridge,
     /// The schema registry beside Karapace.
     Registry,
+    /// The web console, on a very large cluster.
+    Console,
 }
 
 impl Scenario {
@@ -161,6 +166,7 @@ impl Scenario {
             Scenario::Connect => connect::measure(whose, extent, report),
             Scenario::Bridge => http::bridge(whose, folder, extent, report),
             Scenario::Registry => http::registry(whose, folder, extent, report),
+            Scenario::Console => console::measure(whose, folder, extent.console, report),
             Scenario::Compaction => compaction::measure(whose, folder, extent, report),
         }
     }

@@ -8,11 +8,14 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use serde_json::Value;
 
+use crate::{console, place};
+
 /// The upper-case prefixes of the files in which crates keep licenses and notices.
 const NAMES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
 
 /// Renders the licenses of the `system` libraries and of the third-party `crates`, given by their ids in `metadata`. A
-/// line for each comes first, then each distinct text with the crates that use it.
+/// line for each comes first, then each distinct text with the crates that use it. A program with the console also gets
+/// the licenses of the page's libraries and fonts.
 pub fn render(metadata: &Value, crates: &BTreeSet<String>, system: &[Value]) -> Result<String> {
     let mut rendered = "The program contains these works of others, under these licenses:\n\n".to_owned();
     for library in system {
@@ -23,8 +26,10 @@ pub fn render(metadata: &Value, crates: &BTreeSet<String>, system: &[Value]) -> 
         writeln!(rendered, "{}: {}", field(&library["name"]), field(license))?;
     }
     let mut texts: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut has_page = false;
     for package in metadata["packages"].as_array().into_iter().flatten() {
         let field = |name: &str| package[name].as_str().unwrap_or_default();
+        has_page |= field("name") == "ottla-console" && crates.contains(field("id"));
         if package["source"].is_null() || !crates.contains(field("id")) {
             continue;
         }
@@ -38,6 +43,11 @@ pub fn render(metadata: &Value, crates: &BTreeSet<String>, system: &[Value]) -> 
     for (text, names) in texts {
         let names: Vec<String> = names.into_iter().collect();
         write!(rendered, "\n{}\n{}\n\n{text}\n", "-".repeat(80), names.join(", "))?;
+    }
+    if has_page {
+        let path = place::checkout().join(console::PAGE).join("licenses.txt");
+        let page = fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
+        write!(rendered, "\n{}\n{page}", "=".repeat(80))?;
     }
     Ok(rendered)
 }
@@ -65,7 +75,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::place;
 
     #[test]
     fn a_text_stands_once_with_all_crates_that_have_it() {
@@ -96,5 +105,12 @@ mod tests {
                 "-".repeat(80)
             )
         );
+    }
+
+    #[test]
+    fn a_program_with_the_console_names_the_fonts_of_its_page() {
+        let metadata = json!({"packages": [{"id": "console", "name": "ottla-console"}]});
+        let rendered = render(&metadata, &["console".to_owned()].into(), &[]).unwrap();
+        assert!(rendered.contains("literata") && rendered.contains("SIL OPEN FONT LICENSE"), "{rendered}");
     }
 }

@@ -13,12 +13,13 @@ use crate::{packages, place, program};
 const CARGO_DENY_VERSION: &str = "0.19.0";
 
 /// The packages and binaries of a release.
-const BINARIES: [(&str, &str); 6] = [
+const BINARIES: [(&str, &str); 7] = [
     ("ottla-server", "ottla-broker"),
     ("ottla-operator", "ottla-operator"),
     ("ottla-connect", "ottla-connect"),
     ("ottla-bridge", "ottla-bridge"),
     ("ottla-registry", "ottla-registry"),
+    ("ottla-console", "ottla-console"),
     ("ottla-cli", "ottla"),
 ];
 

@@ -12,7 +12,7 @@ use anyhow::{Context, Result};
 use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
 
 use super::binaries::Binary;
-use crate::place;
+use crate::{build, place};
 
 /// The path of this program. It is read only once, because a build may replace the file.
 static XTASK: LazyLock<PathBuf> = LazyLock::new(|| std::env::current_exe().expect("Linux knows a process's program"));
@@ -109,6 +109,8 @@ impl Job {
         command.args(words).args(&self.arguments).env("GOGC", "300");
         // Clippy compiles without MIR optimizations, which makes stack frames larger. The default is 2 MiB.
         command.env("RUST_MIN_STACK", (4 << 20).to_string());
+        // Optimizing the images' programs would take a third of the run (docs/decisions/0085-trial-images.md).
+        command.env(build::PROFILE, std::env::var_os(build::PROFILE).unwrap_or_else(|| "trial".into()));
         // Tests call this program directly. Through cargo, they would wait for its lock and compile it again.
         command.env("OTTLA_XTASK", &*XTASK).current_dir(&self.directory);
         command.stdin(Stdio::null()).stdout(file.try_clone().context("share the log")?).stderr(file);

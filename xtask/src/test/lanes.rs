@@ -48,6 +48,8 @@ impl Lanes {
     /// Distributes `binaries`.
     pub fn of(mut binaries: Vec<Binary>) -> Lanes {
         let lanes = Lanes::default();
+        // The console's journeys are among the slowest suites. Compiling the tests has also built the programs.
+        lanes.general.push(Job::xtask(&["console", "test", "--no-build"]));
         binaries.sort_by_key(|binary| !is_listed(binary, SLOWEST));
         for binary in binaries {
             if is_listed(&binary, BACKGROUND) {

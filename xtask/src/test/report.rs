@@ -11,6 +11,13 @@ use super::job::{Job, Running, TICK};
 /// The number of jobs in the table of times.
 const JOBS_SHOWN: usize = 25;
 
+/// The number of lines that are repeated from the end of a failed job's output, where test runners list their failures.
+const LINES_REPEATED: usize = 80;
+
+/// The most panics that are listed under a failed job, and the most characters of each.
+const PANICS_LISTED: usize = 5;
+const PANIC_CHARS_MAX: usize = 400;
+
 /// The results so far. All lanes share it.
 #[derive(Default)]
 pub struct Report(Mutex<Results>);
@@ -20,6 +27,8 @@ struct Results {
     phases: Vec<Timing>,
     jobs: Vec<Timing>,
     failures: Vec<String>,
+    /// The end of each failed job's output, under a heading.
+    excerpts: Vec<String>,
 }
 
 struct Timing {
@@ -66,7 +75,10 @@ impl Report {
         // A single call, so that other threads cannot print in between.
         println!("{heading}\n{}", finished.output.trim_matches('\n'));
         if !finished.status.success() {
-            self.fail(&name, &finished.status.to_string());
+            self.fail(&name, &format!("{}{}", finished.status, panics(&finished.output)));
+            let lines: Vec<&str> = finished.output.lines().filter(|line| !line.trim().is_empty()).collect();
+            let end = lines[lines.len().saturating_sub(LINES_REPEATED)..].join("\n  │ ");
+            self.results().excerpts.push(format!("── {name} ended with:\n  │ {end}"));
         }
         self.results().jobs.push(Timing { name, wall, cpu });
         finished.status.success()
@@ -78,7 +90,7 @@ impl Report {
         self.results().failures.push(format!("{name}  # {reason}"));
     }
 
-    /// Prints the times.
+    /// Prints the times, and once more why jobs failed, because CI services often keep only the end of a log.
     ///
     /// # Errors
     /// When anything failed. The error lists the failures.
@@ -88,6 +100,9 @@ impl Report {
         results.jobs.sort_by_key(|job| Reverse(job.cpu));
         results.jobs.truncate(JOBS_SHOWN);
         print_times("job (CPU time without that of Kubernetes)", &results.jobs);
+        for excerpt in &results.excerpts {
+            println!("\n{excerpt}");
+        }
         ensure!(results.failures.is_empty(), "these steps failed:\n  {}", results.failures.join("\n  "));
         Ok(())
     }
@@ -95,6 +110,13 @@ impl Report {
     fn results(&self) -> MutexGuard<'_, Results> {
         self.0.lock().expect("no holder of the lock panics")
     }
+}
+
+/// Returns one indented line for each panic in a test's output, with its thread, its place and the start of its message.
+fn panics(output: &str) -> String {
+    let pairs = output.lines().zip(output.lines().skip(1)).filter(|(line, _)| line.contains(" panicked at "));
+    let line = |(place, message)| format!("\n    {place} {message}").chars().take(PANIC_CHARS_MAX).collect::<String>();
+    pairs.take(PANICS_LISTED).map(line).collect()
 }
 
 fn print_times(title: &str, timings: &[Timing]) {
@@ -117,11 +139,19 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_panic_is_listed_with_its_message() {
+        let output = "test a ... FAILED\n\nthread 'a' (7) panicked at a.rs:1:5:\nno leader\nstack backtrace:\n";
+        assert_eq!(panics(output), "\n    thread 'a' (7) panicked at a.rs:1:5: no leader");
+    }
+
+    #[test]
     fn a_failed_job_fails_the_run_even_if_later_ones_succeed() {
         let report = Report::default();
         assert!(!report.run(&Job::cargo(&["--no-such-option"])));
         assert!(report.run(&Job::cargo(&["--version"])));
         let error = report.finish().unwrap_err().to_string();
         assert!(error.contains("cargo --no-such-option") && !error.contains("--version"), "{error}");
+        let excerpts = &report.results().excerpts;
+        assert!(matches!(&excerpts[..], [one] if one.contains("unexpected argument")), "{excerpts:?}");
     }
 }

@@ -21,8 +21,14 @@ pub fn findings() -> Result<Vec<String>> {
     let listed: BTreeSet<&str> = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
     let mut unused = &listed - &ENVELOPE.into();
     let mut findings = Vec::new();
-    let sources =
-        super::texts(&["broker/*.rs", "client/*.rs", "connect/*.rs", "operator/*.rs", ":!broker/simulation"])?;
+    let sources = super::texts(&[
+        "broker/*.rs",
+        "client/*.rs",
+        "connect/*.rs",
+        "console/*.rs",
+        "operator/*.rs",
+        ":!broker/simulation",
+    ])?;
     for (file, text) in &sources {
         for field in fields(text.split("\n#[cfg(test)]\nmod tests {").next().unwrap_or_default()) {
             unused.remove(field);

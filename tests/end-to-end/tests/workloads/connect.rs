@@ -70,8 +70,10 @@ fn a_worker_runs_a_connector_with_plugins_from_an_image_and_a_download() {
         plugins.contains("PostgresConnector") && plugins.contains("JdbcSinkConnector")
     };
     namespace.wait(CONNECT, "listing both plugins", has_plugins).unwrap();
-    let connector = namespace.wait_ready("kafkaconnector/to-file").unwrap();
-    assert_eq!(connector["status"]["connectorStatus"]["tasks"][0]["state"], "RUNNING");
+    namespace.wait_ready("kafkaconnector/to-file").unwrap();
+    // A connector is ready before the worker lists its tasks.
+    let has_task = |found: &Value| found["status"]["connectorStatus"]["tasks"][0]["state"] == "RUNNING";
+    namespace.wait("kafkaconnector/to-file", "running a task", has_task).unwrap();
     let written = || namespace.ask(&["exec", WORKER, "--", "cat", "/tmp/records.txt"]).unwrap_or_default();
     let pod = namespace.wait(&format!("pod/{WORKER}"), "writing", |_| written() == "through the worker\n").unwrap();
     assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0);
