@@ -51,6 +51,10 @@ def follow(bootstrap, topics, group):
     consumer = KafkaConsumer(bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
                              partition_assignment_strategy=[RangePartitionAssignor], session_timeout_ms=10000, heartbeat_interval_ms=1000)
     consumer.subscribe(topics, listener=Announce())
+    # The library joins without waiting for metadata. As the leader it then assigns nothing, and joins again. If that second join
+    # outlasts a poll, the library never takes its assignment and sends no more heartbeats.
+    while not ended.is_set() and not set(topics) <= consumer.topics():
+        time.sleep(0.1)
     while not ended.is_set():
         batches = poll(consumer)
         for partition, batch in batches.items():
