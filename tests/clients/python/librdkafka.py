@@ -40,12 +40,12 @@ def produce(bootstrap, topic, codec):
     records.acknowledged(count)
 
 
-def member(bootstrap, group, classic):
+def member(bootstrap, group, classic, reports_ends=False):
     """A consumer; the settings in `classic` apply to that protocol only."""
     is_classic = os.environ.get("CLIENT_GROUP_PROTOCOL") != "consumer"
     protocol = classic | {"partition.assignment.strategy": "range"} if is_classic else {"group.protocol": "consumer"}
     return Consumer(security() | protocol | {"bootstrap.servers": bootstrap, "group.id": group, "auto.offset.reset": "earliest",
-                                             "enable.auto.commit": False})
+                                             "enable.auto.commit": False, "enable.partition.eof": reports_ends})
 
 
 def copy(bootstrap, source, to, group, transactional_id, size):
@@ -80,8 +80,8 @@ def copy(bootstrap, source, to, group, transactional_id, size):
 
 
 def consume(bootstrap, topic, group, count):
-    consumer = member(bootstrap, group, {})
-    assigned = []
+    consumer = member(bootstrap, group, {}, reports_ends=count == 0)
+    assigned, ended = [], set()
     consumer.subscribe([topic], on_assign=lambda _, partitions: assigned.extend(partitions))
     seen = 0
     last = time.monotonic()
@@ -92,10 +92,12 @@ def consume(bootstrap, topic, group, count):
             records.write(message.partition(), message.offset(), message.timestamp()[1], message.key(), message.value(), message.headers())
             seen += 1
             last = time.monotonic()
+        elif message is not None and message.error().code() == KafkaError._PARTITION_EOF:
+            ended.add(message.partition())
         elif message is not None and message.error().code() != KafkaError.UNKNOWN_TOPIC_OR_PART:
             sys.exit(str(message.error()))
-        if count == 0 and not assigned:
-            last = time.monotonic()  # still joining
+        if count == 0 and (not assigned or any(one.partition not in ended for one in assigned)):
+            last = time.monotonic()  # still joining or fetching
         if time.monotonic() - last > patience:
             break
     if seen:

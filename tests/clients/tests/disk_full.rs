@@ -157,7 +157,12 @@ fn fetch(peer: &mut Peer, offset: i64) -> Option<Vec<String>> {
 fn a_full_disk_refuses_writes_and_loses_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let disk = SmallDisk::mount(&folder.path().join("data"), "16m").unwrap();
-    let properties = ["log.segment.bytes=1048576", "offsets.topic.num.partitions=1", "log.index.size.max.bytes=4096"];
+    let properties = [
+        "log.segment.bytes=1048576",
+        "offsets.topic.num.partitions=1",
+        "log.index.size.max.bytes=4096",
+        "log.retention.ms=-1",
+    ];
     let place = Place::new(folder.path(), &properties).unwrap();
     let mut process = place.start_ottla().unwrap();
     let mut peer = Peer::connect(&place.bootstrap()).unwrap();

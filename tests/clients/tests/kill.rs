@@ -257,7 +257,8 @@ fn produce_by_librdkafka(course: &Course) -> usize {
 #[test]
 fn what_was_acknowledged_outlives_kills_under_load() {
     let folder = tempfile::tempdir().unwrap();
-    let place = Place::new(folder.path(), &["num.partitions=3", "log.segment.bytes=1048576"]).unwrap();
+    let place =
+        Place::new(folder.path(), &["num.partitions=3", "log.segment.bytes=1048576", "log.retention.ms=-1"]).unwrap();
     let mut process = place.start_ottla().unwrap();
     let course = Course { address: place.bootstrap(), over: AtomicBool::new(false), acknowledged: AtomicUsize::new(0) };
     let mut peer = course.connect();

@@ -21,8 +21,9 @@ use ottla_harness::process::Process;
 use ottla_test_clients::tool::{self, Ran, Tools};
 use ottla_test_clients::{Broker, install};
 
-/// How long a query is retried. Apache Kafka responds before its own metadata is up to date.
-const TIMEOUT: Duration = Duration::from_secs(20);
+/// How long a query is retried. Apache Kafka responds before its own metadata is up to date, and a
+/// consumer in the background has to start a JVM first.
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Debug, Default)]
 struct Case {
@@ -90,13 +91,13 @@ impl Stage {
             Broker::Ottla(broker) => (&broker.controller, &broker.data),
             Broker::Apache(broker) => (&broker.controller, &broker.data),
         };
-        let port = |address: &str| address.rsplit_once(':').unwrap().1.to_owned();
         [
             ("BOOTSTRAP", self.broker.bootstrap().to_owned()),
             ("CONTROLLER", controller.clone()),
             ("DATA", data.display().to_string()),
-            ("PORT_OF_BROKER", port(self.broker.bootstrap())),
-            ("PORT_OF_QUORUM", port(controller)),
+            // With the host, because a bare port also occurs within other numbers.
+            ("127.0.0.1 PORT_OF_BROKER", self.broker.bootstrap().replace(':', " ")),
+            ("127.0.0.1 PORT_OF_QUORUM", controller.replace(':', " ")),
             ("RECORDS", self.records_to_delete.display().to_string()),
         ]
     }
@@ -237,7 +238,7 @@ fn check_with(name: &str, properties: &[&str]) {
         let mut printed = stage.run(&case);
         if is_transcribed {
             // Nothing is expected yet, so there is no answer to wait for.
-            std::thread::sleep(if case.mark.contains('&') { TIMEOUT } else { Duration::from_millis(200) });
+            std::thread::sleep(Duration::from_millis(if case.mark.contains('&') { 20_000 } else { 200 }));
         }
         while !is_transcribed && printed != case.expected && case.is_question() && Instant::now() < deadline {
             std::thread::sleep(Duration::from_millis(200));

@@ -174,7 +174,9 @@ fn keys_and_secrets_are_for_their_owner_alone() {
         // The last two are "-----BEGIN" and "swordfish" in base64, as Secrets store them.
         ["PRIVATE KEY", "LS0tLS1CRUdJTi", "c3dvcmRmaXNo"].iter().any(|sign| text.contains(sign))
     };
-    let secrets: Vec<PathBuf> = files(&local.state()).into_iter().filter(is_secret).collect();
+    // These files are about to be renamed, which keeps their mode.
+    let is_lasting = |path: &PathBuf| path.extension().is_none_or(|end| end != "new");
+    let secrets: Vec<PathBuf> = files(&local.state()).into_iter().filter(is_lasting).filter(is_secret).collect();
     assert!(2 <= secrets.len(), "the state and the node's key: {secrets:?}");
     for file in &secrets {
         assert_eq!(for_others(file), 0, "{}", file.display());

@@ -52,6 +52,9 @@ async fn a_registry_joins_a_running_one_and_takes_over() {
     let refused =
         eventually(async || reader.client.register("a-value", 1).await, |(_, body)| body["error_code"] == 50004).await;
     assert_eq!(refused.0, 500);
+    // The short timeout would also limit the next read.
+    reader.stop();
+    let reader = rig.registry("leader.eligibility=false").await;
     write_as_confluent(&rig.bootstrap(), 1).await;
     assert_eq!(reader.client.get("/schemas/ids/1").await.1["schema"], schema(1));
     reader.stop();

@@ -14,8 +14,8 @@ fn a_standby_takes_over_when_the_leader_exits_or_hangs() {
     let start = |name: &str| {
         let quick = [
             ("STRIMZI_NAMESPACE", namespace.as_str()),
-            ("STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS", "3000"),
-            ("STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS", "2000"),
+            ("STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS", "15000"),
+            ("STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS", "10000"),
             ("STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS", "200"),
         ];
         Operator::start(&kubeconfig, &format!("{namespace}-{name}"), &quick)
@@ -26,7 +26,7 @@ fn a_standby_takes_over_when_the_leader_exits_or_hangs() {
         holder.strip_prefix(&format!("{namespace}-")).unwrap_or(holder).to_owned()
     };
     let mut first = start("first");
-    eventually("the first leads", || holder() == "first");
+    eventually("the first leads", || first.log().contains("elected as leader") && holder() == "first");
     let mut second = start("second");
     assert!(!second.log().contains("elected as leader"), "one that stands by does not work");
 
