@@ -60,12 +60,15 @@ fn python_with(name: &str, requirements: &str) -> Result<PathBuf> {
 /// # Errors
 /// When npm or a package cannot be installed.
 pub fn javascript() -> Result<PathBuf> {
-    let pins = sources().join("javascript/package.json");
-    installed("javascript", std::slice::from_ref(&pins), |folder| {
+    let files = ["package.json", "package-lock.json"];
+    let pins = files.map(|file| sources().join("javascript").join(file));
+    installed("javascript", &pins, |folder| {
         std::fs::create_dir_all(folder)?;
-        std::fs::copy(&pins, folder.join("package.json"))?;
+        for (file, source) in files.iter().zip(&pins) {
+            std::fs::copy(source, folder.join(file))?;
+        }
         let mut npm = Command::new("npm");
-        npm.args(["install", "--no-audit", "--no-fund", "--ignore-scripts"]).current_dir(folder);
+        npm.args(["ci", "--no-audit", "--no-fund", "--ignore-scripts"]).current_dir(folder);
         run(&mut npm, "install the JavaScript clients; apt-get install npm")
     })
 }
