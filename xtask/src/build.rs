@@ -1,5 +1,5 @@
 //! The release build that images, the demo, Kubernetes tests, benchmarks and releases share. The binaries are statically
-//! linked. Only `cargo xtask test` chooses a cheaper [`PROFILE`].
+//! linked. Only `cargo xtask test` takes its own [`PROGRAMS`] instead.
 //!
 //! Since version 2.34, static glibc resolves names through `/etc/hosts` and DNS without loading modules. We therefore
 //! do not need the musl target, whose allocator is slow with many threads.
@@ -23,6 +23,9 @@ const IN_IMAGES: [&str; 6] =
 
 /// The variable that names cargo's profile for these builds. Without it, they use `release`.
 pub const PROFILE: &str = "OTTLA_PROFILE";
+
+/// The variable that names a directory of dynamically linked programs, which are used instead of building any.
+pub const PROGRAMS: &str = "OTTLA_PROGRAMS";
 
 /// A Linux platform to build for, whose standard library is installed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -143,7 +146,10 @@ pub fn release_binary(package: &str, binary: &str) -> Result<PathBuf> {
 
 /// Builds `binary` of `package` statically.
 pub fn release(package: &str, binary: &str, target: &Target) -> Result<Binary> {
-    release_in(&Directories::current()?, package, binary, target)
+    match std::env::var_os(PROGRAMS) {
+        Some(directory) => Ok(Binary { path: Path::new(&directory).join(binary), crates: BTreeSet::new() }),
+        None => release_in(&Directories::current()?, package, binary, target),
+    }
 }
 
 /// Builds `binary` of `package` statically, in `directories`.
@@ -156,6 +162,9 @@ pub fn release_in(directories: &Directories, package: &str, binary: &str, target
 /// Builds several binaries of the images in one call, so that no core is idle while one of them is linked. [`release`]
 /// then finds each up to date.
 pub fn release_together(binaries: &[&str], target: &Target) -> Result<()> {
+    if std::env::var_os(PROGRAMS).is_some() {
+        return Ok(());
+    }
     build(&Directories::current()?, &IN_IMAGES, binaries, target).map(drop)
 }
 

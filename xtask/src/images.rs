@@ -305,6 +305,10 @@ fn prepare(recipe: &Recipe, binaries: &[Binary], root: Option<&Root>, target: &T
         let to = context.join(name);
         fs::copy(&from, &to).with_context(|| format!("copy {} to {}", from.display(), to.display()))?;
     }
+    if std::env::var_os(build::PROGRAMS).is_some() {
+        let programs: Vec<PathBuf> = names.clone().map(|name| context.join(name)).collect();
+        adapt_to_test_programs(&context, &programs, root.is_some())?;
+    }
     let mut system = sbom::system(target)?;
     let mut modes: Vec<_> = names.map(|name| (name, 0o755)).chain([(SBOM, 0o644)]).collect();
     let crates: BTreeSet<String> = binaries.iter().flat_map(|binary| binary.crates.clone()).collect();
@@ -324,6 +328,21 @@ fn prepare(recipe: &Recipe, binaries: &[Binary], root: Option<&Root>, target: &T
             .with_context(|| format!("set the permissions of {name} in {}", context.display()))?;
     }
     Ok(context)
+}
+
+/// Strips the programs of a test run, and gives them their stack size and their shared libraries.
+fn adapt_to_test_programs(context: &Path, programs: &[PathBuf], has_libraries: bool) -> Result<()> {
+    program::run(Command::new("strip").args(programs))?;
+    let (path, libraries) = (context.join("Dockerfile"), context.join("libraries"));
+    let mut text = fs::read_to_string(&path)? + &format!("ENV RUST_MIN_STACK={}\n", crate::test::STACK_BYTES);
+    if !has_libraries {
+        fs::create_dir_all(&libraries)?;
+        let needed = debian::libraries(context, programs.iter().cloned());
+        program::run(Command::new("cp").args(["--parents", "--dereference"]).args(needed).arg(&libraries))?;
+        debian::chmod(&libraries, "a+rX", &["."])?;
+        text += "COPY libraries/ /\n";
+    }
+    fs::write(&path, text).with_context(|| format!("write {}", path.display()))
 }
 
 fn dockerfile(recipe: &Recipe) -> PathBuf {

@@ -21,7 +21,7 @@ use ottla_test_clients::install;
 use self::job::{Job, Running};
 use self::lanes::Lanes;
 use self::report::Report;
-use crate::{kubernetes, packages, place, tidy};
+use crate::{build, kubernetes, packages, place, tidy};
 
 /// The arguments of `cargo xtask test`.
 #[derive(clap::Args)]
@@ -47,6 +47,9 @@ const SLOW: &[&str] = &[
     "ottla-test-kubernetes",
     "ottla-test-end-to-end",
 ];
+
+/// The stack size of threads. Clippy compiles without MIR optimizations, which makes frames larger. The default is 2 MiB.
+pub const STACK_BYTES: usize = 4 << 20;
 
 const FORMATTING: &[&str] = &["fmt", "--all", "--check"];
 
@@ -98,7 +101,8 @@ fn cargo(what: &str, arguments: &[&str]) -> Result<()> {
 /// Runs everything. Failures go to `report`; an error means that no test could run.
 fn full(report: &Report) -> Result<()> {
     report.phase("tidy", || report.run(&Job::xtask(&["tidy"])));
-    let images = Job::xtask(&["images", "--prepare"]).in_background().start()?;
+    let images = std::env::var_os(build::PROFILE).map(|_| Job::xtask(&["images", "--prepare"]).in_background().start());
+    let images = images.transpose()?;
     let (compiled, programs) = report.phase("lint, compile and install", || {
         thread::scope(|scope| {
             let installing = scope.spawn(|| check_and_install(report));
@@ -115,7 +119,7 @@ fn full(report: &Report) -> Result<()> {
     thread::scope(|scope| {
         scope.spawn(|| {
             // The builds come first, because the end-to-end tests wait for them.
-            are_built.get_or_init(|| [programs, images].map(|build| report.wait(build)) == [true, true]);
+            are_built.get_or_init(|| report.wait(programs) && images.is_none_or(|images| report.wait(images)));
             report.run(&binaries::documentation_tests().in_background());
             lanes.background.run(report);
         });

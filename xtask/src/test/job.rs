@@ -107,10 +107,11 @@ impl Job {
         let mut command = Command::new(words.next().expect("there is at least the program"));
         // With GOGC, Go's programs, from kubectl to the API server, spend less time collecting garbage.
         command.args(words).args(&self.arguments).env("GOGC", "300");
-        // Clippy compiles without MIR optimizations, which makes stack frames larger. The default is 2 MiB.
-        command.env("RUST_MIN_STACK", (4 << 20).to_string());
-        // Optimizing the images' programs would take a third of the run (docs/decisions/0085-trial-images.md).
-        command.env(build::PROFILE, std::env::var_os(build::PROFILE).unwrap_or_else(|| "trial".into()));
+        command.env("RUST_MIN_STACK", super::STACK_BYTES.to_string());
+        // Compiling the images' programs again would take a large part of the run (docs/decisions/0085-trial-images.md).
+        if std::env::var_os(build::PROFILE).is_none() {
+            command.env(build::PROGRAMS, XTASK.parent().context("this program is in a directory")?);
+        }
         // Tests call this program directly. Through cargo, they would wait for its lock and compile it again.
         command.env("OTTLA_XTASK", &*XTASK).current_dir(&self.directory);
         command.stdin(Stdio::null()).stdout(file.try_clone().context("share the log")?).stderr(file);
