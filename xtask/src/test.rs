@@ -8,6 +8,7 @@ mod binaries;
 mod job;
 mod lanes;
 mod report;
+mod shared_target;
 
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
@@ -59,6 +60,7 @@ const FORMATTING: &[&str] = &["fmt", "--all", "--check"];
 /// When a check or a test fails.
 pub fn run(arguments: &Arguments) -> Result<()> {
     let began = Instant::now();
+    shared_target::take_over()?;
     if arguments.quick {
         quick()?;
     } else {

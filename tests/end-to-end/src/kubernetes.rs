@@ -66,8 +66,12 @@ impl Kubernetes {
     /// # Errors
     /// When the build or the installation fails.
     pub fn install(&self, checkout: &Path) -> Result<String> {
+        let mut build = xtask(["images"]);
+        if checkout != self::checkout() {
+            build.current_dir(checkout).env("CARGO_TARGET_DIR", checkout.join("target"));
+        }
         // One line per image: name, size, archive.
-        let built = run(xtask(["images"]).current_dir(checkout).env("CARGO_TARGET_DIR", checkout.join("target")))?;
+        let built = run(build)?;
         let images: Vec<(&str, PathBuf)> = built
             .lines()
             .filter_map(|line| Some((line.split_whitespace().next()?, line.split_whitespace().last()?.into())))
