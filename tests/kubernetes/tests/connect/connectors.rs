@@ -127,7 +127,8 @@ fn a_connector_is_deleted_with_its_resource_even_while_no_operator_runs_unless_i
     eventually("the workers are surveyed", || surveys < worker.count("GET /connector-plugins"));
     namespace.run(&["annotate", "kafkaconnect/c", "strimzi.io/pause-reconciliation=true"]);
     namespace.says("kafkaconnect/c", "ReconciliationPaused", "");
-    assert_eq!(worker.count("DELETE"), 3);
+    // Calls cannot be counted: a pass may see a deletion before the watch reports it, and then both send a DELETE.
+    assert_eq!(worker.state().connectors.keys().collect::<Vec<_>>(), ["by hand", "y", "z"]);
 }
 
 /// The operator waits longer for a call that hangs than the test waits for anything.
