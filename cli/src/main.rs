@@ -28,6 +28,7 @@ mod produce;
 mod quorum;
 mod quotas;
 mod reassign;
+mod recover;
 mod sender;
 mod state;
 mod status;
@@ -120,6 +121,8 @@ enum Command {
     Quorum(Administration<quorum::Action>),
     /// Show and change the levels of a cluster's features.
     Features(Administration<features::Action>),
+    /// Bring a deleted cluster on Kubernetes back from its volumes.
+    Recover(recover::Arguments),
     /// Verify and decode the files of a broker, without a cluster.
     DumpLog(dump_log::Arguments),
     /// Measure throughput and latency.
@@ -185,6 +188,7 @@ fn main() -> ExitCode {
         Command::LogDirs(arguments) => arguments.run(&state, log_dirs::run),
         Command::Quorum(arguments) => arguments.run(&state, quorum::run),
         Command::Features(arguments) => arguments.run(&state, features::run),
+        Command::Recover(arguments) => recover::run(&arguments),
         Command::DumpLog(arguments) => dump_log::run(&arguments),
         Command::Perf(arguments) => perf::run(&state, &arguments),
         Command::Completion { shell } => {
@@ -241,6 +245,7 @@ fn program() -> clap::Command {
             "log-dirs" => log_dirs::EXAMPLES,
             "quorum" => quorum::EXAMPLES,
             "features" => features::EXAMPLES,
+            "recover" => recover::EXAMPLES,
             "dump-log" => dump_log::EXAMPLES,
             "perf" => perf::EXAMPLES,
             "completion" => &[("Complete in this session of bash", "source <(ottla completion bash)")],

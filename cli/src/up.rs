@@ -13,6 +13,7 @@ use clap::Args;
 use ottla_crds::WorkerResource;
 use ottla_local::folder::LOG;
 use ottla_local::{Folder, Options, Program, View};
+use ottla_plan::hibernation::{HIBERNATED, HIBERNATING, WAKING};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
@@ -156,7 +157,8 @@ fn detach(state: &Path) -> Result<()> {
             && view.process == child.id()
         {
             reporter.report(&view);
-            if reporter.is_over && !(is_ready(&view) && are_clients_ready(&view)) {
+            let is_as_asked = view.kafkas.iter().all(|kafka| ["Ready", HIBERNATED].contains(&&*readiness(kafka).0));
+            if reporter.is_over && !(is_as_asked && are_clients_ready(&view)) {
                 bail!("not everything is ready; it runs on, and `ottla down` ends it");
             }
         }
@@ -286,7 +288,7 @@ impl Reporter {
 
 /// Returns whether a state is final rather than transitional.
 fn is_settled(word: &str) -> bool {
-    !["Pending", "Creating", "Updating"].contains(&word) && !WAITING.contains(&word)
+    !["Pending", "Creating", "Updating", HIBERNATING, WAKING].contains(&word) && !WAITING.contains(&word)
 }
 
 fn is_ready(view: &View) -> bool {

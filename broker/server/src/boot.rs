@@ -160,6 +160,9 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     beside.spawn(kerberos.keep_refreshing(in_force));
     beside.spawn(keep_validators(Arc::clone(&shell)));
     beside.spawn(keep_tracing(Arc::clone(&shell), live));
+    if let Some(source) = options.keep.clone() {
+        beside.spawn(crate::volume::keep(source, config.quorum.metadata_log_dir.clone().into()));
+    }
     // 6. Accept connections.
     let accepting = serve_listeners(&shell, &config, (sockets, shown), stores, descriptors, &mut beside).await?;
     steps.done("entered service");

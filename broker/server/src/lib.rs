@@ -5,7 +5,7 @@
 //!
 //! Reading order:
 //!
-//! - The process: [`program`], [`options`], [`settings`], [`boot`], [`format`].
+//! - The process: [`program`], [`options`], [`settings`], [`boot`], [`format`], `volume`.
 //! - Shared state and threads: `shell`, [`threads`], `reserve`.
 //! - The path of a request: `listener`, `security`, `login`, `connection`, `frames`, `responses`, `send`, over a
 //!   `stream` and its `socket`.
@@ -53,3 +53,4 @@ mod stream;
 mod tally;
 pub mod threads;
 pub mod tls;
+mod volume;

@@ -69,6 +69,9 @@ pub struct Serve {
     /// With --host-file: the host to use if the file is still empty after 30 seconds.
     #[arg(long, value_name = "HOST")]
     pub host_default: Option<String>,
+    /// Keep a current copy of this file beside the metadata log, where the command `volume` finds it.
+    #[arg(long, value_name = "FILE", env = "OTTLA_KEEP")]
+    pub keep: Option<PathBuf>,
     /// Stop when standard input is closed, so that the broker does not outlive the program that started it.
     #[arg(long)]
     pub stop_with_stdin: bool,
@@ -99,6 +102,19 @@ pub enum Command {
     Format(Format),
     /// Print a new cluster id.
     RandomUuid,
+    /// Print the cluster id and the node id of a pod's volume, and the file that --keep has copied there.
+    Volume(Volume),
+}
+
+/// The options of `volume`.
+#[derive(Debug, Args)]
+pub struct Volume {
+    /// Where the volume is mounted.
+    #[arg(value_name = "DIRECTORY")]
+    pub path: PathBuf,
+    /// Only wait, so that a pod keeps the volume mounted. The image has no other program that could.
+    #[arg(long, hide = true)]
+    pub hold: bool,
 }
 
 /// The options of `format`, named like those of `kafka-storage.sh format`.

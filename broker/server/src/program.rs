@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 use crate::boot::start;
 use crate::options::{self, Options, Serve};
 use crate::threads::{BLOCKING_MAX, workers};
-use crate::{format, logging, settings};
+use crate::{format, logging, settings, volume};
 
 /// How long a broker tries to hand over its partitions when the whole cluster is stopping.
 const HAND_OVER_MAX: Duration = Duration::from_millis(500);
@@ -25,6 +25,7 @@ pub fn run(options: &Options) -> ExitCode {
     let done = match &options.command {
         Some(options::Command::Format(how)) => format::run(how).map(|lines| print(&lines)),
         Some(options::Command::RandomUuid) => format::random_uuid().map(|id| print(&[id])),
+        Some(options::Command::Volume(which)) => volume::describe(which).map(|lines| print(&lines)),
         None => serve(&options.serve),
     };
     match done {

@@ -6,8 +6,8 @@ use crate::shell::Shell;
 
 /// Ordered so that each command finds what the earlier ones created.
 const COMMANDS: &str = "topics produce consume status why groups configs quotas transactions reassign balance log-dirs quorum features perf completion";
-/// These are tested in `tests/local`, in the console's journeys and in the server's tests.
-const OF_LOCAL_CLUSTERS: &str = "up console logs get down broker bridge registry help";
+/// These are tested in `tests/local`, on Kubernetes, in the console's journeys and in the server's tests.
+const TESTED_ELSEWHERE: &str = "up console logs get down broker bridge registry recover help";
 
 fn examples(shell: &Shell, command: &str) -> Vec<String> {
     let help = shell.run(&format!("ottla {command} --help"));
@@ -34,7 +34,7 @@ fn every_command_has_examples_that_run() {
     let help = shell.run("ottla --help");
     let listed = help.split_once("Commands:\n").unwrap().1.lines().map_while(|line| line.split_whitespace().next());
     for command in listed {
-        let known = format!("{COMMANDS} acls tokens dump-log {OF_LOCAL_CLUSTERS}");
+        let known = format!("{COMMANDS} acls tokens dump-log {TESTED_ELSEWHERE}");
         assert!(known.split(' ').any(|one| one == command), "the examples of {command} are not run");
     }
     COMMANDS.split(' ').for_each(|command| run_examples(&shell, command));

@@ -31,6 +31,7 @@ pub async fn execute(action: &Action) -> Option<Result<(), ClientError>> {
         Action::Apply(_)
         | Action::Delete { .. }
         | Action::Replace { .. }
+        | Action::Scale { .. }
         | Action::Annotate { .. }
         | Action::Relabel { .. }
         | Action::RestartPod { .. } => return None,

@@ -75,7 +75,7 @@ impl Cluster {
     /// Returns why no rebalance can be proposed or begun, judging by the Kafka resource and its pods alone.
     pub fn why_unavailable(&self) -> Option<String> {
         match &self.upkeep {
-            None => Some(format!("Kafka {} is paused or has been rejected", self.name)),
+            None => Some(format!("Kafka {} is paused, hibernates or has been rejected", self.name)),
             Some(upkeep) if upkeep.brokers.values().any(|broker| broker.is_ready) => None,
             Some(_) => Some(format!("no broker of Kafka {} is ready", self.name)),
         }

@@ -154,6 +154,14 @@ impl Objects {
             }
             Action::RestartPod { pod, .. } => self.terminate(&ObjectKind::Pod.named(pod)),
             Action::Delete { key, .. } | Action::Replace { key, .. } => self.remove(key),
+            Action::Scale { scaling, .. } => {
+                let (key, patch) = (action.target(), scaling.patch());
+                let annotations = serde_json::from_value(patch["metadata"]["annotations"].clone());
+                self.patch(&key, "annotations", &annotations.expect("annotations are texts"));
+                if let Some(entry) = self.0.get_mut(&key) {
+                    merge(&mut entry.applied["spec"], &patch["spec"]);
+                }
+            }
             Action::Annotate { key, annotation, value } => {
                 self.patch(key, "annotations", &BTreeMap::from([((*annotation).to_owned(), value.clone())]));
             }

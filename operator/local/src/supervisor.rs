@@ -317,14 +317,14 @@ impl Supervisor {
         let cluster = Cluster::of(&kafka, &plan, &self.world(&home));
         let of_topics = match (&plan.access, &plan.topics) {
             // A new cluster may not have enough brokers yet for a topic's replicas.
-            (Some(access), Some(controller)) if has_been_ready(&plan) => {
+            (Some(access), Some(controller)) if can_serve(&plan) => {
                 let topics = &mut self.manifests.topics;
                 self.topics.pass(&cluster, access, controller, topics, &mut self.state).await
             }
             _ => IDLE,
         };
         let of_users = match (&plan.access, &plan.users) {
-            (Some(access), Some(controller)) if has_been_ready(&plan) => {
+            (Some(access), Some(controller)) if can_serve(&plan) => {
                 // Use the status just written: the client files name the listeners that are open.
                 let (kafka, path) = (&self.manifests.kafkas[place], self.folder.path());
                 let users = &mut self.manifests.users;
@@ -463,8 +463,9 @@ fn constrains_key_algorithm(kafka: &Kafka) -> bool {
     kafka.annotation(names::KEY_ALGORITHM).is_some() || !kafka.spec["kafka"]["config"]["ssl.cipher.suites"].is_null()
 }
 
-fn has_been_ready(plan: &Plan) -> bool {
-    plan.status["operatorLastSuccessfulVersion"].is_string()
+/// Returns whether a cluster has been ready, and does not hibernate.
+fn can_serve(plan: &Plan) -> bool {
+    plan.status["operatorLastSuccessfulVersion"].is_string() && !plan.is_dormant
 }
 
 fn requeue_delay(plan: &Plan, progress: &Progress) -> Duration {

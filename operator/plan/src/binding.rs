@@ -311,7 +311,8 @@ fn read_name(place: &Place<'_>, default: &str, findings: &mut Findings) -> Strin
 fn is_ahead_of_brokers(kafka: &Kafka, present: &Object, wanted: &Object) -> bool {
     let is_same = |entry: &str| present.body["data"][entry] == wanted.body["data"][entry];
     let is_pending = kafka.status["observedGeneration"].as_i64() < kafka.metadata.generation
-        || matches!(kafka.status["phase"].as_str(), Some("Rejected" | "Paused"));
+        || matches!(kafka.status["phase"].as_str(), Some("Rejected" | "Paused"))
+        || crate::hibernation::is_in_phase(&kafka.status);
     is_pending && is_same("bootstrap.servers") && !is_same("security.protocol")
 }
 

@@ -16,6 +16,7 @@ use crate::cruise_control;
 use crate::difference;
 use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
+use crate::hibernation;
 use crate::hosts;
 use crate::inspect::inspect;
 use crate::internal_topics;
@@ -34,6 +35,7 @@ use crate::question::Inquiry;
 use crate::quotas;
 use crate::racks;
 use crate::reconfigure;
+use crate::recovery;
 use crate::relabel;
 use crate::removal;
 use crate::remove_volume;
@@ -60,6 +62,7 @@ pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, setting
     if let Some(users) = &mut plan.users {
         users.trust = certificates::carried_by_pods(kafka.name(), Role::Clients, world).into_values().collect();
     }
+    plan.is_dormant = hibernation::is_dormant(kafka.name(), &plan.status, world);
     plan.questions = inquiry.questions();
     if !plan.questions.is_empty() {
         plan.actions.clear();
@@ -72,10 +75,14 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
     if kafka.annotation(names::PAUSE) == Some("true") {
         return Plan { status: status::paused(kafka, now), ..suspended::plan(kafka, inquiry, settings) };
     }
+    if let Some(plan) = hibernation::plan(kafka, pools, inquiry, settings, now) {
+        return plan;
+    }
     let (mut cluster, mut findings) = validate::validate(kafka, pools, inquiry.world, settings);
+    hibernation::warn(kafka, pools, inquiry.world, &mut findings);
     // Runs in full even after a refusal, so that all errors are reported at once.
     let mut decided = match &mut cluster {
-        Some(cluster) => decide(kafka, cluster, inquiry, settings, now, &mut findings),
+        Some(cluster) => decide(kafka, pools, cluster, inquiry, settings, now, &mut findings),
         None => Plan::default(),
     };
     if let Some(cluster) = &cluster {
@@ -135,6 +142,7 @@ fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings
 /// Builds the plan, except for the statuses.
 fn decide(
     kafka: &Kafka,
+    pools: &[&KafkaNodePool],
     cluster: &mut Cluster,
     inquiry: &Inquiry<'_>,
     settings: &Settings,
@@ -154,6 +162,7 @@ fn decide(
     let quotas = quotas::decide(cluster, inquiry, now, findings);
     cluster.may_have_default_quotas = quotas.may_be_set;
     let volume_removal = remove_volume::decide(cluster, inquiry, now, findings);
+    cluster.recovery = Some(recovery::record::render(kafka, pools, cluster));
     let certificates = certificates::decide(cluster, inquiry, now, findings);
     cluster.trusted.clone_from(&certificates.authorities);
     let log_levels = logging::decide(cluster, inquiry, findings);

@@ -11,6 +11,7 @@
 //! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
 //! - `founding`, `removal`, `add_volume` and `remove_volume` handle the changes whose order matters most.
 //! - [`lost_disks`] replaces volumes that are gone, and [`upkeep`] lists the facts for healing and automatic rebalances.
+//! - [`hibernation`] stops and wakes a whole cluster, and [`recovery`] brings a deleted one back from its volumes.
 //! - [`cruise_control`] holds the settings for rebalances.
 //! - [`console`] prepares a cluster for the web console.
 //! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
@@ -46,6 +47,7 @@ mod effect;
 pub mod finding;
 pub mod fingerprint;
 mod founding;
+pub mod hibernation;
 mod hosts;
 pub mod inspect;
 mod internal_topics;
@@ -69,6 +71,7 @@ pub mod question;
 pub mod quotas;
 pub mod racks;
 mod reconfigure;
+pub mod recovery;
 pub mod relabel;
 mod removal;
 mod remove_volume;

@@ -111,6 +111,8 @@ pub struct Cluster {
     pub asked_for: String,
     /// The serialized resources, kept in case a later version is refused.
     pub record: Option<String>,
+    /// The record that nodes keep on their volumes. `None` leaves the stored one as it is.
+    pub recovery: Option<String>,
     /// Whether and how the cluster is founded.
     pub founding: Founding,
 }

@@ -12,6 +12,7 @@ use ottla_vocabulary::{NodeId, Timestamp, Uuid};
 use serde_json::Value;
 
 use crate::access::Access;
+use crate::hibernation::Scaling;
 use crate::names;
 use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::progress::Progress;
@@ -48,6 +49,8 @@ pub struct Plan {
     pub pool_statuses: BTreeMap<String, Value>,
     /// How the operator reaches the brokers to serve topics and users. `None` for a refused cluster that has never run.
     pub access: Option<Access>,
+    /// Whether topics and users must wait, because the brokers hibernate.
+    pub is_dormant: bool,
     /// The topic controller, if enabled.
     pub topics: Option<crate::model::TopicController>,
     /// The user controller, if enabled.
@@ -82,6 +85,13 @@ pub enum Action {
         uid: String,
         /// The fields that cannot be changed.
         because: String,
+    },
+    /// Stop or start all pods of a StatefulSet, leaving the rest of it untouched.
+    Scale {
+        /// The StatefulSet.
+        set: String,
+        /// The change.
+        scaling: Scaling,
     },
     /// Set or remove one annotation, leaving the rest of the object untouched.
     Annotate {
@@ -295,6 +305,7 @@ impl Action {
         match self {
             Action::Apply(object) => object.key.clone(),
             Action::Delete { key, .. } | Action::Replace { key, .. } | Action::Annotate { key, .. } => key.clone(),
+            Action::Scale { set, .. } => ObjectKind::StatefulSet.named(set),
             Action::Unregister { config, .. } => config.clone(),
             Action::RestartPod { pod, .. }
             | Action::Configure { pod, .. }
@@ -377,6 +388,10 @@ impl fmt::Display for Action {
             Action::Apply(object) => write!(f, "apply    {}", object.key),
             Action::Delete { key, .. } => write!(f, "delete   {key}: no longer wanted"),
             Action::Replace { key, because, .. } => write!(f, "replace  {key}, leaving its pods: {because}"),
+            Action::Scale { set, scaling } => match scaling {
+                Scaling::Hibernate(_) => write!(f, "stop     StatefulSet {set}: the cluster hibernates"),
+                Scaling::Wake(replicas) => write!(f, "wake     StatefulSet {set}: size {replicas}"),
+            },
             Action::Annotate { key, annotation, value: Some(value) } => {
                 write!(f, "annotate {key}: {annotation}={value}")
             }

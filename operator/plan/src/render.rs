@@ -23,6 +23,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_vocabulary::Timestamp;
 
 pub(crate) use certificate::render as certificate;
+pub(crate) use claim::templates as claim_templates;
 pub(crate) use config_map::without_founding;
 pub(crate) use host::awaited as awaited_hosts;
 pub(crate) use node::nodes;

@@ -3,23 +3,25 @@
 //! Scripts wait for `Ready` with `observedGeneration` equal to the generation, so both hold together only when nothing
 //! is left to do.
 
+mod describe;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::jiff;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka, KafkaNodePool};
-use ottla_pki::Certificate;
 use ottla_vocabulary::{NodeId, Timestamp};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use crate::addresses;
+pub(crate) use self::describe::update_certificates;
+use self::describe::{describe, describe_pool};
 use crate::finding::{Finding, Findings, Reason, Subject};
-use crate::model::{Cluster, Listener, Pool};
+use crate::hibernation::{self, WAKING};
+use crate::model::Cluster;
 use crate::names;
 use crate::object::ObjectKind;
 use crate::plan::{Action, Wait};
 use crate::progress::Failure;
-use crate::validate::{KAFKA_VERSION, METADATA_VERSION};
 use crate::world::{self, World};
 
 /// The reason for a write that the API server rejected. Strimzi uses the same name.
@@ -102,9 +104,10 @@ pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
     Value::Object(status)
 }
 
-/// Returns whether a status may set `observedGeneration`. A recovering cluster may be ready before all work is done.
+/// Returns whether a status may set `observedGeneration`. A recovering or waking cluster may be ready before all work is done.
 fn is_observed(report: &Report<'_>, state: &State) -> bool {
-    (report.actions.is_empty() && report.waits.is_empty()) || (!state.is_ready && phase(report, state) != RECOVERING)
+    (report.actions.is_empty() && report.waits.is_empty())
+        || (!state.is_ready && ![RECOVERING, WAKING].contains(&phase(report, state)))
 }
 
 /// Returns a short description of the cluster's state for the `Phase` column.
@@ -117,6 +120,7 @@ fn phase(report: &Report<'_>, state: &State) -> &'static str {
         true if !is_settled => "Updating",
         true => "Ready",
         false if state.reason == Reason::ListenerNotOpened.name() => "No open listener",
+        false if state.reason == WAKING => WAKING,
         false if has_been_ready && was_serving(&report.kafka.status) => RECOVERING,
         false if has_been_ready => "Updating",
         false => "Creating",
@@ -377,8 +381,11 @@ fn state(report: &Report<'_>) -> State {
     }
     let has_been_ready = report.kafka.status["operatorLastSuccessfulVersion"].is_string();
     let waits: Vec<String> = report.waits.iter().map(ToString::to_string).collect();
-    let (reason, what) =
-        if has_been_ready { ("Updating", "is being updated") } else { ("Creating", "is being deployed") };
+    let (reason, what) = match has_been_ready {
+        true if hibernation::is_in_phase(old) => (WAKING, "is waking"),
+        true => ("Updating", "is being updated"),
+        false => ("Creating", "is being deployed"),
+    };
     let message = match waits.is_empty() {
         true => format!("Kafka cluster {what}"),
         false => format!("Kafka cluster {what}: {}", waits.join("; ")),
@@ -396,9 +403,10 @@ fn is_ready(status: &Value) -> bool {
     conditions.is_some_and(|conditions| conditions.iter().any(|c| c["type"] == "Ready" && c["status"] == "True"))
 }
 
-/// Returns whether a status says that the cluster is ready, or that it was until a node went down.
+/// Returns whether a status says that the cluster is ready, or that it was until a node went down or it hibernated.
 fn was_serving(status: &Value) -> bool {
-    is_ready(status) || status["phase"] == RECOVERING
+    let has_slept = hibernation::is_in_phase(status) && status["operatorLastSuccessfulVersion"].is_string();
+    is_ready(status) || status["phase"] == RECOVERING || has_slept
 }
 
 fn state_conditions(state: &State) -> Vec<Value> {
@@ -426,69 +434,4 @@ pub fn warnings(warnings: &[Finding], subject: &Subject) -> Vec<Value> {
         }
     }
     conditions
-}
-
-fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<String, Value>) {
-    let listener = |listener: &Listener| {
-        let texts: Vec<String> = listener.bootstrap.iter().map(addresses::text).collect();
-        let addresses = listener.bootstrap.iter().map(|address| json!({"host": address.host, "port": address.port}));
-        let mut shown = json!({
-            "name": listener.name,
-            "addresses": addresses.collect::<Vec<_>>(),
-            "bootstrapServers": texts.join(","),
-        });
-        // Scripts written for the object form of `listeners` select a listener by this field.
-        if report.kafka.spec["kafka"]["listeners"].is_object() {
-            shown["type"] = json!(listener.name);
-        }
-        if listener.has_tls {
-            shown["certificates"] = json!(certificates(cluster, listener));
-        }
-        shown
-    };
-    status.insert("listeners".to_owned(), cluster.listeners.iter().map(listener).collect());
-    status.insert("clusterId".to_owned(), json!(cluster.cluster_id.to_string()));
-    status.insert("kafkaVersion".to_owned(), json!(KAFKA_VERSION));
-    status.insert("kafkaMetadataVersion".to_owned(), json!(METADATA_VERSION));
-    let is_virtual = report.kafka.spec["kafka"]["replicas"].is_number()
-        && cluster.pools.len() == 1
-        && cluster.pools[0].name == names::VIRTUAL_POOL;
-    let pools: Vec<Value> = cluster.pools.iter().map(|pool| json!({"name": pool.name})).collect();
-    match is_virtual {
-        true => drop(status.remove("kafkaNodePools")),
-        false => drop(status.insert("kafkaNodePools".to_owned(), Value::Array(pools))),
-    }
-    let ids: Vec<i32> = report.joined.iter().map(|node| node.0).collect();
-    status.insert("registeredNodeIds".to_owned(), json!(ids));
-}
-
-/// Updates the certificates of the listeners in a status, and nothing else. KafkaAccess resources take them from there.
-pub(crate) fn update_certificates(status: &mut Value, cluster: &Cluster) {
-    for shown in status.get_mut("listeners").and_then(Value::as_array_mut).into_iter().flatten() {
-        if let Some(listener) =
-            cluster.listeners.iter().find(|listener| listener.has_tls && shown["name"] == listener.name)
-        {
-            shown["certificates"] = json!(certificates(cluster, listener));
-        }
-    }
-}
-
-/// Returns the certificates that clients of a listener must trust: the CA's, or the user-provided chain.
-fn certificates(cluster: &Cluster, listener: &Listener) -> Vec<String> {
-    match listener.own_certificate.as_ref().and_then(|own| own.identity.as_ref()) {
-        Some(identity) => vec![identity.chain.iter().map(Certificate::pem).collect()],
-        None => cluster.trusted.clone(),
-    }
-}
-
-fn describe_pool(cluster: &Cluster, pool: &Pool, status: &mut Map<String, Value>) {
-    let ids: Vec<i32> = pool.nodes.iter().map(|node| node.id.0).collect();
-    let roles = [("controller", pool.is_controller), ("broker", pool.is_broker)];
-    let roles: Vec<&str> = roles.into_iter().filter_map(|(role, has)| has.then_some(role)).collect();
-    status.insert("nodeIds".to_owned(), json!(ids));
-    status.insert("clusterId".to_owned(), json!(cluster.cluster_id.to_string()));
-    status.insert("roles".to_owned(), json!(roles));
-    status.insert("replicas".to_owned(), json!(pool.nodes.len()));
-    let selector = names::selector_text(&names::pool_selector(&cluster.name, &pool.name));
-    status.insert("labelSelector".to_owned(), json!(selector));
 }

@@ -1,5 +1,5 @@
 //! Clusters whose resource is paused or refused. Their brokers keep running, and their topics and users are still served. The
-//! certificates of a refused cluster are renewed by its [last accepted](crate::accepted) spec.
+//! certificates of a refused or hibernating cluster are renewed by its [last accepted](crate::accepted) spec.
 
 use ottla_crds::Kafka;
 use ottla_pki::Certificate;
@@ -129,7 +129,7 @@ pub(crate) fn plan(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) ->
 }
 
 /// Returns whether this operator has created the bootstrap Service for this very resource.
-fn is_deployed(kafka: &Kafka, inquiry: &Inquiry<'_>) -> bool {
+pub(crate) fn is_deployed(kafka: &Kafka, inquiry: &Inquiry<'_>) -> bool {
     let service = inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name()));
     let uid = kafka.metadata.uid.as_deref().unwrap_or_default();
     // Strimzi's Service has the same name and the same owner.

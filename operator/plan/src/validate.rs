@@ -155,12 +155,8 @@ fn read(
     settings: &Settings,
     findings: &mut Findings,
 ) -> Option<Cluster> {
-    let (name, part) = (kafka.name().to_owned(), spec.field("kafka").enter());
+    let (name, part) = (kafka.name().to_owned(), kafka_part(spec, findings)?);
     let template = part.field("template").enter();
-    if !part.is_present() {
-        findings.refuse(&Subject::Kafka, part.path(), "is missing");
-        return None;
-    }
     nodes::check(kafka, pools, &part, findings).then_some(())?;
     let broker_count = nodes::broker_count(&part, pools);
     let (asked_for, record) = (fingerprint_of_specs(kafka, pools), accepted::record(kafka, pools));
@@ -211,11 +207,22 @@ fn read(
         balancing: cruise_control::read(&spec.field("cruiseControl"), findings),
         asked_for,
         record,
+        recovery: None,
         founding,
         pools,
         departing: Vec::new(),
         name,
     })
+}
+
+/// Enters `spec.kafka`, which is required.
+fn kafka_part<'a>(spec: &Place<'a>, findings: &mut Findings) -> Option<Place<'a>> {
+    let part = spec.field("kafka").enter();
+    if !part.is_present() {
+        findings.refuse(&Subject::Kafka, part.path(), "is missing");
+        return None;
+    }
+    Some(part)
 }
 
 /// Returns the fingerprint of the specs and labels of a cluster's resources.

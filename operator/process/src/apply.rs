@@ -88,13 +88,14 @@ async fn execute(
             let field = wanted.zip(world.get(key)).map(|(wanted, present)| first_difference(wanted, present));
             context.rewrites.note(&name, because, &field.unwrap_or_default(), Instant::now());
         }
+        Action::Scale { scaling, .. } => patch(context, namespace, &action.target(), scaling.patch(), world).await?,
         Action::Annotate { key, annotation, value } => {
             let metadata = json!({"annotations": {*annotation: value}});
-            patch_metadata(context, namespace, key, metadata, world).await?;
+            patch(context, namespace, key, json!({"metadata": metadata}), world).await?;
         }
         Action::Relabel { pod, labels, annotations } => {
             let metadata = json!({"labels": labels, "annotations": annotations});
-            patch_metadata(context, namespace, &ObjectKind::Pod.named(pod), metadata, world).await?;
+            patch(context, namespace, &ObjectKind::Pod.named(pod), json!({"metadata": metadata}), world).await?;
         }
         Action::Configure { .. }
         | Action::SetDefaultQuotas { .. }
@@ -216,7 +217,7 @@ async fn write(context: &Context, namespace: &str, object: &Object, world: &Worl
                 return Err(rewritten(field));
             };
             let metadata = json!({"annotations": {names::ADMITTED: admitted}});
-            patch_metadata(context, namespace, &object.key, metadata, world).await?;
+            patch(context, namespace, &object.key, json!({"metadata": metadata}), world).await?;
         }
     }
     context.rewrites.settled(&name);
@@ -268,19 +269,18 @@ async fn remove(context: &Context, namespace: &str, key: &ObjectKey, delete: &De
     }
 }
 
-/// Patches only the labels and annotations of an object, provided that its uid is unchanged.
-async fn patch_metadata(
+/// Sends a merge patch for an object, provided that its uid is unchanged.
+async fn patch(
     context: &Context,
     namespace: &str,
     key: &ObjectKey,
-    mut metadata: Value,
+    mut patch: Value,
     world: &World,
 ) -> Result<(), Error> {
-    metadata["uid"] = world.get(key).map(world::uid).into();
-    let patch = json!({"metadata": metadata});
+    patch["metadata"]["uid"] = world.get(key).map(world::uid).into();
     let params = kubernetes::patch_params();
     let done = api(context, namespace, key.kind).patch(&key.name, &params, &Patch::Merge(&patch)).await;
-    done.map(drop).attempt(|| format!("change labels and annotations of {key}"))
+    done.map(drop).attempt(|| format!("patch {key}"))
 }
 
 /// Returns preconditions that the object's uid and resource version are as the plan saw them.

@@ -24,6 +24,8 @@ pub(crate) struct Link {
     pub(crate) users: Option<UserController>,
     /// The levels at which the work for this cluster is logged.
     pub(crate) log_levels: OperatorLevels,
+    /// Whether its brokers hibernate. Its topics and users keep their statuses meanwhile.
+    pub(crate) is_dormant: bool,
     /// Whether the cluster has settled.
     pub(crate) is_ready: AtomicBool,
     /// The namespace of the Kafka resource.
@@ -38,6 +40,7 @@ impl Link {
             topics,
             users: None,
             log_levels: OperatorLevels::default(),
+            is_dormant: false,
             is_ready: is_ready.into(),
             home: String::new(),
         }
@@ -68,6 +71,7 @@ impl Link {
             && self.topics == later.topics
             && self.users == later.users
             && self.log_levels == later.log_levels
+            && self.is_dormant == later.is_dormant
             && (was_ready || !is_ready)
     }
 }

@@ -130,6 +130,9 @@ impl Topics {
         }
         let (left, again) = if open.is_empty() && gone.is_empty() {
             Gone::default()
+        } else if link.is_dormant {
+            // The topics are due again when the link changes.
+            self.postpone_deletions(key, memory, gone).await
         } else {
             match self.ask(key, memory, link, &mut open, verdicts, &gone).await {
                 Ok(left) => left,
@@ -142,6 +145,22 @@ impl Topics {
         };
         missed.extend(left);
         (missed, later.into_iter().chain(again).min())
+    }
+
+    /// Leaves deletions to the record, which is read again when the cluster wakes. Topics that must stay are removed from
+    /// it now, because a restart of the operator would forget that their resources were unmanaged.
+    async fn postpone_deletions(&self, key: &Key, memory: &mut Memory, gone: Vec<Arc<CompactTopic>>) -> Gone {
+        let Some(record) = &mut memory.record else { return (gone, Some(RETRY)) };
+        let written = async {
+            let orphans = departure::topics_to_delete(&self.context, key, record, &gone).await?;
+            let uids = gone.iter().filter_map(|seen| seen.meta().uid.as_deref());
+            let staying = uids.filter(|uid| orphans.iter().all(|orphan| orphan.uid != *uid));
+            let released: Vec<_> = staying.map(|uid| (uid, "", Control::Release)).collect();
+            record.write(&self.context, released).await
+        };
+        let Err(error) = written.await else { return Gone::default() };
+        tracing::warn!(namespace = key.0, cluster = key.1, %error, "the record of topics was not written");
+        (gone, Some(RETRY))
     }
 
     /// Removes departed resources from the record of a cluster that does not manage topics, so that their topics stay

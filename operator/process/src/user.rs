@@ -104,6 +104,10 @@ impl Reconciler for Users {
             let next = self.report_unserved(&key, link.as_deref(), members, began).await;
             return done(Memory::default(), next, None);
         };
+        if link.is_dormant {
+            // The users are due again when the link changes.
+            return done(Memory::default(), Vec::new(), None);
+        }
         let interval = u64::try_from(controller.interval_ms).map_or(INTERVAL_MIN, Duration::from_millis);
         let interval = interval.max(INTERVAL_MIN);
         if !memory.link.as_ref().is_some_and(|before| Arc::ptr_eq(before, link)) {

@@ -8,6 +8,7 @@ use ottla_test_scenarios::{scenarios, scripts};
 
 scenarios! { ottla_test_local::play:
     a_bridge_carries_records_and_a_registry_guards_their_schemas
+    a_hibernated_cluster_has_no_nodes_and_wakes_with_everything
     a_killed_broker_comes_back_with_every_record_and_every_offset
     a_paused_cluster_is_left_alone_until_it_is_not
     a_rebalance_empties_a_broker_and_fills_it_again_under_load

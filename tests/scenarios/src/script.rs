@@ -13,7 +13,7 @@
 //! tool topics --describe --topic my-topic => PartitionCount: 5      runs a Kafka tool until it prints this
 //! curl kafkabridge/my-bridge /topics -HAccept:*/* => HTTP 200       likewise, calls a path below the resource's URL
 //! kill my-cluster-kafka-0                       kills a node and waits until it is back
-//! nodes my-cluster-kafka-0 my-cluster-kafka-1   until these are ready, and no others are left
+//! nodes my-cluster-kafka-0 my-cluster-kafka-1   until these are ready, and no others are left; or `none`
 //! restarted none                                since the last such line; or `all`, or the nodes by name
 //! writing my-topic                              writes continuously during the indented steps below
 //!   kill my-cluster-kafka-1
@@ -143,6 +143,7 @@ fn act(line: &str) -> Result<Act> {
             Act::Curl { resource, path, options: parts.collect(), words: words.to_owned() }
         }
         "kill" => Act::Kill { node: rest.to_owned() },
+        "nodes" if rest == "none" => Act::Nodes { names: Vec::new() },
         "nodes" => Act::Nodes { names: rest.split_whitespace().map(owned).collect() },
         "restarted" => Act::Restarted {
             nodes: match rest {

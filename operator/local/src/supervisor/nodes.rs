@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_crds::Kafka;
-use ottla_plan::{ObjectKind, Plan, WantedNode, names, world};
+use ottla_plan::{ObjectKind, Plan, WantedNode, hibernation, names, world};
 
 use super::{LocalError, NodeKey, Supervisor, WORKERS, is_free};
 use crate::files;
@@ -79,8 +79,15 @@ impl Supervisor {
             }
             namespace.nodes.extend(wanted.iter().map(|node| (node.pod.clone(), node.clone())));
         }
-        let nodes: Vec<WantedNode> =
-            namespace.nodes.values().filter(|node| node.cluster == kafka.name()).cloned().collect();
+        let is_asleep = |node: &WantedNode| {
+            let set = namespace.objects.get(&ObjectKind::StatefulSet.named(&node.stateful_set));
+            set.is_some_and(|set| hibernation::is_asleep(&set))
+        };
+        let (asleep, nodes): (Vec<WantedNode>, Vec<WantedNode>) =
+            namespace.nodes.values().filter(|node| node.cluster == kafka.name()).cloned().partition(is_asleep);
+        for node in asleep {
+            delete_pod(namespace, self.processes.get_mut(&(home.clone(), node.pod.clone())), &node.pod, Stop::WithAll);
+        }
         for node in &nodes {
             if namespace.objects.get(&ObjectKind::Pod.named(&node.pod)).is_none() {
                 make(namespace, node)?;
@@ -148,13 +155,18 @@ fn remove_unclaimed(home: &Path, pod: &str, objects: &Objects) -> Result<(), Loc
 
 /// Stops a node or a worker for good.
 pub(super) fn terminate(namespace: &mut Namespace, processes: &mut BTreeMap<NodeKey, Process>, home: &str, pod: &str) {
-    let key = ObjectKind::Pod.named(pod);
     namespace.nodes.remove(pod);
     namespace.workers.remove(pod);
-    match processes.get_mut(&(home.to_owned(), pod.to_owned())) {
+    delete_pod(namespace, processes.get_mut(&(home.to_owned(), pod.to_owned())), pod, Stop::Alone);
+}
+
+/// Deletes a pod, once its process has stopped.
+fn delete_pod(namespace: &mut Namespace, process: Option<&mut Process>, pod: &str, how: Stop) {
+    let key = ObjectKind::Pod.named(pod);
+    match process {
         Some(process) => {
             namespace.objects.terminate(&key);
-            process.stop(Stop::Alone);
+            process.stop(how);
         }
         None => namespace.objects.remove(&key),
     }

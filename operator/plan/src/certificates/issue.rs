@@ -19,6 +19,7 @@ use crate::model::{Authentication, Cluster, KeyAlgorithm, Listener, ListenerType
 use crate::names::{self, Keys};
 use crate::platform;
 use crate::question::Inquiry;
+use crate::recovery::record;
 use crate::render;
 
 struct Issuer<'a> {
@@ -134,6 +135,11 @@ impl Issuer<'_> {
         secret.data.extend(super::copied::entries(self.cluster, pool.is_broker));
         let token_key = self.cluster.console.as_ref().and_then(|console| console.token_key.as_ref());
         secret.data.extend(token_key.map(|key| (crate::console::TOKEN_KEY_FILE.to_owned(), key.reveal().into())));
+        if record::is_kept(self.cluster, pool) {
+            let text = self.cluster.recovery.clone().map(String::into_bytes);
+            let text = text.or_else(|| present.data.get(record::ENTRY).cloned());
+            secret.data.extend(text.map(|text| (record::ENTRY.to_owned(), text)));
+        }
         let generations = serde_json::json!(generations).to_string();
         secret.annotations.insert(names::ISSUED_UNDER.to_owned(), generations);
         secret.annotations.extend(self.algorithm_note(&present));

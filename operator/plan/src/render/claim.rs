@@ -19,7 +19,7 @@ use crate::quantity;
 use crate::world::{self, World};
 
 /// Renders the claim templates of a pool.
-pub(super) fn templates(cluster: &Cluster, pool: &Pool) -> Vec<PersistentVolumeClaim> {
+pub(crate) fn templates(cluster: &Cluster, pool: &Pool) -> Vec<PersistentVolumeClaim> {
     let of_volume = |volume: &Volume| {
         let name = names::volume(volume.id);
         let VolumeSource::Claim { size, class, attributes_class, selector, .. } = &volume.source else {

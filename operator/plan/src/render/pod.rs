@@ -20,6 +20,7 @@ use crate::model::{Cluster, ContainerTemplate, Listener, Metadata, Pool, VolumeS
 use crate::names;
 use crate::parts::{self, TMP_VOLUME, container_port, container_security, mount};
 use crate::platform::{CERTIFICATES_PATH, DATA_PATH};
+use crate::recovery::record;
 use crate::relabel;
 use crate::settings::Settings;
 
@@ -29,6 +30,8 @@ const CONFIG_PATH: &str = "/etc/ottla";
 const CERTIFICATES_VOLUME: &str = "node-certificates";
 /// The environment variable with the option for formatting disks.
 const QUORUM: &str = "OTTLA_QUORUM";
+/// The environment variable with the file that a node keeps on its volume.
+const KEEP: &str = "OTTLA_KEEP";
 /// The volume of the pool's configuration.
 const CONFIG_VOLUME: &str = "kafka-config";
 /// The default size limit of `/tmp`, which is backed by memory.
@@ -145,6 +148,11 @@ fn container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Container {
     mounts.insert(1, mount(CERTIFICATES_VOLUME, CERTIFICATES_PATH, true));
     mounts.extend(downward_api_volume(cluster, pool).map(|volume| mount(&volume.name, rack::POD_PATH, true)));
     common.env.get_or_insert_default().extend(host::variable(cluster, pool));
+    if record::is_kept(cluster, pool) {
+        // Not an option, which the image of an earlier release would reject.
+        let value = Some(format!("{CERTIFICATES_PATH}/{}", record::ENTRY));
+        common.env.get_or_insert_default().push(EnvVar { name: KEEP.to_owned(), value, value_from: None });
+    }
     let metrics = format!("0.0.0.0:{}", names::METRICS_PORT);
     let mut arguments = vec!["--config".to_owned(), config_file(pool), "--metrics".to_owned(), metrics];
     arguments.extend(rack::options(cluster, pool));
@@ -232,7 +240,7 @@ fn common(cluster: &Cluster, pool: &Pool, template: &ContainerTemplate, settings
     };
     let mut environment = vec![EnvVar { name: "POD_NAME".to_owned(), value: None, value_from: Some(pod_name) }];
     // Users cannot override the variables that the pod needs to find its configuration.
-    let is_own = |name: &str| name == "POD_NAME" || name == QUORUM;
+    let is_own = |name: &str| ["POD_NAME", QUORUM, KEEP].contains(&name);
     environment.extend(template.environment.iter().filter(|variable| !is_own(&variable.name)).cloned());
     let mut mounts = vec![mount(CONFIG_VOLUME, CONFIG_PATH, true), mount(TMP_VOLUME, "/tmp", false)];
     mounts.extend(

@@ -186,7 +186,7 @@ fn a_new_node_gets_a_certificate_and_the_others_keep_theirs() {
     let plans = namespace.converge(&mut kafka, &mut pools);
     assert_eq!(restarts(&plans), 0);
     let after = namespace.data("my-cluster-dual-node-certs");
-    assert!(before.iter().all(|(entry, value)| after[entry] == *value));
+    assert!(before.iter().all(|(entry, value)| after[entry] == *value || entry == "recovery.json"));
     assert_eq!(after.len(), before.len() + 1);
     check_mutual_trust(&namespace);
 }
@@ -241,10 +241,10 @@ fn an_authority_that_the_user_brings_is_read_and_never_written() {
 
     // A running cluster keeps working, and can be changed, while the CA is broken.
     namespace.world.remove(&secret(KEY)).unwrap();
-    let nodes = namespace.data(NODES);
+    let loaded = namespace.keystores.clone();
     kafka = with(&kafka, "/kafka/config", json!({"num.partitions": 3}));
     assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 1);
-    assert_eq!((state(&kafka.status).as_str(), namespace.data(NODES)), ("Ready", nodes));
+    assert_eq!((state(&kafka.status).as_str(), &namespace.keystores), ("Ready", &loaded));
     let is_said = |said: &String| said.contains("Secret my-cluster-cluster-ca, entry ca.key: no private key found");
     assert!(messages(&kafka.status).iter().any(is_said), "{:#}", kafka.status);
 }

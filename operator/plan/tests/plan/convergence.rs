@@ -347,7 +347,10 @@ fn a_pool_gives_its_nodes_their_names_and_ids() {
     assert_eq!(kafka.status["kafkaNodePools"], json!([{"name": "dual"}, {"name": "spare"}]));
     // The annotation applies to new nodes; existing nodes keep their ids.
     pools[0].metadata.annotations = None;
-    assert!(namespace.plan(&kafka, &pools).is_settled());
+    let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-dual-7").cloned();
+    namespace.converge(&mut kafka, &mut pools);
+    assert_eq!(namespace.world.named(ObjectKind::Pod, "my-cluster-dual-7"), pod.as_ref());
+    assert_eq!(pools[0].status["nodeIds"], json!([7]));
 }
 
 #[test]

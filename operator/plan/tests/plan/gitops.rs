@@ -68,7 +68,9 @@ fn flux_and_argo_cd_read_the_health_of_a_cluster() {
     kafka = with(&kafka, "/kafka/replicas", json!("many"));
     namespace.reconcile(&mut kafka, &mut []);
     assert_eq!(seen(&kafka), ("Failed", "Degraded".to_owned()), "{:#}", kafka.status);
-    kafka.metadata.annotations = Some([("strimzi.io/pause-reconciliation".to_owned(), "true".to_owned())].into());
-    namespace.reconcile(&mut kafka, &mut []);
-    assert_eq!(seen(&kafka), ("Current", "Suspended".to_owned()), "{:#}", kafka.status);
+    for annotation in ["strimzi.io/pause-reconciliation", "ottla.io/hibernate"] {
+        kafka.metadata.annotations = Some([(annotation.to_owned(), "true".to_owned())].into());
+        namespace.converge(&mut kafka, &mut []);
+        assert_eq!(seen(&kafka), ("Current", "Suspended".to_owned()), "{:#}", kafka.status);
+    }
 }

@@ -60,7 +60,9 @@ fn effective(plan: &Plan) -> Vec<Object> {
             }
         }
         // A copy of the spec differs whether or not a field has any effect.
-        body.get_mut("data").and_then(Value::as_object_mut).map(|data| data.remove("accepted.json"));
+        for copy in ["accepted.json", "recovery.json"] {
+            body.get_mut("data").and_then(Value::as_object_mut).map(|data| data.remove(copy));
+        }
         for place in ["/metadata/annotations", "/spec/template/metadata/annotations"] {
             if let Some(annotations) = body.pointer_mut(place).and_then(Value::as_object_mut) {
                 let derived = [

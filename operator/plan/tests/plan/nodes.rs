@@ -32,6 +32,7 @@ fn a_pool_that_grows_into_taken_ids_records_other_ids_first() {
             "ConfigMap my-cluster-a-config",
             "ConfigMap my-cluster-b-config",
             "Secret my-cluster-a-node-certs",
+            "Secret my-cluster-b-node-certs",
             "Secret my-cluster-cluster-operator-certs",
             "PodDisruptionBudget my-cluster-kafka",
             "StatefulSet my-cluster-a"

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use ottla_crds::Kind;
 use ottla_crds::resource::Marker;
 use ottla_metrics::Page;
+use ottla_plan::hibernation::HIBERNATED;
 use ottla_plan::names;
 use serde::Deserialize;
 
@@ -64,11 +65,12 @@ pub(super) fn render(page: &mut Page, kind: Kind, resources: &[Present]) {
     let mut counts = BTreeMap::<&str, [u64; 3]>::new();
     for resource in resources {
         let is_ready = resource.status("Ready") == "True";
+        let should_be_ready = !resource.is_paused && resource.status(HIBERNATED) != "True";
         let [all, paused, not_ready] = counts.entry(&resource.namespace).or_default();
         *all += 1;
         *paused += u64::from(resource.is_paused);
-        *not_ready += u64::from(!resource.is_paused && !is_ready);
-        if has_readiness && !resource.is_paused && !matches!(kind, Kind::KafkaTopic | Kind::KafkaUser) {
+        *not_ready += u64::from(should_be_ready && !is_ready);
+        if has_readiness && should_be_ready && !matches!(kind, Kind::KafkaTopic | Kind::KafkaUser) {
             page.add("ottla_resource_ready", &[kind.name(), &resource.namespace, &resource.name], is_ready);
         }
         render_info(page, kind, resource);

@@ -192,6 +192,40 @@ async fn a_topic_that_was_released_stays_whatever_happens_to_the_cluster_meanwhi
 }
 
 #[tokio::test]
+async fn hibernation_postpones_changes_and_deletions_but_records_releases() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    ["deleted", "released"].iter().for_each(|name| server.state().apply(name, &json!({"spec": {}})));
+    let all_ready = || server.until(|state| state.resources.keys().all(|name| is_ready(state, name)));
+    operate(&server, &broker.address, all_ready()).await;
+    let (context, mut dormant) = (Arc::new(server.context()), link(&broker.address));
+    dormant.is_dormant = true;
+    context.clusters.learn(NAMESPACE, "my-cluster", dormant);
+    let until_entries = async |count| {
+        while entries(&server.state()) != count {
+            wait_for_grace().await;
+            let _ = tokio::time::timeout(Duration::from_secs(1), server.until(|state| entries(state) == count)).await;
+        }
+    };
+    let work = async {
+        server.until(|state| 1 < state.count("GET configmaps")).await;
+        server.state().apply("new", &json!({"spec": {}}));
+        server.state().resources.get_mut("released").unwrap()["metadata"]["annotations"] =
+            json!({names::MANAGED: "false"});
+        ["deleted", "released"].iter().for_each(|name| server.state().delete(name));
+        until_entries(1).await;
+        assert_eq!(broker.state().topics.keys().collect::<Vec<_>>(), ["deleted", "released"]);
+        context.clusters.learn(NAMESPACE, "my-cluster", link(&broker.address));
+        all_ready().await;
+        until_entries(1).await;
+    };
+    tokio::select! {
+        () = run(Arc::clone(&context), None, std::future::pending()) => panic!("the controller stopped unexpectedly"),
+        done = tokio::time::timeout(Duration::from_secs(600), work) => done.expect("it takes too long"),
+    }
+    assert_eq!(broker.state().topics.keys().collect::<Vec<_>>(), ["new", "released"]);
+}
+
+#[tokio::test]
 async fn a_topic_whose_resource_is_deleted_while_the_cluster_manages_no_topics_stays() {
     let (server, broker) = (Server::start().await, Broker::start().await);
     let context = Arc::new(server.context());

@@ -7,6 +7,7 @@
 
 mod connect;
 mod disruptions;
+mod hibernation_and_recovery;
 mod listeners;
 mod mirror;
 mod scenarios;

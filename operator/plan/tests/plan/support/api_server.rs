@@ -26,6 +26,16 @@ impl Namespace {
                 self.world.remove(key);
                 self.orphan(uid);
             }
+            Action::Scale { scaling, .. } => {
+                let key = action.target();
+                let mut body = self.world.get(&key).expect("it is there").clone();
+                merge(&mut body, &scaling.patch());
+                body["metadata"]["annotations"]
+                    .as_object_mut()
+                    .expect("it has some")
+                    .retain(|_, value| !value.is_null());
+                self.world.insert(Object { key, body });
+            }
             Action::Annotate { key, annotation, value } => {
                 let mut body = self.world.get(key).expect("it is there").clone();
                 match value {

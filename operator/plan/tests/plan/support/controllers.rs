@@ -11,6 +11,11 @@ impl Namespace {
             set["status"]["observedGeneration"] = set["metadata"]["generation"].clone();
             let start = set["spec"]["ordinals"]["start"].as_i64().unwrap_or(0);
             let count = set["spec"]["replicas"].as_i64().unwrap_or(1);
+            if count == 0 && ottla_plan::hibernation::is_asleep(&set) {
+                // These pods will be back, so they may hold replicas and votes.
+                let pods = self.files.keys().filter(|pod| pod.rsplit_once('-').is_some_and(|(set, _)| set == name));
+                pods.for_each(|pod| drop(self.world.remove(&ObjectKind::Pod.named(pod))));
+            }
             // The real controller stops at the first pod that lacks a claim of its templates.
             if (start..start + count).all(|ordinal| self.make_node(&name, &set, ordinal)) {
                 self.stop(|pod, _| {

@@ -46,7 +46,7 @@ fn fingerprint(namespace: &Namespace, kafka: &Kafka, pools: &[KafkaNodePool]) ->
         text += &match key.kind {
             ObjectKind::Secret => {
                 let shown = Object { key: key.clone(), body: body.clone() }.shown();
-                format!("{key} {shown} {}", body["data"]["accepted.json"])
+                format!("{key} {shown} {} {}", body["data"]["accepted.json"], body["data"]["recovery.json"])
             }
             _ => format!("{key} {body}"),
         };

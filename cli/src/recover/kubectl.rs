@@ -1,0 +1,65 @@
+//! Calls kubectl in one namespace. It is used rather than a client of our own, because it has the user's login plugins.
+
+use std::io::Write;
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+
+/// kubectl with the user's current context.
+pub(super) struct Kubectl<'a> {
+    pub(super) namespace: &'a str,
+}
+
+impl Kubectl<'_> {
+    /// Runs a command, and returns its output.
+    pub(super) fn run(&self, arguments: &[&str]) -> Result<String> {
+        self.feed(arguments, "")
+    }
+
+    /// Returns an object or a list, or null if there is none.
+    pub(super) fn get(&self, arguments: &[&str]) -> Result<Value> {
+        let text = self.run(&[&["get", "--ignore-not-found", "--output=json"], arguments].concat())?;
+        if text.trim().is_empty() {
+            Ok(Value::Null)
+        } else {
+            serde_json::from_str(&text).context("read kubectl's output")
+        }
+    }
+
+    /// Returns the objects of a list.
+    pub(super) fn list(&self, arguments: &[&str]) -> Result<Vec<Value>> {
+        Ok(self.get(arguments)?["items"].as_array().cloned().unwrap_or_default())
+    }
+
+    /// Writes objects in order. `verb` is `create` or `apply`.
+    pub(super) fn write(&self, verb: &str, objects: &[Value]) -> Result<()> {
+        if !objects.is_empty() {
+            self.feed(
+                &[verb, "--filename=-"],
+                &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string(),
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Sends a merge patch.
+    pub(super) fn patch(&self, kind: &str, name: &str, patch: &Value) -> Result<()> {
+        self.run(&["patch", kind, name, "--type=merge", "--patch", &patch.to_string()]).map(drop)
+    }
+
+    fn feed(&self, arguments: &[&str], input: &str) -> Result<String> {
+        let mut kubectl = Command::new("kubectl");
+        kubectl.args(["--namespace", self.namespace]).args(arguments).stdout(Stdio::piped());
+        // A login plugin may ask a question.
+        kubectl.stdin(if input.is_empty() { Stdio::inherit() } else { Stdio::piped() });
+        let mut child = kubectl.spawn().context("run kubectl, which must be on the PATH")?;
+        if let Some(mut pipe) = child.stdin.take() {
+            // If kubectl closes its input early, its exit status reports the problem.
+            let _ = pipe.write_all(input.as_bytes());
+        }
+        let output = child.wait_with_output().context("wait for kubectl")?;
+        ensure!(output.status.success(), "kubectl {} failed", arguments.join(" "));
+        String::from_utf8(output.stdout).context("read kubectl's output")
+    }
+}

@@ -1,0 +1,220 @@
+//! Stops all pods of a cluster while its resource has the annotation [`HIBERNATE`], and starts them again afterwards.
+//!
+//! Only the sizes of the StatefulSets change, and each remembers its own. The other rules run again once all sizes are
+//! restored, so they never mistake a sleeping node for one that has left. See decision 0086.
+
+use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use crate::finding::{Findings, Reason, Subject};
+use crate::names;
+use crate::object::ObjectKind;
+use crate::plan::{Action, Plan, Wait};
+use crate::question::Inquiry;
+use crate::render;
+use crate::settings::Settings;
+use crate::status;
+use crate::suspended;
+use crate::world::{self, World};
+
+/// Annotation that users set on a cluster: `true` or `false`.
+pub const HIBERNATE: &str = "ottla.io/hibernate";
+/// Annotation of a hibernating StatefulSet: the number of pods that it had before.
+const REPLICAS_AWAKE: &str = "ottla.io/replicas-awake";
+
+/// The phase of a cluster whose pods are stopping.
+pub const HIBERNATING: &str = "Hibernating";
+/// The phase and the condition of a cluster whose pods have stopped.
+pub const HIBERNATED: &str = "Hibernated";
+/// The phase from the end of hibernation until the cluster is ready.
+pub const WAKING: &str = "Waking";
+
+/// A change to the size of a StatefulSet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scaling {
+    /// Stop all pods, and remember this number of them.
+    Hibernate(u64),
+    /// Start this number of pods.
+    Wake(u64),
+}
+
+impl Scaling {
+    /// Returns the JSON merge patch. It is a single write, so a crash cannot lose the size.
+    pub fn patch(self) -> Value {
+        let (replicas, remembered) = match self {
+            Scaling::Hibernate(awake) => (0, Some(awake.to_string())),
+            Scaling::Wake(awake) => (awake, None),
+        };
+        json!({"metadata": {"annotations": {REPLICAS_AWAKE: remembered}}, "spec": {"replicas": replicas}})
+    }
+}
+
+/// Returns whether hibernation has scaled a StatefulSet to zero.
+pub fn is_asleep(set: &Value) -> bool {
+    replicas_awake(set).is_some()
+}
+
+/// Returns whether a status has one of the three phases of hibernation.
+pub(crate) fn is_in_phase(status: &Value) -> bool {
+    matches!(status["phase"].as_str(), Some(HIBERNATING | HIBERNATED | WAKING))
+}
+
+/// Returns whether hibernation leaves no broker to serve topics and users. `status` is the planned one.
+pub(crate) fn is_dormant(cluster: &str, status: &Value, world: &World) -> bool {
+    match status["phase"].as_str() {
+        Some(HIBERNATING | HIBERNATED) => true,
+        Some(WAKING) => status::count_brokers(cluster, None, world).0 == 0,
+        _ => ours(ObjectKind::StatefulSet, cluster, world).any(|(_, set)| is_asleep(set)),
+    }
+}
+
+/// Plans for a cluster that hibernates, or whose sizes are not restored yet. Returns `None` for any other cluster.
+pub(crate) fn plan(
+    kafka: &Kafka,
+    pools: &[&KafkaNodePool],
+    inquiry: &Inquiry<'_>,
+    settings: &Settings,
+    now: Timestamp,
+) -> Option<Plan> {
+    let (name, world) = (kafka.name(), inquiry.world);
+    let waking = decide_start(name, world);
+    let is_wanted =
+        read(kafka, pools, world) == Ok(true) && (!waking.is_empty() || suspended::is_deployed(kafka, inquiry));
+    let (phase, actions, waits) = match is_wanted {
+        true => {
+            let actions = decide_stop(name, world);
+            let waits: Vec<Wait> =
+                ours(ObjectKind::Pod, name, world).map(|(pod, _)| Wait::PodGone(pod.to_owned())).collect();
+            (if actions.is_empty() && waits.is_empty() { HIBERNATED } else { HIBERNATING }, actions, waits)
+        }
+        false if waking.is_empty() => return None,
+        false => (WAKING, waking, Vec::new()),
+    };
+    let mut findings = Findings::default();
+    let renewal = suspended::decide_renewal(kafka, inquiry, settings, now, &mut findings);
+    let mut conditions = conditions(phase, &waits);
+    let of_pool =
+        |pool: &&KafkaNodePool| (pool.name().to_owned(), status::with_conditions(pool, conditions.clone(), now));
+    let pool_statuses = pools.iter().map(of_pool).collect();
+    conditions.extend(status::warnings(&findings.warnings, &Subject::Kafka));
+    let mut status = status::with_conditions(kafka, conditions, now);
+    status["phase"] = json!(phase);
+    status["readyBrokers"] = json!(format!("{}/0", status::count_brokers(name, None, world).0));
+    let mut plan = Plan { status, pool_statuses, waits, ..suspended::plan(kafka, inquiry, settings) };
+    if phase == WAKING {
+        // A cluster can be ready before an edit made during hibernation is applied, and scripts must wait for that.
+        for status in plan.pool_statuses.values_mut().chain([&mut plan.status]) {
+            status["observedGeneration"] = json!(0);
+        }
+    }
+    // Certificates come first, so that no pod starts with one that has expired meanwhile.
+    if let Some(renewal) = renewal {
+        renewal.add_to(&mut plan, inquiry);
+    }
+    plan.actions.extend(actions);
+    Some(plan)
+}
+
+/// Warns if the annotation cannot be obeyed.
+pub(crate) fn warn(kafka: &Kafka, pools: &[&KafkaNodePool], world: &World, findings: &mut Findings) {
+    if let Err(why) = read(kafka, pools, world) {
+        findings.warn(&Subject::Kafka, Reason::InvalidAnnotation, format!("annotation {HIBERNATE}: {why}"));
+    }
+}
+
+/// Returns whether the cluster should hibernate. After an error it runs.
+fn read(kafka: &Kafka, pools: &[&KafkaNodePool], world: &World) -> Result<bool, String> {
+    match kafka.annotation(HIBERNATE) {
+        None | Some("false") => Ok(false),
+        Some("true") => check_volumes(kafka.name(), world).and(check_pools(kafka.name(), pools, world)).map(|()| true),
+        Some(other) => Err(format!("must be \"true\" or \"false\" (got {other:?}); the cluster keeps running")),
+    }
+}
+
+/// Checks that every node will get all of its volumes back.
+fn check_volumes(cluster: &str, world: &World) -> Result<(), String> {
+    for (name, pod) in ours(ObjectKind::Pod, cluster, world) {
+        for id in render::volumes_of(pod) {
+            let volume = names::volume(id);
+            let claim = names::claim(&volume, name);
+            if world::claims_of(pod).all(|used| used != claim) {
+                return Err(format!(
+                    "all storage must be persistent, and volume {volume} of pod {name} is ephemeral; the cluster keeps \
+                     running, so remove the annotation"
+                ));
+            }
+            let is_kept = set_of(cluster, pod, world)
+                .is_some_and(|set| render::volumes_of(&set["spec"]["template"]).contains(&id))
+                && !world.named(ObjectKind::PersistentVolumeClaim, &claim).is_some_and(world::is_terminating);
+            if !is_kept {
+                return Err(format!(
+                    "the volumes of pod {name} are changing, and it might not get claim {claim} back; the cluster \
+                     hibernates once that change is complete"
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Checks that no pod belongs to a deleted pool, whose certificates are no longer renewed.
+fn check_pools(cluster: &str, pools: &[&KafkaNodePool], world: &World) -> Result<(), String> {
+    let exists =
+        |name: &str| pools.iter().any(|pool| pool.name() == name) || (pools.is_empty() && name == names::VIRTUAL_POOL);
+    match ours(ObjectKind::Pod, cluster, world)
+        .find(|(_, pod)| !world::label(pod, names::POOL_NAME).is_some_and(exists))
+    {
+        Some((pod, _)) => {
+            Err(format!("the pool of pod {pod} was deleted; the cluster hibernates once that pod has left"))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Stops the brokers, and then the controllers, which brokers need for a controlled shutdown.
+fn decide_stop(cluster: &str, world: &World) -> Vec<Action> {
+    let is_controller = |pod: &Value| world::label(pod, names::CONTROLLER_ROLE) == Some("true");
+    let have_brokers_stopped = ours(ObjectKind::Pod, cluster, world).all(|(_, pod)| is_controller(pod));
+    let stop = |(name, set): (&str, &Value)| {
+        let (replicas, awake) = (set["spec"]["replicas"].as_u64().unwrap_or(0), replicas_awake(set));
+        let is_due = have_brokers_stopped || !is_controller(&set["spec"]["template"]);
+        let scaling = Scaling::Hibernate(awake.unwrap_or(replicas));
+        (is_due && (awake.is_none() || 0 < replicas)).then(|| Action::Scale { set: name.to_owned(), scaling })
+    };
+    ours(ObjectKind::StatefulSet, cluster, world).filter_map(stop).collect()
+}
+
+/// Restores the sizes of all StatefulSets at once.
+fn decide_start(cluster: &str, world: &World) -> Vec<Action> {
+    let start = |(name, set): (&str, &Value)| {
+        Some(Action::Scale { set: name.to_owned(), scaling: Scaling::Wake(replicas_awake(set)?) })
+    };
+    ours(ObjectKind::StatefulSet, cluster, world).filter_map(start).collect()
+}
+
+fn conditions(phase: &str, waits: &[Wait]) -> Vec<Value> {
+    if phase == HIBERNATED {
+        let message =
+            format!("all pods are stopped and the claims are kept; to wake it, remove the annotation {HIBERNATE}");
+        // Without `Reconciling` and `Stalled`, Flux sees that the resource is as its manifest asks.
+        let condition = |kind| json!({"type": kind, "status": "True", "reason": phase, "message": message});
+        return ["NotReady", HIBERNATED].map(condition).into();
+    }
+    let awaited = waits.first().map(|wait| format!(": {wait}")).unwrap_or_default();
+    status::unready(false, phase, &format!("Kafka cluster is {}{awaited}", phase.to_lowercase()))
+}
+
+fn ours<'a>(kind: ObjectKind, cluster: &'a str, world: &'a World) -> impl Iterator<Item = (&'a str, &'a Value)> {
+    world.of_kind(kind).filter(move |(_, body)| world::has_our_labels(body, cluster))
+}
+
+/// Returns the StatefulSet of a pod, unless it is being replaced.
+fn set_of<'a>(cluster: &str, pod: &Value, world: &'a World) -> Option<&'a Value> {
+    let set = world.named(ObjectKind::StatefulSet, &names::pool(cluster, world::label(pod, names::POOL_NAME)?));
+    set.filter(|set| !world::is_terminating(set))
+}
+
+fn replicas_awake(set: &Value) -> Option<u64> {
+    world::annotation(set, REPLICAS_AWAKE)?.parse().ok()
+}

@@ -1,0 +1,168 @@
+//! `ottla recover`: the records on the volumes bring back the same nodes on the same claims, or say why they cannot.
+
+use std::collections::BTreeMap;
+
+use ottla_plan::recovery::{self, Contents, Recovery};
+use ottla_plan::{Action, ObjectKind, names, world};
+use ottla_vocabulary::NodeId;
+use serde_json::{Value, json};
+
+use crate::support::{Namespace, Resources, again, built, built_of, pool, smallest, state, with};
+
+/// Returns the contents of all volumes. The nodes of the `stale` pool have not received a record for a while.
+fn volumes(namespace: &Namespace, stale: &str) -> BTreeMap<String, Contents> {
+    let read = |(name, claim): (&str, &Value)| {
+        let pool = world::label(claim, names::POOL_NAME).unwrap();
+        let [cluster, node] = [names::CLUSTER_ID, names::NODE_ID].map(|key| world::annotation(claim, key).unwrap());
+        let record =
+            String::from_utf8(namespace.entry(&format!("my-cluster-{pool}-node-certs"), "recovery.json")).unwrap();
+        let text = format!("cluster.id={cluster}\nnode.id={node}\nkept.at={}\n\n{record}\n", u8::from(pool != stale));
+        (name.to_owned(), Contents::parse(&text).unwrap())
+    };
+    namespace.world.of_kind(ObjectKind::PersistentVolumeClaim).map(read).collect()
+}
+
+/// Lists each node with its cluster id, its own id, its roles and its directories.
+fn nodes(namespace: &Namespace) -> Vec<String> {
+    let describe = |(name, pod): (&str, &Value)| {
+        let keys = ["node.id", "process.roles", "log.dirs", "metadata.log.dir"];
+        let settings = keys.map(|key| namespace.setting(NodeId(0), name, key).value);
+        format!("{name} {} {settings:?}", pod["spec"]["initContainers"][0]["args"][4])
+    };
+    namespace.world.of_kind(ObjectKind::Pod).map(describe).collect()
+}
+
+/// Recovers into an empty namespace, and checks that the nodes of `before` come back.
+fn check(before: &Namespace, found: &BTreeMap<String, Contents>) -> Recovery {
+    let recovery = recovery::plan("my-cluster", "streams", found).unwrap();
+    let mut namespace = Namespace::default();
+    recovery.claims.iter().for_each(|claim| namespace.act(&Action::Apply(claim.clone())));
+    let manifests: Vec<String> = recovery.manifests.iter().map(Value::to_string).collect();
+    let Resources { kafkas, mut pools, .. } = Resources::read(&manifests.join("\n---\n"));
+    let mut kafka = again(&kafkas[0]);
+    for plan in namespace.converge(&mut kafka, &mut pools) {
+        assert!(!plan.to_string().contains(names::STANDALONE), "a second cluster is founded:\n{plan}");
+    }
+    assert_eq!((state(&kafka.status).as_str(), nodes(&namespace)), ("Ready", nodes(before)));
+    recovery
+}
+
+#[test]
+fn a_cluster_without_pools_returns_and_removes_no_user() {
+    let mut kafka = with(&smallest(), "/entityOperator", json!({"topicOperator": {}, "userOperator": {}}));
+    kafka.metadata.annotations = Some(names::keys([(names::FOUND_ANEW, "true"), ("ottla.io/healing", "off")]));
+    let (namespace, _) = built(&kafka);
+    let recovery = check(&namespace, &volumes(&namespace, ""));
+    let [manifest] = recovery.manifests.as_slice() else { panic!("it has no pools") };
+    assert!(recovery.omits_user_operator);
+    assert_eq!(manifest["spec"]["entityOperator"], json!({"topicOperator": {}}));
+    assert_eq!(manifest["metadata"]["annotations"], json!({"ottla.io/healing": "off"}));
+}
+
+#[test]
+fn nodes_keep_their_ids_and_volumes_even_if_some_are_missing() {
+    let mut pools = [pool("a", 1, &json!(["broker"])), pool("b", 3, &json!(["controller"]))];
+    pools[0].spec["storage"] = json!({"type": "jbod", "volumes": [
+        {"id": 0, "type": "persistent-claim", "size": "1Gi"},
+        {"id": 4, "type": "persistent-claim", "size": "2Gi", "class": "fast", "kraftMetadata": "shared"},
+    ]});
+    let (mut namespace, mut kafka) = built_of(&mut pools);
+    // The new pod has the ordinal 1 and the id 4.
+    pools[0].spec["replicas"] = json!(2);
+    namespace.converge(&mut kafka, &mut pools);
+    let mut found = volumes(&namespace, "");
+    assert!(check(&namespace, &found).missing.is_empty());
+    found.remove("data-my-cluster-b-1");
+    let recovery = check(&namespace, &found);
+    assert_eq!(Vec::from_iter(recovery.missing), ["my-cluster-b-1"]);
+    let held = recovery.claims.iter().filter(|claim| claim.body["spec"]["volumeName"] == "missing-after-recovery");
+    assert_eq!(
+        held.map(|claim| &claim.key.name).collect::<Vec<_>>(),
+        ["data-my-cluster-b-1"],
+        "it gets no empty volume"
+    );
+}
+
+#[test]
+fn nodes_that_were_still_leaving_return_too() {
+    let mut pools = vec![pool("a", 2, &json!(["controller", "broker"])), pool("b", 1, &json!(["broker"]))];
+    let (mut namespace, mut kafka) = built_of(&mut pools);
+    namespace.silence = Some("no answer".to_owned());
+    pools.pop();
+    pools[0].spec["replicas"] = json!(1);
+    namespace.reconcile(&mut kafka, &mut pools);
+    let mut found = volumes(&namespace, "b");
+    assert_eq!(check(&namespace, &found).claims.len(), 3);
+    found.remove("data-my-cluster-b-2");
+    assert_eq!(Vec::from_iter(recovery::plan("my-cluster", "streams", &found).unwrap().missing), ["my-cluster-b-2"]);
+}
+
+#[test]
+fn a_rejected_spec_is_not_recorded_and_a_huge_one_leaves_the_claims() {
+    let (mut namespace, kafka) = built(&smallest());
+    namespace.converge(&mut with(&kafka, "/kafka/listeners", json!("many")), &mut []);
+    check(&namespace, &volumes(&namespace, ""));
+    let template = json!({"serviceAccount": {"metadata": {"annotations": {"a": "x".repeat(200_000)}}}});
+    namespace.converge(&mut with(&kafka, "/kafka/template", template), &mut []);
+    let recovery = recovery::plan("my-cluster", "streams", &volumes(&namespace, "")).unwrap();
+    assert_eq!((recovery.claims.len(), recovery.manifests.len()), (1, 0));
+}
+
+#[test]
+fn volumes_of_other_clusters_and_nodes_are_refused() {
+    let (namespace, _) = built(&with(&smallest(), "/kafka/replicas", json!(2)));
+    let error = |cluster: &str, home: &str, change: fn(&mut Contents)| {
+        let mut found = volumes(&namespace, "");
+        change(found.values_mut().next().unwrap());
+        recovery::plan(cluster, home, &found).unwrap_err()
+    };
+    assert!(error("my", "streams", |_| {}).starts_with("no volume has a record of Kafka my;"));
+    assert!(error("my-cluster", "other", |_| {}).starts_with("--namespace: must be streams"));
+    assert!(error("my-cluster", "streams", |one| one.cluster_id.push('x')).contains("must belong to one cluster"));
+    assert!(error("my-cluster", "streams", |one| one.node_id = 9).contains("(got node 9 of"));
+}
+
+#[test]
+fn volumes_are_found_by_their_last_claims_unless_that_is_ambiguous() {
+    let find = |claimed: &[&str], claims: &[Value]| {
+        let volume = |(number, claim): (usize, &&str)| {
+            let (namespace, name) = claim.split_once('/').unwrap();
+            json!({"metadata": {"name": format!("v{number}")}, "spec": {"claimRef": {"namespace": namespace, "name": name}}})
+        };
+        let volumes: Vec<Value> = claimed.iter().enumerate().map(volume).collect();
+        match recovery::find("my", "n", &volumes, claims) {
+            Ok(found) => {
+                found.iter().map(|one| format!("{} {}", one.name, one.is_claimed)).collect::<Vec<_>>().join(", ")
+            }
+            Err(why) => why,
+        }
+    };
+    let claim = |cluster: &str, volume: &str| {
+        [
+            json!({"metadata": {"name": "data-my-a-0", "labels": {names::CLUSTER: cluster}}, "spec": {"volumeName": volume}}),
+        ]
+    };
+    let all =
+        ["n/data-3-my-a-0", "n/data-my-a-0", "m/data-my-a-1", "n/data-not-my-a-0", "n/data-my-0", "n/logs-my-a-0"];
+    assert_eq!(find(&all, &claim("my", "v1")), "v0 false, v1 true");
+    assert_eq!(find(&all, &claim("other", "v1")), "v0 false");
+    assert!(find(&all, &claim("my", "new")).contains("no longer uses volume v1"));
+    assert!(find(&["n/data-my-a-0"; 2], &[]).contains("has had several volumes"));
+    assert!(find(&all[2..], &[]).starts_with("no PersistentVolume was claimed"));
+}
+
+#[test]
+fn a_forged_record_cannot_name_other_objects() {
+    let (namespace, _) = built(&smallest());
+    let is_accepted = |pointer: &str, value: &str| {
+        let mut record: Value =
+            serde_json::from_slice(&namespace.entry("my-cluster-kafka-node-certs", "recovery.json")).unwrap();
+        *record.pointer_mut(pointer).unwrap() = json!(value);
+        let contents = Contents::parse(&format!("cluster.id=a\nnode.id=0\n\n{record}")).unwrap();
+        recovery::plan("my-cluster", "streams", &[("data-my-cluster-kafka-0".to_owned(), contents)].into()).is_ok()
+    };
+    assert!(is_accepted("/manifest/kind", "Kafka"));
+    for pointer in ["/manifest/kind", "/manifest/metadata/name", "/pools/kafka/manifest/apiVersion"] {
+        assert!(!is_accepted(pointer, "other"), "{pointer}");
+    }
+}
