@@ -25,6 +25,9 @@ use crate::{TIMEOUT, until};
 /// Short sessions, so that tests do not wait long for a dead broker to be fenced. Benchmarks use the defaults.
 const SESSIONS: [&str; 2] = ["broker.heartbeat.interval.ms=300", "broker.session.timeout.ms=3000"];
 
+/// The property for tests that kill no broker. A broker that stalls then keeps its leaderships and stays in sync.
+pub const LONG_SESSIONS: &str = "broker.session.timeout.ms=60000";
+
 /// The prefix of a property that adds listeners to those of the node.
 const ADDED_LISTENERS: &str = "listeners+=";
 
@@ -241,8 +244,12 @@ impl Cluster {
     /// When it does not run.
     pub fn pause_node(&mut self, id: i32) -> Result<()> {
         self.signal(id, "STOP")?;
-        self.node(id)?.is_paused = true;
-        Ok(())
+        let node = self.node(id)?;
+        node.is_paused = true;
+        // The other threads keep running until the thread that receives the signal is scheduled.
+        let status = format!("/proc/{}/status", node.process.as_ref().context("find the process")?.id());
+        let is_stopped = || Ok(std::fs::read_to_string(&status)?.contains("State:\tT").then_some(()));
+        until(&format!("node {id} is paused"), is_stopped)
     }
 
     /// Resumes a paused node with SIGCONT.

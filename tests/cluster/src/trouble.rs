@@ -2,8 +2,8 @@
 
 use anyhow::{Context, Result};
 use ottla_records::batches;
+use ottla_test_clients::Peer;
 
-use crate::leader::connect;
 use crate::questions::{self, Partition};
 use crate::writers::stray;
 use crate::{Cluster, Writers, until};
@@ -118,7 +118,7 @@ fn run_ahead(cluster: &Cluster, topic: &str, partition: usize, leader: i32, foll
     let most = theirs.into_iter().max().unwrap_or_default();
     let mut peers = Vec::new();
     for _ in 0..STRAYS {
-        let mut peer = connect(&cluster.brokers()[&leader])?;
+        let mut peer = Peer::connect(&cluster.brokers()[&leader])?;
         questions::send(&mut peer, topic, partition, &stray()?)?;
         peers.push(peer);
     }

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
-use ottla_test_cluster::leader::connect;
+use ottla_test_clients::Peer;
 use ottla_test_cluster::questions::{Acks, produce};
 use ottla_test_cluster::{Cluster, Shape, until};
 use ottla_wire::create_acls_request::AclCreation;
@@ -22,7 +22,7 @@ fn authorizer(_: i32) -> Vec<String> {
 
 /// Returns a broker's error code for an empty produce.
 fn answer(address: &str) -> anyhow::Result<ErrorCode> {
-    Ok(produce(&mut connect(address)?, TOPIC, 0, Acks::Leader, &[])?.0)
+    Ok(produce(&mut Peer::connect(address)?, TOPIC, 0, Acks::Leader, &[])?.0)
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn a_rule_holds_on_every_broker_and_from_its_first_answer_on() {
         permission_type: 3, // ALLOW
         ..AclCreation::default()
     };
-    let mut peer = connect(&brokers[&4]).unwrap();
+    let mut peer = Peer::connect(&brokers[&4]).unwrap();
     let bytes = peer.ask(&CreateAclsRequest { creations: vec![creation].into() }, 3).unwrap();
     let response: CreateAclsResponse<'_> = peer.read(&bytes);
     assert!(response.results.iter().all(|result| result.error_code == 0), "{response:?}");

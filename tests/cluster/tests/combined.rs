@@ -8,6 +8,7 @@
 
 use std::time::{Duration, Instant};
 
+use anyhow::ensure;
 use ottla_test_clients::tool::Tools;
 use ottla_test_cluster::leader::Leader;
 use ottla_test_cluster::{Cluster, Shape, Trouble, Writers, ledger, until};
@@ -77,23 +78,33 @@ fn replicas_are_the_same(cluster: &Cluster) {
 
 fn kafkas_tools_find_it_whole(cluster: &mut Cluster) {
     let mut tools = Tools::start().unwrap();
-    let (controller, brokers) = (cluster.active_controller().unwrap(), cluster.brokers());
-    // Any broker answers, whichever controller is active.
+    let brokers = cluster.brokers();
+    // Any broker answers, whichever controller is active. A stalled node can cause an election at any time.
     for address in brokers.values() {
-        let quorum = tools.said("metadata-quorum", &["--bootstrap-server", address, "describe", "--status"]).unwrap();
-        let field = |name: &str| {
-            let found = quorum.lines().find_map(|line| line.strip_prefix(name));
-            found.unwrap_or_else(|| panic!("no {name} in {quorum}")).trim()
-        };
-        assert_eq!(field("LeaderId:"), controller.to_string(), "{quorum}");
-        assert_eq!(field("CurrentVoters:").matches("\"id\":").count(), 3, "{quorum}");
+        until(&format!("{address} names the active controller"), || {
+            let quorum = tools.said("metadata-quorum", &["--bootstrap-server", address, "describe", "--status"])?;
+            let field = |name: &str| {
+                let found = quorum.lines().find_map(|line| line.strip_prefix(name));
+                found.unwrap_or_else(|| panic!("no {name} in {quorum}")).trim()
+            };
+            assert_eq!(field("CurrentVoters:").matches("\"id\":").count(), 3, "{quorum}");
+            let controller = cluster.active_controller()?.to_string();
+            ensure!(field("LeaderId:") == controller, "{controller} is active: {quorum}");
+            Ok(Some(()))
+        })
+        .unwrap();
     }
     let address = &brokers[&1];
-    let topic = tools.said("topics", &["--bootstrap-server", address, "--describe", "--topic", TOPIC]).unwrap();
-    let in_sync: Vec<usize> = topic
-        .lines()
-        .filter_map(|line| line.split_once("Isr: "))
-        .map(|(_, rest)| rest.split_whitespace().next().unwrap_or_default().split(',').count())
-        .collect();
-    assert_eq!(in_sync, [3; PARTITIONS], "{topic}");
+    // A stalled broker is fenced, and leaves the ISR for a moment.
+    until("the tool shows all replicas in sync", || {
+        let topic = tools.said("topics", &["--bootstrap-server", address, "--describe", "--topic", TOPIC]).unwrap();
+        let in_sync: Vec<usize> = topic
+            .lines()
+            .filter_map(|line| line.split_once("Isr: "))
+            .map(|(_, rest)| rest.split_whitespace().next().unwrap_or_default().split(',').count())
+            .collect();
+        ensure!(in_sync == [3; PARTITIONS], "{topic}");
+        Ok(Some(()))
+    })
+    .unwrap();
 }

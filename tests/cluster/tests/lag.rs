@@ -32,10 +32,11 @@ struct Fixture {
 
 impl Fixture {
     fn start(shows_all_offsets: bool) -> Fixture {
+        // The session outlasts a stall, which would otherwise move leaders away from their preferred replicas.
         let properties = format!(
             "ottla.lag.enable=true ottla.lag.interval.ms=200 ottla.lag.show.all.offsets={shows_all_offsets} \
              ottla.lag.topic.exclude.regex=idde ottla.lag.group.regex=^g- ottla.lag.group.exclude.regex=secret \
-             offsets.topic.num.partitions=3 group.initial.rebalance.delay.ms=0"
+             offsets.topic.num.partitions=3 group.initial.rebalance.delay.ms=0 broker.session.timeout.ms=9000"
         );
         let shape = Shape::Separate { controllers: 1, brokers: 3 };
         let mut cluster = Cluster::start_with(shape, |_| properties.split(' ').map(str::to_owned).collect()).unwrap();
@@ -64,7 +65,7 @@ impl Fixture {
 
     /// Waits until each of these lines holds: a series and its value, or `-` if it must be absent.
     #[track_caller]
-    fn expect(&self, lines: &str) -> Series {
+    fn expect(&self, lines: &str) {
         let attempt = || {
             let series = self.series()?;
             for (name, value) in lines.lines().filter_map(|line| line.trim().rsplit_once(' ')) {
@@ -74,9 +75,29 @@ impl Fixture {
                     series.get(name)
                 );
             }
-            Ok(Some(series))
+            Ok(Some(()))
         };
-        until("the metrics are as expected", attempt).unwrap()
+        until("the metrics are as expected", attempt).unwrap();
+    }
+
+    /// Waits for the lags in seconds. They need searches at the leaders, so they can follow the other series by some rounds.
+    #[track_caller]
+    fn expect_ages(&self) {
+        let attempt = || {
+            let series = self.series()?;
+            for (labels, expected) in [
+                ("g-gone 0", 3600.0_f64),
+                (r#"g-\"all\" 0"#, 1800.0),
+                (r#"g-\"all\" 1"#, 1800.0),
+                (r#"g-\"all\" 2"#, 1800.0),
+            ] {
+                let age = series.get(&format!("kafka_consumergroup_lag_seconds {labels} orders"));
+                let range = 0.8 * expected..1.2 * expected;
+                ensure!(age.is_some_and(|age| range.contains(age)), "{labels}: {age:?}");
+            }
+            Ok(Some(()))
+        };
+        until("the ages are as expected", attempt).unwrap();
     }
 
     fn kill(&mut self, id: i32) {
@@ -157,15 +178,8 @@ const OF_GROUPS: &str = r#"
 #[test]
 fn each_series_comes_from_one_node_and_survives_its_loss() {
     let mut fixture = Fixture::start(true);
-    let check_ages = |series: &Series| {
-        for (labels, expected) in
-            [("g-gone 0", 3600.0), (r#"g-\"all\" 0"#, 1800.0), (r#"g-\"all\" 1"#, 1800.0), (r#"g-\"all\" 2"#, 1800.0)]
-        {
-            let age = series[&format!("kafka_consumergroup_lag_seconds {labels} orders")];
-            assert!((0.8 * expected..1.2 * expected).contains(&age), "{labels}: {age}");
-        }
-    };
-    check_ages(&fixture.expect(OF_GROUPS));
+    fixture.expect(OF_GROUPS);
+    fixture.expect_ages();
     fixture.expect(
         "kafka_brokers 3
          kafka_topic_partitions orders 3
@@ -193,7 +207,8 @@ fn each_series_comes_from_one_node_and_survives_its_loss() {
     assert!(
         fixture.of_node(CONTROLLER).unwrap().contains_key(&format!("kafka_topic_partition_replicas {lost} single"))
     );
-    check_ages(&fixture.expect(OF_GROUPS));
+    fixture.expect(OF_GROUPS);
+    fixture.expect_ages();
 }
 
 #[test]

@@ -46,7 +46,8 @@ fn nodes_that_log_in_to_each_other_get_over_trouble() {
         salted_password: salted_password(MECHANISM, "secret", salt, 4096).into(),
     };
     let request = AlterUserScramCredentialsRequest { upsertions: vec![upsertion].into(), ..Default::default() };
-    let mut peer = Peer::connect(&cluster.brokers()[&1]).unwrap();
+    // The other two nodes can elect a controller before this one listens.
+    let mut peer = until("broker 1 answers", || Ok(Some(Peer::connect(&cluster.brokers()[&1])?))).unwrap();
     let answer = peer.ask(&request, 0).unwrap();
     let response: AlterUserScramCredentialsResponse<'_> = peer.read(&answer);
     assert!(response.results.iter().all(|result| result.error_code == 0), "{response:?}");

@@ -4,14 +4,14 @@
 
 use ottla_test_clients::client::{Client, consume, produce};
 use ottla_test_clients::record::Record;
-use ottla_test_cluster::{Cluster, Shape};
+use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape};
 
 const TOPIC: &str = "flights";
 
 #[test]
 fn a_consumer_reads_from_the_follower_in_its_rack() {
     let selector = "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector";
-    let racks = |id: i32| vec![format!("broker.rack=rack-{id}"), selector.to_owned()];
+    let racks = |id: i32| vec![format!("broker.rack=rack-{id}"), selector.to_owned(), LONG_SESSIONS.to_owned()];
     let mut cluster = Cluster::start_with(Shape::Combined(3), racks).unwrap();
     cluster.create(TOPIC, 1, 3, 3).unwrap();
     let bootstrap = cluster.brokers().into_values().collect::<Vec<String>>().join(",");

@@ -42,6 +42,8 @@ impl Namespace {
         );
         feed(namespace.kubernetes.command("kubectl").args(["apply", "-f", "-"]), &manifest)
             .expect("make the namespace");
+        // The API server refuses pods until a controller has created their account.
+        namespace.wait("serviceaccount/default", "there", Value::is_object).expect("wait for the default account");
         namespace
     }
 

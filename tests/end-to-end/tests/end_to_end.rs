@@ -3,6 +3,7 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use ottla_harness::process::Process;
@@ -13,6 +14,10 @@ use ottla_test_end_to_end::load::kafka;
 use ottla_test_end_to_end::namespace::{CLUSTER, condition};
 use ottla_test_kubernetes::console::Browser;
 use serde_json::{Value, json};
+
+/// Held by a test that kills the shared operator, or checks its events or its log. An operator that is killed may lose an
+/// event, and its successor has no log until its container runs.
+static OPERATOR: Mutex<()> = Mutex::new(());
 
 fn records() -> Vec<Record> {
     let record = |number: u32| Record {
@@ -89,6 +94,7 @@ fn a_setting_that_needs_a_restart_restarts_the_broker_and_says_why() {
     let namespace = Namespace::new("restart");
     namespace.cluster("kafka-persistent.yaml").unwrap();
     let before = namespace.pod().unwrap();
+    let _operator = OPERATOR.lock().unwrap_or_else(PoisonError::into_inner);
     // This setting requires a restart.
     namespace.patch(&kafka(), &json!({"spec": {"kafka": {"config": {"num.partitions": 4}}}})).unwrap();
     let name = before["metadata"]["name"].as_str().unwrap();
@@ -98,8 +104,12 @@ fn a_setting_that_needs_a_restart_restarts_the_broker_and_says_why() {
         })
         .unwrap();
     namespace.wait_ready(&kafka()).unwrap();
-    let reasons = || namespace.ask(&["get", "events", "--output=jsonpath={.items[*].reason}"]).unwrap();
-    assert!(reasons().contains("ConfigChangeRequiresRestart"), "{}", reasons());
+    // The operator publishes an event after it has deleted the pod, and the status is still Ready until then.
+    let await_event = |reason: &str| {
+        let has_it = |list: &Value| list["items"].as_array().into_iter().flatten().any(|one| one["reason"] == reason);
+        namespace.wait("events", &format!("showing {reason}"), has_it).unwrap();
+    };
+    await_event("ConfigChangeRequiresRestart");
     let described = namespace.ask(&["describe", &kafka()]).unwrap();
     assert!(described.contains("ConfigChangeRequiresRestart"), "the event is on the Kafka resource: {described}");
 
@@ -111,7 +121,7 @@ fn a_setting_that_needs_a_restart_restarts_the_broker_and_says_why() {
         })
         .unwrap();
     namespace.wait_ready(&kafka()).unwrap();
-    assert!(reasons().contains("ManualRollingUpdate"), "{}", reasons());
+    await_event("ManualRollingUpdate");
     let log = kubernetes().operator_log().unwrap();
     assert!(!log.contains("is forbidden: User"), "the chart gives the rights that are needed:\n{log}");
     namespace.discard().unwrap();
@@ -144,6 +154,7 @@ fn a_new_operator_takes_over_from_a_killed_one() {
     let namespace = Namespace::new("takeover");
     namespace.cluster("kafka-ephemeral.yaml").unwrap();
     let before = namespace.pod().unwrap();
+    let _operator = OPERATOR.lock().unwrap_or_else(PoisonError::into_inner);
     let mut kill = kubernetes().command("kubectl");
     kill.args(["--namespace", OPERATOR_NAMESPACE, "delete", "pod", "--grace-period=0", "--force"]);
     run(kill.args(["--selector", "strimzi.io/kind=cluster-operator"])).unwrap();

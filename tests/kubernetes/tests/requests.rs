@@ -48,7 +48,8 @@ fn an_idle_pass_sends_no_requests() {
         eventually("the operator was woken", || done < passes(&operator));
         requests(&operator).split_off(before)
     };
-    eventually("the operator is done with the new cluster", || asked_by_next_pass().is_empty());
+    // A busy pass looks idle if it had already sent its last request, so one quiet pass proves nothing.
+    eventually("the operator is done with the new cluster", || (0..2).all(|_| asked_by_next_pass().is_empty()));
     for _ in 0..3 {
         assert_eq!(asked_by_next_pass(), Vec::<String>::new());
     }

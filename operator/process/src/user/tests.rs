@@ -85,11 +85,13 @@ async fn the_number_of_requests_follows_what_changed_and_not_what_exists() {
     let (server, broker) = (Server::start().await, Broker::start().await);
     let name = |number: usize| format!("user-{number:04}");
     (0..USERS).for_each(|number| server.state().apply(&name(number), &spec("tls")));
+    let began = Instant::now();
     operate(&server, &broker, server.until(all_ready)).await;
     assert_eq!(broker.state().rules.len(), USERS);
     let asked = std::mem::take(&mut broker.state().requests);
-    // One request opens the connection, and three read rules, passwords and quotas.
-    assert!(asked.len() <= 4 + USERS / 200, "{asked:?} for {USERS} new users");
+    // One request opens the connection, and three read rules, passwords and quotas whenever the cache has expired.
+    let reads = if began.elapsed() < KNOWN_MAX { 1 } else { USERS / 200 };
+    assert!(asked.len() <= 1 + 3 * reads + USERS / 200, "{asked:?} for {USERS} new users");
     let requests = std::mem::take(&mut server.state().requests);
     let (secrets, statuses) = (requests["PATCH secrets"], requests["PATCH kafkausers/status"]);
     assert_eq!((secrets, statuses), (USERS, USERS), "{requests:?}");

@@ -163,18 +163,20 @@ fn a_skewed_cluster_is_rebalanced_on_approval_and_nothing_stays_half_moved() {
     cluster.await_state("gather", "Ready");
     cluster.await_replicas([6, 0, 0]);
     eventually("the skew is reported", || cluster.is_reported_as_skewed());
-    let metrics = cluster.operator.as_ref().expect("it runs").get("/metrics");
-    assert!(
-        metrics
-            .contains(&format!("ottla_balance_skewed{{cluster=\"c\",resource_namespace=\"{}\"}} 1", cluster.namespace))
-    );
-    assert!(metrics.contains("strimzi_resources{kind=\"KafkaRebalance\""));
+    // The balancer stores the skew during a pass, and updates its metrics at the end of the pass.
+    let metrics = || cluster.operator.as_ref().expect("it runs").get("/metrics");
+    let skewed = format!("ottla_balance_skewed{{cluster=\"c\",resource_namespace=\"{}\"}} 1", cluster.namespace);
+    eventually("the metrics show the skew", || metrics().contains(&skewed));
+    assert!(metrics().contains("strimzi_resources{kind=\"KafkaRebalance\""));
 
     cluster.rebalance_disks();
 
     // At this rate no move finishes. The resource leaves the cluster for a while, and is deleted while no operator runs.
     cluster.request("slow", true, &json!({"replicationThrottle": 100}));
     eventually("replicas move", || cluster.is_moving());
+    eventually("the progress is shown", || {
+        cluster.kubectl("get configmap slow --ignore-not-found --output json").contains("executorState.json")
+    });
     for (label, moves) in [("other", false), ("c", true)] {
         cluster.kubectl(&format!("label kafkarebalance slow --overwrite strimzi.io/cluster={label}"));
         eventually("the moves follow the label", || cluster.is_moving() == moves);
@@ -193,7 +195,11 @@ fn a_skewed_cluster_is_rebalanced_on_approval_and_nothing_stays_half_moved() {
     });
     assert!(cluster.kubectl("get kr even").contains("ProposalReady"));
     cluster.kubectl("annotate kafkarebalance even strimzi.io/rebalance=approve");
-    eventually("the moves have begun", || cluster.get("configmap", "even")["data"]["executorState.json"].is_string());
+    // The executor's state is removed when the moves end, which may happen between two polls.
+    eventually("the moves have begun", || {
+        let progress = cluster.get("configmap", "even")["data"].take();
+        progress["executorState.json"].is_string() || progress["completedByteMovementPercentage"] == "100"
+    });
     cluster.operator = None;
     cluster.start_operator();
     cluster.await_state("even", "Ready");

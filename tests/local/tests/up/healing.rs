@@ -2,7 +2,7 @@
 
 use ottla_test_local::Local;
 use ottla_test_local::example::{KAFKA, consume, manifest, produce, start};
-use ottla_test_local::local::wait;
+use ottla_test_local::local::{signal, wait};
 use ottla_test_scenarios::Driver;
 
 /// Writes a cluster of three nodes, and a topic with two replicas.
@@ -40,11 +40,14 @@ fn the_replicas_of_a_lost_broker_are_rebuilt_and_it_is_filled_when_it_returns_em
     produce(&local, &[], 0..100);
     await_replicas(&local, true);
 
+    // A running node could notice the loss of its volume, and exit before it is killed.
+    let (process, _) = Local::nodes(&local).unwrap().remove("my-cluster-dual-role-2").unwrap();
+    signal("STOP", process).unwrap();
     // A file in place of its volume keeps the node from starting.
     let volume = local.state().join("default/volumes/data-my-cluster-dual-role-2");
     std::fs::rename(&volume, local.state().join("lost")).unwrap();
     std::fs::write(&volume, "").unwrap();
-    local.kill("my-cluster-dual-role-2").unwrap();
+    signal("KILL", process).unwrap();
     local.await_condition(KAFKA, "Warning", "my-cluster-healing-lost-brokers waits for the annotation").unwrap();
     let metadata = "{name: my-cluster-healing-lost-brokers, annotations: {strimzi.io/rebalance: approve}}";
     let approval = format!("apiVersion: kafka.strimzi.io/v1\nkind: KafkaRebalance\nmetadata: {metadata}\n");
