@@ -17,7 +17,8 @@ fn mirror(name: &str) -> Value {
         "offsetStorageTopic": format!("{name}-offsets"),
         "statusStorageTopic": format!("{name}-status"),
     });
-    let source = json!({"alias": "a", "bootstrapServers": "a:9092"});
+    // The operator probes the source. Looking up a name could take most of the time that it allows for a pass.
+    let source = json!({"alias": "a", "bootstrapServers": "127.0.0.1:1"});
     let mirror = json!({"source": source, "topicsPattern": "orders", "sourceConnector": {}, "checkpointConnector": {}});
     resource("KafkaMirrorMaker2", name, &json!({"replicas": 1, "target": target, "mirrors": [mirror]}))
 }
