@@ -9,6 +9,7 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, PostParams, Preconditions};
 use kube::runtime::events::EventType;
+use ottla_plan::roll::RestartReason;
 use ottla_plan::{
     Action, Object, ObjectKey, ObjectKind, Plan, Progress, World, admitted, first_difference, is_up_to_date, names,
     with_additions, world,
@@ -107,8 +108,12 @@ async fn execute(
         | Action::Unregister { .. } => execute_on_brokers(context, owner, action).await?,
         Action::RestartPod { pod, uid, reasons } => {
             let key = ObjectKind::Pod.named(pod);
-            let delete = DeleteParams::default().preconditions(unchanged(&key, uid, world));
-            remove(context, namespace, &key, &delete).await?;
+            let mut preconditions = unchanged(&key, uid, world);
+            if reasons.contains(&RestartReason::VolumeLost) {
+                // Deleting the claim makes the scheduler update the pod, and no later plan would see the loss.
+                preconditions.resource_version = None;
+            }
+            remove(context, namespace, &key, &DeleteParams::default().preconditions(preconditions)).await?;
             context.metrics.restarted(owner.kind, namespace);
             for reason in reasons {
                 let note = format!("{pod} was restarted: {reason}");
