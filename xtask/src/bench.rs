@@ -48,6 +48,9 @@ pub struct Arguments {
     /// users_of_one, hundred). Needs root.
     #[arg(long, value_name = "WORD", num_args = 0..=1, default_missing_value = "", exclusive = true)]
     operator_at_scale: Option<String>,
+    /// Instead, how long three nodes on Kubernetes take to wake from hibernation. Needs root.
+    #[arg(long, exclusive = true)]
+    waking: bool,
 }
 
 /// Runs the benchmarks.
@@ -55,6 +58,9 @@ pub struct Arguments {
 /// # Errors
 /// When something does not build, or a server fails under the load.
 pub fn run(arguments: &Arguments) -> Result<()> {
+    if arguments.waking {
+        return waking();
+    }
     let broker = build::broker_to_measure()?;
     if let Some(filter) = &arguments.operator_at_scale {
         return operator_at_scale(&broker, filter);
@@ -115,5 +121,21 @@ fn operator_at_scale(broker: &Path, filter: &str) -> Result<()> {
     let status = tests.status().context("start the measurements")?;
     kubernetes::control_plane_down()?;
     ensure!(status.success(), "a measurement failed or missed its goal");
+    Ok(())
+}
+
+/// Runs the measurement of `tests/end-to-end`. A Kubernetes that was already running is left running.
+fn waking() -> Result<()> {
+    let was_up = kubernetes::is_up()?;
+    let mut tests = Command::new(env!("CARGO"));
+    tests
+        .args(["test", "--package", "ottla-test-end-to-end", "--test", "workloads"])
+        .args(["--", "measure_waking", "--ignored", "--nocapture"])
+        .current_dir(place::checkout());
+    let status = tests.status().context("start the measurement")?;
+    if !was_up {
+        kubernetes::down()?;
+    }
+    ensure!(status.success(), "the measurement failed");
     Ok(())
 }

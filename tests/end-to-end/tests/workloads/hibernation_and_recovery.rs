@@ -1,5 +1,7 @@
 //! A cluster keeps its records and offsets through hibernation, and through the deletion of its namespace.
 
+use std::time::Instant;
+
 use ottla_harness::process;
 use ottla_test_end_to_end::Namespace;
 use ottla_test_end_to_end::kubernetes::{kubernetes, run};
@@ -59,5 +61,24 @@ fn a_cluster_returns_from_hibernation_and_from_its_volumes_alone() {
     assert_eq!((&after["spec"], &after["status"]["clusterId"]), (&before["spec"], &before["status"]["clusterId"]));
     write_and_read();
     ledger.read(&door, "my-topic", "late").unwrap();
+    namespace.discard().unwrap();
+}
+
+#[test]
+#[ignore = "it measures time: cargo xtask bench --waking"]
+fn measure_waking() {
+    let namespace = Namespace::new("waking");
+    namespace.cluster("kafka-three-brokers.yaml").unwrap();
+    let seconds = |annotation: &str, condition: &str| {
+        let began = Instant::now();
+        namespace.ask(&["annotate", &kafka(), annotation]).unwrap();
+        namespace.ask(&["wait", &kafka(), &format!("--for=condition={condition}"), "--timeout=5m"]).unwrap();
+        began.elapsed().as_secs_f64()
+    };
+    println!("| round | until Hibernated | until Ready again (goal: 5 s) |\n|---|---|---|");
+    for round in 1..=5 {
+        let stopping = seconds("ottla.io/hibernate=true", "Hibernated");
+        println!("| {round} | {stopping:.1} s | {:.1} s |", seconds("ottla.io/hibernate-", "Ready"));
+    }
     namespace.discard().unwrap();
 }
