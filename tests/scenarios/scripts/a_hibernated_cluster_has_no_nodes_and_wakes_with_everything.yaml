@@ -1,0 +1,46 @@
+kafka/my-cluster:
+  clusterId: …
+  conditions:
+  - lastTransitionTime: …
+    status: 'True'
+    type: Ready
+  kafkaMetadataVersion: '4.4'
+  kafkaNodePools:
+  - name: dual-role
+  kafkaVersion: 4.4.0
+  listeners:
+  - addresses: …
+    bootstrapServers: …
+    name: plain
+  observedGeneration: 1
+  operatorLastSuccessfulVersion: 0.1.0
+  phase: Ready
+  readyBrokers: 3/3
+  registeredNodeIds:
+  - 0
+  - 1
+  - 2
+kafkanodepool/dual-role:
+  clusterId: …
+  conditions:
+  - lastTransitionTime: …
+    status: 'True'
+    type: Ready
+  labelSelector: strimzi.io/cluster=my-cluster,strimzi.io/kind=Kafka,strimzi.io/name=my-cluster-kafka,strimzi.io/pool-name=dual-role
+  nodeIds:
+  - 0
+  - 1
+  - 2
+  observedGeneration: 1
+  replicas: 3
+  roles:
+  - controller
+  - broker
+kafkatopic/my-topic:
+  conditions:
+  - lastTransitionTime: …
+    status: 'True'
+    type: Ready
+  observedGeneration: 2
+  topicId: …
+  topicName: my-topic
