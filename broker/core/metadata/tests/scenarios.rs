@@ -157,3 +157,32 @@ fn a_last_known_leader_that_is_no_longer_a_replica_is_not_elected() {
     let after = controller.partition("t");
     assert!(after.elr.is_empty() && after.leader.is_none(), "{after:?}");
 }
+
+#[test]
+fn a_last_known_leader_with_an_empty_disk_gives_way_to_a_replica_that_has_its_log() {
+    // The minimum ISR, the order in which the brokers return, those with a new disk, and the leader.
+    for (minimum, order, emptied, leader) in [
+        (1, [1, 2, 3], &[][..], 1),
+        (1, [1, 2, 3], &[1], 2),
+        (1, [3, 2, 1], &[1], 2),
+        (2, [1, 2, 3], &[1], 3),
+        (1, [1, 2, 3], &[1, 2], 3),
+        (1, [1, 2, 3], &[1, 2, 3], 1),
+    ] {
+        let create = format!("create-topic t assign=1+2+3 configs=min.insync.replicas:{minimum}");
+        let mut controller = after_commands(&[
+            &create,
+            "heartbeat 2 want-fence",
+            "heartbeat 3 want-fence",
+            "heartbeat 1 want-fence",
+            "after 9001ms",
+        ]);
+        for broker in order {
+            let directory = broker + if emptied.contains(&broker) { 200 } else { 100 };
+            controller.perform(&format!("register {broker} life=2 dirs={directory}"));
+            controller.perform(&format!("assign {broker} partition=t-0 dir={directory}"));
+            controller.perform(&format!("heartbeat {broker}"));
+        }
+        assert_eq!(controller.partition("t").leader_id().0, leader, "{minimum} {order:?} {emptied:?}");
+    }
+}

@@ -11,7 +11,7 @@ use ottla_wire::PartitionChangeRecord;
 
 use super::effective::effective_topic_value;
 use super::{Context, Record};
-use crate::image::partition::{NO_RECOVERY_CHANGE, ids};
+use crate::image::partition::{NO_RECOVERY_CHANGE, directory, ids};
 use crate::image::{LeaderRecovery, Partition, Topic};
 
 /// The topic and broker key that allows unclean elections.
@@ -58,6 +58,7 @@ pub struct PartitionChange<'a> {
     /// The leader's recovery state after an unclean election.
     pub recovery: LeaderRecovery,
     elr: Vec<NodeId>,
+    last_known: Vec<NodeId>,
 }
 
 /// The replicas of a partition, and those that a reassignment removes and adds. No replica is in both lists.
@@ -99,6 +100,7 @@ impl<'a> PartitionChange<'a> {
             },
             recovery: partition.recovery,
             elr: partition.elr.clone(),
+            last_known: partition.last_known_elr.clone(),
         }
     }
 
@@ -109,6 +111,7 @@ impl<'a> PartitionChange<'a> {
             PartitionChangeRecord { partition_id: self.index.0, topic_id: self.topic.id.0, ..none.clone() };
         self.complete_reassignment();
         self.fill_elr();
+        self.replace_emptied_last_leader();
         self.elect(&mut record);
         self.bump_epoch_when_replicas_leave(&mut record);
         self.write_elr(&mut record);
@@ -169,11 +172,34 @@ impl<'a> PartitionChange<'a> {
     /// Returns the last known leader if both the ISR and the ELR are empty. It is likely to have lost the least.
     fn last_known_leader(&self) -> Option<NodeId> {
         let everyone_is_lost = self.elr_enabled() && self.elr.is_empty() && self.isr.is_empty();
-        match self.partition.last_known_elr[..] {
+        match self.last_known[..] {
             // A reassignment may have removed it since it led.
             [last] if everyone_is_lost && self.assignment.replicas.contains(&last) && self.may_lead(last) => Some(last),
             _ => None,
         }
+    }
+
+    /// Replaces a last known leader whose directory is gone, and whose replica starts empty in another one. If it were
+    /// elected, as in Kafka, the other replicas would truncate their whole logs.
+    fn replace_emptied_last_leader(&mut self) {
+        let [last] = self.last_known[..] else { return };
+        if self.taken_directory(last).is_none() || self.elr.contains(&last) || self.may_have_log(last) {
+            return;
+        }
+        // The search starts after this replica, so that several emptied replicas do not name each other.
+        let mut others = self.partition.original_replicas();
+        let place = others.iter().position(|replica| *replica == last).unwrap_or(0);
+        others.rotate_left(place);
+        if let Some(successor) = self.elr.iter().chain(&others).find(|replica| self.may_have_log(**replica)) {
+            self.last_known = vec![*successor];
+        }
+    }
+
+    /// Returns whether a replica's broker still has the directory that is on record, or that directory is unknown.
+    fn may_have_log(&self, replica: NodeId) -> bool {
+        let recorded = self.partition.directory_of(replica).filter(|id| !directory::is_reserved(*id));
+        let broker = self.context.image.cluster.broker(replica);
+        broker.is_some_and(|broker| recorded.is_none_or(|id| broker.has_online_directory(id)))
     }
 
     fn elect(&mut self, record: &mut PartitionChangeRecord<'static>) {
@@ -265,6 +291,8 @@ impl<'a> PartitionChange<'a> {
             record.last_known_elr = Some(vec![self.partition.leader_id().0].into());
         } else if 0 <= record.leader && known {
             record.last_known_elr = Some(vec![].into());
+        } else if self.last_known != self.partition.last_known_elr {
+            record.last_known_elr = Some(ids(&self.last_known));
         }
     }
 
