@@ -163,8 +163,10 @@ impl<F: Files> Replicas<F> {
         let now = self.disks.runtime().now().instant;
         for partition in self.all() {
             let (status, index, place) = (partition.status(), partition.index(), partition.directory().place);
-            if status.phase == Phase::Open {
-                let log = LogMetrics { index, bytes: status.bytes, copy_lag: None, loads: partition.sample_load(now) };
+            // A log that is not open is listed with size 0, because a directory that looks empty may be removed.
+            if status.phase != Phase::Closed {
+                let loads = if status.phase == Phase::Open { partition.sample_load(now) } else { None };
+                let log = LogMetrics { index, bytes: status.bytes, copy_lag: None, loads };
                 logs.push((place, partition.name.clone(), log));
             }
         }

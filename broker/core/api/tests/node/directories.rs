@@ -7,6 +7,7 @@ use std::sync::Arc;
 use ottla_disk::Disk;
 use ottla_node::{Format, InitialVoters, format};
 use ottla_vocabulary::{NodeId, PartitionIndex, Uuid};
+use ottla_waiting::{Disk as DiskId, Work};
 use ottla_wire::update_features_request::FeatureUpdateKey;
 use ottla_wire::{
     DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode, UpdateFeaturesRequest, UpdateFeaturesResponse,
@@ -218,4 +219,14 @@ fn a_broker_that_lacks_the_directory_of_a_replica_does_not_claim_a_clean_stop() 
     drop(world);
     let world = disks.world(&format!("log.dirs={}\n", disks.path(NAMES[0]).display()));
     assert_ne!(world.node.metrics().quorum.unclean_elections, 0);
+}
+
+#[test]
+fn a_directory_whose_log_is_still_being_opened_is_not_described_as_empty() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    world.runtime.hang(DiskId(1), Work::Arrange, true);
+    assert_eq!(world.create("flights", 1), 0);
+    assert!(!folder.path().join("flights-0").exists());
+    assert_eq!(described(&mut world), [(folder.path().display().to_string(), ErrorCode::None, 1)]);
 }
