@@ -48,10 +48,10 @@ impl<F: Files> Controller<F> {
             leading.sessions.forget(NodeId(request.broker_id));
         }
         let decided = self.register_broker(config, request, true, now);
-        if self.refusal.is_some()
+        if self.is_unfenced(NodeId(request.broker_id))
             && let (Some(leading), Some(before)) = (&mut self.leading, before)
         {
-            // The registration failed, so the previous session must still expire.
+            // The previous registration is still in force, so its session must still expire.
             leading.sessions = before;
         }
         (decided, self.commit_point())
@@ -180,10 +180,16 @@ impl<F: Files> Controller<F> {
         let sessions = &leading.sessions;
         let decision = decide_register_broker(context, sessions, request, has_previous_epoch, end, now.instant);
         self.append_in_parts(&decision.records, now);
-        if decision.reply.is_ok() {
+        // A process that registers again stays unfenced, and only the expiry of its session can fence it.
+        if decision.reply.is_ok() && !self.is_unfenced(NodeId(request.broker_id)) {
             self.forget(NodeId(request.broker_id));
         }
         decision.reply
+    }
+
+    fn is_unfenced(&self, broker: NodeId) -> bool {
+        let registered = self.leading.as_ref().and_then(|leading| leading.state.image().cluster.broker(broker));
+        registered.is_some_and(|broker| !broker.fenced)
     }
 
     fn handle_heartbeat(

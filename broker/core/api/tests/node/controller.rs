@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ottla_api::{Listener, ListenerRole};
 use ottla_controller::ActiveController;
 use ottla_quorum::Event;
-use ottla_vocabulary::{Duration, Uuid};
+use ottla_vocabulary::{Duration, NodeId, Uuid};
 use ottla_wire::broker_registration_request::{Feature, Listener as Told};
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -119,6 +119,25 @@ fn a_registration_that_is_refused_ends_no_session() {
     // Its session still times out.
     world.pass(60_000);
     assert_eq!(world.node.metrics().quorum.timed_out_heartbeats, 1);
+}
+
+#[test]
+fn a_broker_that_dies_after_a_repeated_or_invalid_registration_is_fenced() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut World::new(folder.path(), "");
+    let listeners = || vec![listener("PLAINTEXT".to_owned(), "h".to_owned())];
+    let others = [2, 3].map(|id| Other::begin(world, id));
+    for other in &others {
+        let (_, epoch) = other.register(world, listeners());
+        assert!(!other.beat(world, epoch));
+    }
+    assert_eq!(others[0].register(world, listeners()).0, ErrorCode::None);
+    // Broker 3 takes the path of the controller's own broker, without the cluster's id.
+    let invalid = BrokerRegistrationRequest { broker_id: 3, ..BrokerRegistrationRequest::default() };
+    drop(world.node.controller.submit(move |controller, config, now| controller.register_own(config, &invalid, now)));
+    world.runtime.run();
+    world.pass(60_000);
+    assert_eq!([2, 3].map(|id| world.node.image().cluster.is_active(NodeId(id))), [false, false]);
 }
 
 #[test]
