@@ -112,7 +112,9 @@ impl Session {
     /// Returns a new login if this frame starts a re-authentication. A session that never expires cannot be renewed.
     pub fn renewal(&self, now: Instant, frame: &[u8]) -> Option<PendingLogin> {
         let is_handshake = frame.first_chunk() == Some(&ApiKey::SaslHandshake.key().to_be_bytes());
-        let may_begin = self.ends.is_some() && self.began + RENEWAL_INTERVAL <= now;
+        // Clients renew a session before it ends, even if it is shorter than the interval.
+        let interval = RENEWAL_INTERVAL.min(self.ends?.since(self.began) / 2);
+        let may_begin = self.began + interval <= now;
         (is_handshake && may_begin).then(|| PendingLogin { renews: Some(self.clone()), ..PendingLogin::default() })
     }
 }

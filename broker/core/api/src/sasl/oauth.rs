@@ -64,7 +64,7 @@ impl Attempt<'_> {
         let validated = validated.unwrap_or_else(|| Err("the token was not validated".to_owned()));
         let Validated { user, expires, token } = validated.map_err(|why| (named, SaslError::Token(why)))?;
         let left = Duration::from_millis(u64::try_from(expires.0.saturating_sub(self.wall.0)).unwrap_or(0));
-        // A shorter session would expire before the client is allowed to renew it.
+        // A shorter session would leave the client no time to get a new token.
         let lifetime = Some(left.max(2 * RENEWAL_INTERVAL));
         Ok(Progress::Done(
             Vec::new(),

@@ -244,3 +244,13 @@ fn a_session_is_renewed_by_the_same_user_and_mechanism_or_ends() {
     let endless = converse(&world, PendingLogin::default(), &["SCRAM-SHA-512", "carol/pencil"]).unwrap();
     assert!(!endless.is_limited() && endless.renewal(Instant { nanos: u64::MAX }, &handshake[4..]).is_none());
 }
+
+#[test]
+fn a_short_session_can_be_renewed_before_it_ends() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = World::new(folder.path(), &CONFIG.replace("reauth.ms=10000", "reauth.ms=1000"));
+    let handshake = request_frame(&SaslHandshakeRequest::default(), 1, 5, None).unwrap().into_bytes();
+    let session = converse(&world, PendingLogin::default(), &["PLAIN", "alice/pencil"]).unwrap();
+    let later = |millis: u64| Instant::from_millis(world.now.instant.as_millis() + millis);
+    assert_eq!([499, 850].map(|millis| session.renewal(later(millis), &handshake[4..]).is_some()), [false, true]);
+}
