@@ -21,6 +21,9 @@ use ottla_wire::exchange::{Asked, Exchange, ReadError};
 /// The buffer capacity that an idle connection keeps, so that typical responses need no allocation.
 const IDLE_BYTES_MAX: usize = 64 * 1024;
 
+/// Apache Kafka refuses to renew a login more often than this. It does renew a session that has ended.
+const RENEWAL_INTERVAL_MIN: Duration = Duration::from_secs(1);
+
 /// TCP keepalive settings. They detect a broker whose machine has vanished during a request that may block for minutes.
 const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
@@ -54,6 +57,8 @@ pub struct Socket {
     tokens: Option<Arc<dyn TokenSource>>,
     /// When the login has to be renewed.
     renew_at: Option<Instant>,
+    /// When the login was last renewed.
+    renewed_at: Option<Instant>,
     /// The certificates that the broker presented, in DER.
     certificates: Vec<Vec<u8>>,
     counted: Counted,
@@ -85,6 +90,7 @@ impl Socket {
             is_token_login: settings.is_token_login,
             tokens: settings.tokens.clone(),
             renew_at,
+            renewed_at: None,
             certificates,
             counted,
         };
@@ -214,7 +220,11 @@ impl Socket {
 
     async fn renew_login(&mut self) -> Result<(), ClientError> {
         if self.renew_at.is_some_and(|renew_at| renew_at <= Instant::now()) {
+            if let Some(renewed_at) = self.renewed_at {
+                tokio::time::sleep_until(renewed_at + RENEWAL_INTERVAL_MIN).await;
+            }
             self.log_in().await?;
+            self.renewed_at = Some(Instant::now());
         }
         Ok(())
     }

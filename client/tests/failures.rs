@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 use ottla_client::{
-    Admin, ClientError, Consumer, ConsumerSettings, GroupConsumer, GroupSettings, NewRecord, NewTopic, Producer,
-    Settings, Start,
+    Admin, ClientError, Consumer, ConsumerSettings, GroupConsumer, GroupSettings, Login, NewRecord, NewTopic, Producer,
+    SaslMechanism, Secret, Settings, Start,
 };
 use ottla_records::{BatchBuilder, BatchHeader, BatchOptions};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
@@ -25,7 +25,8 @@ use ottla_wire::offset_fetch_response::{OffsetFetchResponse, OffsetFetchResponse
 use ottla_wire::produce_response::{PartitionProduceResponse, ProduceResponse, TopicProduceResponse};
 use ottla_wire::{
     ApiKey, ErrorCode, FetchRequest, FindCoordinatorResponse, HeartbeatResponse, InitProducerIdResponse,
-    JoinGroupResponse, Message, OffsetFetchRequest, ProduceRequest, Records, SyncGroupResponse, Writer,
+    JoinGroupResponse, Message, OffsetFetchRequest, ProduceRequest, Records, SaslAuthenticateResponse,
+    SaslHandshakeResponse, SyncGroupResponse, Writer,
 };
 use scripted::Asked;
 use tokio::sync::{Notify, mpsc};
@@ -394,4 +395,27 @@ async fn a_response_that_omits_the_topic_is_not_a_success() {
     ] {
         assert_eq!(result.unwrap_err().code(), Some(ErrorCode::UnknownServerError));
     }
+}
+
+#[tokio::test]
+async fn a_login_is_renewed_at_most_once_a_second() {
+    let (arrived, mut arrivals) = mpsc::unbounded_channel();
+    let broker = scripted::broker(move |asked| match asked.api {
+        ApiKey::SaslHandshake => {
+            arrived.send(Instant::now()).ok()?;
+            asked.answer(&SaslHandshakeResponse::default())
+        }
+        ApiKey::SaslAuthenticate => {
+            asked.answer(&SaslAuthenticateResponse { session_lifetime_ms: 1, ..Default::default() })
+        }
+        _ => asked.answer(&ottla_wire::DescribeLogDirsResponse::default()),
+    });
+    let login = Some(Login { mechanism: SaslMechanism::Plain, user: "alice".into(), password: Secret::new("pencil") });
+    let mut admin = Admin::connect(&bootstrap(broker.await), Settings { login, ..Settings::default() }).await.unwrap();
+    for _ in 0..2 {
+        tokio::time::sleep(Duration::from_millis(1)).await;
+        admin.log_directories().await.unwrap();
+    }
+    let [_login, first, second] = [(); 3].map(|()| arrivals.try_recv().unwrap());
+    assert!(Duration::from_secs(1) <= second - first);
 }
