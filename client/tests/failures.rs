@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use ottla_client::{
     Admin, ClientError, Consumer, ConsumerSettings, GroupConsumer, GroupSettings, Login, NewRecord, NewTopic, Producer,
-    SaslMechanism, Secret, Settings, Start,
+    SaslMechanism, Secret, Settings, SharedProducer, Start,
 };
 use ottla_records::{BatchBuilder, BatchHeader, BatchOptions};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
@@ -418,4 +418,34 @@ async fn a_login_is_renewed_at_most_once_a_second() {
     }
     let [_login, first, second] = [(); 3].map(|()| arrivals.try_recv().unwrap());
     assert!(Duration::from_secs(1) <= second - first);
+}
+
+/// Starts a shared producer whose broker calls `exists` for each lookup of the topic.
+async fn shared_producer(exists: impl Fn() -> bool + Clone + Send + 'static) -> SharedProducer {
+    let port = Arc::new(AtomicU16::new(0));
+    let known = Arc::clone(&port);
+    let leader = scripted::broker(move |asked| match asked.api {
+        ApiKey::Metadata if exists() => metadata(asked, &known),
+        ApiKey::Metadata => asked.answer(&MetadataResponse::default()),
+        ApiKey::InitProducerId => asked.answer(&InitProducerIdResponse { producer_id: 1, ..Default::default() }),
+        _ => {
+            let partition_responses = vec![Default::default()].into();
+            let topic = TopicProduceResponse { name: "flights".into(), partition_responses, ..Default::default() };
+            asked.answer(&ProduceResponse { responses: vec![topic].into(), ..Default::default() })
+        }
+    });
+    port.store(leader.await, Ordering::Relaxed);
+    SharedProducer::start(&bootstrap(port.load(Ordering::Relaxed)), Default::default(), 1 << 20)
+}
+
+#[tokio::test]
+async fn the_wait_for_a_new_topic_begins_when_a_broker_answers() {
+    let exists = Arc::new(AtomicBool::new(false));
+    let producer = shared_producer(move || exists.swap(true, Ordering::Relaxed)).await;
+    let receipt = producer.send("flights", vec![NewRecord::default()]).unwrap();
+    // On this runtime, the time passes before the producer's task runs.
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(10)).await;
+    tokio::time::resume();
+    receipt.outcomes().await.remove(0).unwrap();
 }

@@ -60,6 +60,8 @@ struct Tally {
 struct Pending {
     record: NewRecord,
     index: usize,
+    /// When a broker first answered that its partition does not exist. That lookup starts the creation of a topic.
+    absent_since: Option<Instant>,
     tally: Arc<Tally>,
 }
 

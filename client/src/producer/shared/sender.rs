@@ -96,7 +96,8 @@ impl Sender {
             self.unplaced.entry(topic.clone()).or_default();
         }
         let records = records.into_iter().enumerate();
-        let records = records.map(|(index, record)| Pending { record, index, tally: Arc::clone(&tally) });
+        let records =
+            records.map(|(index, record)| Pending { record, index, absent_since: None, tally: Arc::clone(&tally) });
         // Records that have waited go first, also if another lookup has found their topic.
         let waiting = self.unplaced.get_mut(&topic).map(std::mem::take).unwrap_or_default();
         let rest = self.place(&topic, waiting.into_iter().chain(records));
@@ -147,14 +148,15 @@ impl Sender {
         for topic in topics {
             let waiting = self.unplaced.remove(&topic).unwrap_or_default();
             let mut rest = Vec::new();
-            for pending in self.place(&topic, waiting.into_iter()) {
-                let (error, wait_max) = match &failure {
-                    Some(error) => (Arc::clone(error), self.settings.delivery_max),
-                    None => {
-                        (Arc::new(self.leaders.absence(&topic, pending.record.partition.unwrap_or(0))), APPEARANCE_MAX)
-                    }
+            for mut pending in self.place(&topic, waiting.into_iter()) {
+                let (error, may_wait) = if let Some(error) = &failure {
+                    (Arc::clone(error), pending.tally.submitted.elapsed() < self.settings.delivery_max)
+                } else {
+                    let error = self.leaders.absence(&topic, pending.record.partition.unwrap_or(0));
+                    let absent_for = pending.absent_since.get_or_insert_with(Instant::now).elapsed();
+                    (Arc::new(error), absent_for < APPEARANCE_MAX)
                 };
-                if error.is_retriable() && pending.tally.submitted.elapsed() < wait_max {
+                if error.is_retriable() && may_wait {
                     rest.push(pending);
                 } else {
                     pending.settle(Err(error));
