@@ -449,3 +449,15 @@ async fn the_wait_for_a_new_topic_begins_when_a_broker_answers() {
     tokio::time::resume();
     receipt.outcomes().await.remove(0).unwrap();
 }
+
+#[tokio::test]
+async fn a_send_can_wait_longer_for_its_topic_than_others() {
+    let exists = Arc::new(AtomicBool::new(false));
+    let seen = Arc::clone(&exists);
+    let producer = shared_producer(move || seen.load(Ordering::Relaxed)).await;
+    let waiting = producer.send_with_topic_wait("flights", vec![NewRecord::default()], Duration::MAX).unwrap();
+    let usual = producer.send("flights", vec![NewRecord::default()]).unwrap();
+    assert!(usual.outcomes().await.remove(0).unwrap_err().is_unknown_topic());
+    exists.store(true, Ordering::Relaxed);
+    waiting.outcomes().await.remove(0).unwrap();
+}

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 use ottla_bridge_api::{Failure, V2_JSON, format, response};
 use ottla_client::{
@@ -15,6 +16,10 @@ use crate::Bridge;
 use crate::kafka::{Session, failure};
 use crate::metrics::Meter;
 use crate::traces::{TRACEPARENT, Trace};
+
+/// How long the records of an asynchronous send wait for their topic, which is as long as a broker tries to create one.
+/// Their sender already has its response, and would not repeat them.
+const ASYNC_TOPIC_WAIT: Duration = Duration::from_secs(30);
 
 /// What the producers of all identities share.
 pub(crate) struct Producers {
@@ -63,8 +68,12 @@ pub(crate) async fn send(
     let traceparent = trace.map(Trace::traceparent);
     let records = records.into_iter().map(|record| convert(record, traceparent.as_deref())).collect();
     let producer = session.clients.producer.get_or_init(|| start(bridge, &session.endpoint));
-    let receipt = producer
-        .send(&topic, records)
+    let queued = if is_async {
+        producer.send_with_topic_wait(&topic, records, ASYNC_TOPIC_WAIT)
+    } else {
+        producer.send(&topic, records)
+    };
+    let receipt = queued
         .map_err(|full| Failure::new(503, format!("{full}; try again later, or raise kafka.producer.buffer.memory")))?;
     if is_async {
         let (bridge, unanswered) = (Arc::clone(bridge), Arc::clone(&bridge.producers.unanswered).read_owned().await);

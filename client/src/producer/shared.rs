@@ -7,6 +7,7 @@ mod queue;
 mod sender;
 
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
@@ -14,6 +15,7 @@ use tokio::time::Instant;
 use super::partitioner::record_bytes;
 use super::{ProducerSettings, Written};
 use crate::error::ClientError;
+use crate::leaders::APPEARANCE_MAX;
 use crate::record::NewRecord;
 
 /// What a waiting record takes beyond its data. Without it, tiny records would exceed the buffer many times over.
@@ -51,6 +53,8 @@ struct Submission {
 #[derive(Debug)]
 struct Tally {
     submitted: Instant,
+    /// How long the records wait for a missing topic or partition.
+    appearance_max: Duration,
     outcomes: Mutex<Vec<Option<Outcome>>>,
     receipt: Option<oneshot::Sender<Vec<Outcome>>>,
     room: Option<OwnedSemaphorePermit>,
@@ -79,13 +83,28 @@ impl SharedProducer {
     /// # Errors
     /// If the buffer has no room. A send that is larger than the buffer needs all of it.
     pub fn send(&self, topic: &str, records: Vec<NewRecord>) -> Result<Receipt, BufferFull> {
+        self.send_with_topic_wait(topic, records, APPEARANCE_MAX)
+    }
+
+    /// Like [`SharedProducer::send`], but the records wait for a missing topic or partition for `appearance_max`
+    /// instead of three seconds.
+    ///
+    /// # Errors
+    /// See [`SharedProducer::send`].
+    pub fn send_with_topic_wait(
+        &self,
+        topic: &str,
+        records: Vec<NewRecord>,
+        appearance_max: Duration,
+    ) -> Result<Receipt, BufferFull> {
         let bytes: usize = records.iter().map(|record| record_bytes(record) + RECORD_OVERHEAD_BYTES).sum();
         let bytes = bytes.min(self.buffer_bytes as usize) as u32;
         let room = Arc::clone(&self.buffer).try_acquire_many_owned(bytes);
         let room = Some(room.map_err(|_full| BufferFull(self.buffer_bytes))?);
         let (receipt, received) = oneshot::channel();
         let outcomes = Mutex::new(vec![None; records.len()]);
-        let tally = Arc::new(Tally { submitted: Instant::now(), outcomes, receipt: Some(receipt), room });
+        let tally =
+            Arc::new(Tally { submitted: Instant::now(), appearance_max, outcomes, receipt: Some(receipt), room });
         // This fails only while the runtime shuts down, and then the receipt reports it.
         let _ = self.submissions.send(Submission { topic: topic.to_owned(), records, tally });
         Ok(Receipt(received))

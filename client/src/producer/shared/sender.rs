@@ -15,7 +15,7 @@ use super::{Pending, Submission};
 use crate::admin::members::PartitionName;
 use crate::admin::unanswered;
 use crate::error::ClientError;
-use crate::leaders::{APPEARANCE_MAX, Leaders, State};
+use crate::leaders::{Leaders, State};
 use crate::metadata::{Metadata, Missing};
 use crate::producer::partitioner::Partitioner;
 use crate::producer::request::{Batches, Sent, Terms, has_room, produce};
@@ -154,7 +154,7 @@ impl Sender {
                 } else {
                     let error = self.leaders.absence(&topic, pending.record.partition.unwrap_or(0));
                     let absent_for = pending.absent_since.get_or_insert_with(Instant::now).elapsed();
-                    (Arc::new(error), absent_for < APPEARANCE_MAX)
+                    (Arc::new(error), absent_for < pending.tally.appearance_max)
                 };
                 if error.is_retriable() && may_wait {
                     rest.push(pending);
