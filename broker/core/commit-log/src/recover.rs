@@ -131,6 +131,7 @@ impl<F: Files> Log<F> {
             Some(end) => {
                 self.log_end = end;
                 self.recovery_point = end;
+                recovery.lost_synced = end < checkpointed.recovery_point;
             }
             None => recovery = self.recover(checkpointed, now)?,
         }

@@ -14,7 +14,7 @@ use ottla_wire::{
     CreateTopicsRequest, ErrorCode, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
 
-use crate::world::{World, later, read};
+use crate::world::{World, batch, later, read};
 
 /// The minimum segment size, which also limits the size of a batch.
 const SMALL: &str = "metadata.log.segment.bytes=8388608";
@@ -158,6 +158,18 @@ fn a_leader_that_may_lack_records_is_counted_as_unclean_and_one_that_was_killed_
     std::fs::remove_file(folder.path().join(".ottla_lives")).unwrap();
     let world = World::new(folder.path(), "");
     assert_eq!(world.node.metrics().quorum.unclean_elections, 3);
+}
+
+#[test]
+fn a_broker_that_lacks_a_segment_after_a_clean_stop_reports_the_loss() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    assert_eq!(world.create("flights", 1), 0);
+    assert_eq!(world.produce("flights", &batch(&["a"], None), -1), Some((ErrorCode::None, 0)));
+    world.stop();
+    drop(world);
+    std::fs::remove_file(folder.path().join("flights-0/00000000000000000000.log")).unwrap();
+    assert_eq!(World::new(folder.path(), "").node.metrics().quorum.unclean_elections, 1);
 }
 
 /// Between two terms of this node, another leader may have committed different records at the decision's offsets.
