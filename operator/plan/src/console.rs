@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::access;
 use crate::certificates::stored;
 use crate::finding::{Findings, Reason, Subject};
-use crate::model::{Authentication, Cluster, Listener};
+use crate::model::{Authentication, Cluster, Listener, Pool};
 use crate::names;
 use crate::object::{Object, ObjectKind};
 use crate::parts;
@@ -238,6 +238,13 @@ pub(crate) fn token_settings(cluster: &Cluster, pod: &str) -> Vec<(String, Strin
         (format!("{PROVIDERS}.{PROVIDER}.class"), DIRECTORY.to_owned()),
         (TOKEN_KEY.to_owned(), format!("${{{PROVIDER}:{}:{TOKEN_KEY_FILE}}}", cluster.platform.certificates(pod))),
     ]
+}
+
+/// Returns whether the stored configuration of a pool names the file with the key, so that no node starts without it.
+pub(crate) fn reads_token_key(cluster: &Cluster, pool: &Pool, world: &World) -> bool {
+    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
+    let mut files = config.and_then(|config| config["data"].as_object()).into_iter().flatten();
+    files.any(|(_, text)| text.as_str().is_some_and(|text| text.contains(TOKEN_KEY_FILE)))
 }
 
 /// Takes the key for delegation tokens from the Secret of any pool, or else asks for a new one.

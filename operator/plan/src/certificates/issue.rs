@@ -133,6 +133,10 @@ impl Issuer<'_> {
             secret.data.extend(self.of_listeners(&present));
         }
         secret.data.extend(super::copied::entries(self.cluster, pool.is_broker));
+        if crate::console::reads_token_key(self.cluster, pool, self.inquiry.world) {
+            let entry = present.data.get_key_value(crate::console::TOKEN_KEY_FILE);
+            secret.data.extend(entry.map(|(name, key)| (name.clone(), key.clone())));
+        }
         let token_key = self.cluster.console.as_ref().and_then(|console| console.token_key.as_ref());
         secret.data.extend(token_key.map(|key| (crate::console::TOKEN_KEY_FILE.to_owned(), key.reveal().into())));
         if record::is_kept(self.cluster, pool) {

@@ -195,3 +195,14 @@ fn the_listener_stays_closed_where_an_unknown_authorizer_closes_all_others() {
     assert!(!configuration(&namespace).contains("9089"));
     assert_eq!(namespace.plan(&kafka, &[]).console, Publishing::Remove);
 }
+
+#[test]
+fn a_rejected_cluster_keeps_the_token_key_that_its_configuration_names() {
+    let (mut namespace, kafka) = enabled(&authorized());
+    let key = namespace.entry(NODES, "delegation-token-key");
+    let mut kafka = with(&kafka, "/kafka/config", json!({"default.replication.factor": 3}));
+    namespace.settings.console = None;
+    namespace.reconcile(&mut kafka, &mut []);
+    assert!(configuration(&namespace).contains("delegation-token-key"));
+    assert_eq!(namespace.entry(NODES, "delegation-token-key"), key);
+}
