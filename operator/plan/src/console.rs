@@ -35,6 +35,8 @@ pub(crate) const TOKEN_KEY_FILE: &str = "delegation-token-key";
 const PASSWORD: &str = "password";
 const TOKEN_KEY: &str = "delegation.token.secret.key";
 const PROVIDERS: &str = "config.providers";
+/// The value of [`names::CONSOLE_USER`] once all nodes refuse whatever nobody has allowed.
+const GUARDED: &str = "guarded";
 /// The retry interval for brokers that did not answer.
 const RETRY_MS: i64 = 10_000;
 
@@ -130,6 +132,11 @@ impl Cluster {
     /// Returns the listeners for clients, followed by the console's.
     pub(crate) fn served_listeners(&self) -> impl Iterator<Item = &Listener> {
         self.listeners.iter().chain(self.console_listener())
+    }
+
+    /// Returns the value of [`names::CONSOLE_USER`].
+    pub(crate) fn console_record(&self) -> &'static str {
+        if self.console.as_ref().is_some_and(|console| console.is_guarded) { GUARDED } else { "true" }
     }
 
     /// Returns whether nodes read the key for delegation tokens from the Secret of their pool.
@@ -260,6 +267,26 @@ pub(crate) fn find_token_key(cluster: &mut Cluster, inquiry: &Inquiry<'_>) {
     let Some(secrets) = secrets.into_iter().collect::<Option<Vec<_>>>() else { return };
     let known = secrets.into_iter().flatten().find_map(|secret| text_of(secret, TOKEN_KEY_FILE));
     console.token_key = known.or_else(|| inquiry.password(TOKEN_KEY_FILE));
+}
+
+/// Treats a cluster as unguarded until all of its nodes have started with the authorization that its spec asks for. The
+/// pools' ConfigMaps record that, so that later restarts do not make the console read-only.
+pub(crate) fn confirm_guard(cluster: &mut Cluster, world: &World) {
+    let is_confirmed = |pool: &Pool| {
+        let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
+        if config.is_none_or(|config| world::annotation(config, names::CONSOLE_USER) == Some(GUARDED)) {
+            return true;
+        }
+        let wanted =
+            crate::render::configuration_hash(cluster, &Pool { storage: pool.storage_now.clone(), ..pool.clone() });
+        let mut pods = pool.nodes.iter().take(pool.started).map(|node| world.named(ObjectKind::Pod, &node.pod));
+        pods.all(|pod| pod.and_then(|pod| world::annotation(pod, names::CONFIGURATION_HASH)) == Some(&wanted))
+    };
+    let is_wanted = cluster.console.as_ref().is_some_and(|console| console.is_guarded);
+    let is_guarded = is_wanted && cluster.pools.iter().all(is_confirmed);
+    if let Some(console) = &mut cluster.console {
+        console.is_guarded = is_guarded;
+    }
 }
 
 /// Decides the next step for the console's user. Brokers cannot compare passwords, so a lost Secret is replaced only

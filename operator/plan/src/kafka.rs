@@ -167,6 +167,7 @@ fn decide(
     cluster.trusted.clone_from(&certificates.authorities);
     let log_levels = logging::decide(cluster, inquiry, findings);
     metrics::decide(cluster, inquiry, findings);
+    console::confirm_guard(cluster, world);
     let console = console::decide(cluster, settings, inquiry, now, findings);
     cluster.may_have_console_user = console.may_exist;
     let cluster = &*cluster;
@@ -180,8 +181,7 @@ fn decide(
     actions.extend(orphans::decide(cluster, world));
     actions.extend(offsets.action.into_iter().chain(transactions.action));
     actions.extend(volume_removal.claims);
-    waits.extend(volume_removal.waits);
-    waits.extend(exposure.waits);
+    waits.extend(volume_removal.waits.into_iter().chain(exposure.waits));
     waits.extend(certificates.waits.iter().cloned());
     actions.extend(changes.actions);
     waits.extend(changes.waits);

@@ -67,7 +67,7 @@ pub const ALLOW_ACCESS_FROM: &str = "ottla.io/allow-access-from";
 pub const PASSWORD_CONSENT: &str = "ottla.io/password-consent";
 /// Annotation that users set on a cluster: `false` leaves it out of the web console.
 pub const CONSOLE: &str = "ottla.io/console";
-/// Annotation of a pool's ConfigMap: brokers may have the console's user.
+/// Annotation of a pool's ConfigMap: brokers may have the console's user. It is `guarded` once all nodes check rights.
 pub const CONSOLE_USER: &str = "ottla.io/console-user";
 /// Label of a cluster's topic record: the cluster. [`CLUSTER`] is not used, because it marks the objects of the Kafka
 /// resource.

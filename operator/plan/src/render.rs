@@ -28,7 +28,7 @@ pub(crate) use config_map::without_founding;
 pub(crate) use host::awaited as awaited_hosts;
 pub(crate) use node::nodes;
 pub use node::{Liveness, NodeState, WantedNode, WantedVolume};
-pub(crate) use pod::{has_certificates, volumes_of};
+pub(crate) use pod::{configuration_hash, has_certificates, volumes_of};
 pub(crate) use properties::{advertised_by, of_node as properties_of_node};
 pub(crate) use rack::awaited as awaited_rack;
 pub(crate) use secret::{authority, console_secret, operator_certificates, pool_certificates};

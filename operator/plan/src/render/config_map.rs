@@ -42,7 +42,7 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         annotations.insert(names::DEFAULT_QUOTAS.to_owned(), "true".to_owned());
     }
     if cluster.may_have_console_user {
-        annotations.insert(names::CONSOLE_USER.to_owned(), "true".to_owned());
+        annotations.insert(names::CONSOLE_USER.to_owned(), cluster.console_record().to_owned());
     }
     if !pool.removed.is_empty() {
         annotations.insert(names::REMOVED_VOLUMES.to_owned(), json!(pool.removed).to_string());

@@ -54,8 +54,7 @@ pub(super) fn template(cluster: &Cluster, pool: &Pool, settings: &Settings) -> P
         (names::BROKER_ROLE, if pool.is_broker { "true" } else { "false" }),
         (names::CONTROLLER_ROLE, if pool.is_controller { "true" } else { "false" }),
     ]));
-    let configuration = fingerprint::of_text(&properties::of_any_node(cluster, pool));
-    annotations.insert(names::CONFIGURATION_HASH.to_owned(), configuration);
+    annotations.insert(names::CONFIGURATION_HASH.to_owned(), configuration_hash(cluster, pool));
     PodTemplateSpec {
         metadata: Some(ObjectMeta { labels: Some(labels), annotations: Some(annotations), ..ObjectMeta::default() }),
         spec: Some(spec(cluster, pool, settings)),
@@ -293,4 +292,9 @@ fn probe(path: &str, laid: &Probe) -> Probe {
         failure_threshold: laid.failure_threshold.or(Some(3)),
         ..Probe::default()
     }
+}
+
+/// Returns the fingerprint of the settings that a pool's nodes read only at startup.
+pub(crate) fn configuration_hash(cluster: &Cluster, pool: &Pool) -> String {
+    fingerprint::of_text(&properties::of_any_node(cluster, pool))
 }

@@ -206,3 +206,16 @@ fn a_rejected_cluster_keeps_the_token_key_that_its_configuration_names() {
     assert!(configuration(&namespace).contains("delegation-token-key"));
     assert_eq!(namespace.entry(NODES, "delegation-token-key"), key);
 }
+
+#[test]
+fn a_cluster_is_guarded_only_after_its_nodes_have_started_with_authorization() {
+    let (mut namespace, kafka) = enabled(&smallest());
+    let mut kafka = with(&kafka, "/kafka/authorization", json!({"type": "simple"}));
+    assert!(!published(&namespace, &kafka).is_guarded);
+    assert_eq!(restarts(&mut namespace, &mut kafka), 1);
+    assert!(published(&namespace, &kafka).is_guarded);
+
+    let mut kafka = with(&kafka, "/kafka/authorization/superUsers", json!(["ada"]));
+    assert!(published(&namespace, &kafka).is_guarded, "a later restart changes nothing");
+    assert_eq!(restarts(&mut namespace, &mut kafka), 1);
+}
