@@ -96,13 +96,20 @@ async fn reconcile(kafka: Arc<CompactKafka>, kafkas: Arc<Kafkas>) -> Result<Acti
 
 impl Kafkas {
     async fn work(&self, kafka: &CompactKafka) -> Result<Action, Error> {
-        let Kafkas { context, watched, .. } = self;
+        let context = &self.context;
         let (namespace, name) = (kafka.namespace(), kafka.name());
-        let Some((seen, mut plan)) = self.plan(kafka).await? else {
+        let Some((seen, plan)) = self.plan(kafka).await? else {
             context.clusters.forget(namespace, name);
             context.balancers.forget(namespace, name);
             return Ok(Action::await_change());
         };
+        self.carry_out(&kafka.id(), seen, plan).await
+    }
+
+    /// Applies a plan, and hands its results to the status, the other controllers and the console.
+    async fn carry_out(&self, id: &Reference, seen: Observed, mut plan: Plan) -> Result<Action, Error> {
+        let Kafkas { context, watched, .. } = self;
+        let (namespace, name) = (id.namespace.as_str(), id.name.as_str());
         let expiries = ottla_plan::metrics::expiries(name, &seen.world);
         // A pass does not always read the Secrets.
         if !expiries.is_empty() {
@@ -126,17 +133,18 @@ impl Kafkas {
             }
         }
         report::cluster(&context.client, &seen, &plan).await?;
+        if plan.questions.is_empty() {
+            console::publish(context, Kind::Kafka, namespace, name, &plan.console).await;
+        }
         if let Some(error) = applied.error {
             return Err(error);
         }
-        if plan.questions.is_empty() {
-            console::publish(context, Kind::Kafka, namespace, name, &plan.console).await;
-        } else {
+        if !plan.questions.is_empty() {
             // The status is written and topics are served. Everything else has to wait for keys.
             return Ok(Action::requeue(self.next_key_turn()));
         }
         let next = requeue_delay(context, &plan);
-        watched.expect(&kafka.id(), &plan, &seen.world);
+        watched.expect(id, &plan, &seen.world);
         Ok(Action::requeue(next))
     }
 
@@ -217,4 +225,40 @@ pub(crate) fn requeue_delay(context: &Context, plan: &Plan) -> Duration {
     // Never requeue in a tight loop, whatever the plan requests.
     let asked = asked.map_or(usual, |asked| asked.clamp(AFTER_ACTIONS, usual.max(AFTER_ACTIONS)));
     asked.min(context.settings.full_interval)
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_crds::Kafka;
+    use ottla_plan::console::ConsoleSettings;
+    use ottla_plan::{Object, ObjectKind, World};
+    use serde_json::json;
+
+    use super::*;
+    use crate::fake_api::{NAMESPACE, Server};
+    use crate::watched::Failures;
+
+    #[tokio::test]
+    async fn a_refused_object_does_not_keep_a_cluster_from_the_console() {
+        let server = Server::start().await;
+        let forbidden = json!({"kind": "Status", "status": "Failure", "code": 403, "message": "forbidden"});
+        server.state().fixed.extend([
+            ("PATCH services/s".to_owned(), forbidden.clone()),
+            ("POST events".to_owned(), forbidden),
+            ("PATCH kafkas/c/status".to_owned(), json!({"metadata": {"name": "c", "namespace": NAMESPACE}})),
+        ]);
+        let mut context = server.context();
+        context.settings.plan.console = Some(ConsoleSettings { secret: "console".to_owned(), impersonates: false });
+        let watched = Arc::new(Watched::new(reflector::store().0, Vec::new(), Failures::default(), Duration::ZERO));
+        let kafkas = Kafkas { context: Arc::new(context), watched, last_key_turn: Mutex::new(Instant::now()) };
+
+        let service = Object::new(ObjectKind::Service, &json!({"metadata": {"name": "s"}}));
+        let (actions, console) = (vec![ottla_plan::Action::Apply(service)], Publishing::Set(Box::default()));
+        let plan = Plan { actions, console, status: json!({"conditions": []}), ..Plan::default() };
+        let seen =
+            Observed { kafka: Kafka::new(NAMESPACE, "c", json!({})), pools: Vec::new(), world: World::default() };
+        let id = owner::reference(Kind::Kafka, NAMESPACE, "c");
+        assert!(Box::pin(kafkas.carry_out(&id, seen, plan)).await.is_err());
+        assert_eq!(server.state().count("PATCH secrets"), 1);
+    }
 }
