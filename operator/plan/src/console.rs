@@ -162,11 +162,11 @@ pub(crate) fn read(kafka: &Kafka, cluster: &Cluster, settings: &Settings, findin
     }
     let class = cluster.authorization.as_ref().map(|rules| rules.settings.get(CLASS).map_or(STANDARD, String::as_str));
     let takes_acls = class == Some(STANDARD) || validate::manages_acls(&kafka.spec["kafka"]["authorization"]);
-    // The first ACL on all topics would close them to everybody else.
+    // The first ACL on all topics would close them to everybody else. A placeholder may stand for `true`.
     let is_open = cluster
         .config
         .get("allow.everyone.if.no.acl.found")
-        .is_some_and(|text| text.trim().eq_ignore_ascii_case("true"));
+        .is_some_and(|text| !text.trim().eq_ignore_ascii_case("false"));
     if class.is_some() && (is_open || !takes_acls) {
         let why =
             if is_open { "would close resources that have no ACL" } else { "have no effect with this authorizer" };

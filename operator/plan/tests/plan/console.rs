@@ -219,3 +219,15 @@ fn a_cluster_is_guarded_only_after_its_nodes_have_started_with_authorization() {
     assert!(published(&namespace, &kafka).is_guarded, "a later restart changes nothing");
     assert_eq!(restarts(&mut namespace, &mut kafka), 1);
 }
+
+#[test]
+fn no_topic_is_closed_if_only_the_nodes_know_whether_it_is_open() {
+    let config = json!({
+        "config.providers": "env",
+        "config.providers.env.class": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+        "allow.everyone.if.no.acl.found": "${env:IS_OPEN}",
+    });
+    let (namespace, kafka) = enabled(&with(&authorized(), "/kafka/config", config));
+    assert_eq!(Vec::from_iter(rights(&namespace)), ["Describe DelegationToken *", "DescribeTokens User *"]);
+    assert!(!published(&namespace, &kafka).is_guarded);
+}
