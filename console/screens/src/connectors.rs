@@ -7,9 +7,10 @@
 mod control;
 mod secrets;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use futures::future::join_all;
 use ottla_advice::connectors::{self as advice, ConnectorFacts};
 use ottla_console_cluster::services::{Connect, ConnectCall, RestError, trace_summary};
 use ottla_console_cluster::{Call, Operation, Operations, Page, Problem, Refusal, Reply, Tried, Verb};
@@ -119,17 +120,17 @@ pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
 async fn list(call: &Call) -> Result<Reply, Problem> {
     let (window, connects) = (call.window(&["health", "name"])?, call.cluster.services().connects);
     let allowed = if connects.is_empty() { Operations::default() } else { rights(call, Operation::Describe).await? };
-    let answers =
-        futures::future::join_all(connects.iter().map(|connect| in_time(connect, connect.api.connectors()))).await;
+    let shows_errors = allowed.contains(Operation::DescribeConfigs);
+    let answers = join_all(connects.iter().map(|connect| read_rows(connect, shows_errors))).await;
     let (mut rows, mut all, mut silent, mut problems) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for (connect, answer) in connects.iter().zip(answers) {
         match answer {
-            Ok(connectors) => connectors.iter().for_each(|(name, one)| {
-                let secrets = Secrets::of(&one["info"]["config"], &BTreeSet::new());
-                let secrets = Some(&secrets).filter(|_| allowed.contains(Operation::DescribeConfigs));
-                rows.push(row(connect, name, &one["status"], secrets));
-                all.push(facts(name, &one["status"]));
-            }),
+            Ok(connectors) => {
+                for (row, facts) in connectors {
+                    rows.push(row);
+                    all.push(facts);
+                }
+            }
             Err(error) => {
                 silent.push(connect.name.as_str());
                 problems.push(Problem::of_service(format_args!("ask the workers of {}", connect.name), &error));
@@ -147,18 +148,45 @@ async fn list(call: &Call) -> Result<Reply, Problem> {
     Ok(Reply::json(&Connectors { summary, groups, count, failed, problems, refusal, page }))
 }
 
+/// Reads the connectors of one group of workers. An error is left out unless the secrets that it may quote are known.
+async fn read_rows(connect: &Connect, shows_errors: bool) -> Result<Vec<(ConnectorRow, ConnectorFacts)>, RestError> {
+    let connectors = in_time(connect, connect.api.connectors()).await?;
+    let failed = connectors.values().filter(|one| shows_errors && first_trace(&one["status"]).is_some());
+    let classes: BTreeSet<&str> = failed.map(|one| class_of(&one["info"]["config"])).collect();
+    let asking: Vec<_> = classes.iter().map(|class| password_keys(connect, class)).collect();
+    let answers = join_all(asking).await;
+    let declared: BTreeMap<_, _> = classes.iter().copied().zip(answers).collect();
+    let rows = connectors.iter().map(|(name, one)| {
+        let (config, status) = (&one["info"]["config"], &one["status"]);
+        let keys = declared.get(class_of(config)).and_then(|keys| keys.as_ref().ok());
+        (row(connect, name, status, keys.map(|keys| Secrets::of(config, keys)).as_ref()), facts(name, status))
+    });
+    Ok(rows.collect())
+}
+
+/// Returns the keys that a connector's class declares as passwords.
+async fn password_keys(connect: &Connect, class: &str) -> Result<BTreeSet<String>, Problem> {
+    match in_time(connect, connect.api.password_keys(class)).await {
+        // Workers before Kafka 3.2 lack this route, and the names of the keys decide alone.
+        Err(error) if error.is_not_found() => Ok(BTreeSet::new()),
+        keys => keys.map_err(|error| Problem::of_service("find out which settings are secret", &error)),
+    }
+}
+
 async fn show(call: &Call, group: &str, name: &str) -> Result<Reply, Problem> {
     let allowed = rights(call, Operation::Describe).await?;
     let connect = connect(call, group, name)?;
     let status = read(&connect, name, &ConnectCall::Status).await?;
-    let concealment = Refusal::of_right(allowed, Operation::DescribeConfigs, "the cluster");
+    let mut concealment = Refusal::of_right(allowed, Operation::DescribeConfigs, "the cluster");
     let mut secrets = None;
     if concealment.is_none() {
         let config = read(&connect, name, &ConnectCall::Config).await?;
-        let class = config["connector.class"].as_str().unwrap_or_default();
-        // Workers before Kafka 3.2 lack this route, and the names of the keys decide alone.
-        let declared = in_time(&connect, connect.api.password_keys(class)).await.unwrap_or_default();
-        secrets = Some(Secrets::of(&config, &declared));
+        match password_keys(&connect, class_of(&config)).await {
+            Ok(declared) => secrets = Some(Secrets::of(&config, &declared)),
+            Err(Problem { tried, answer, remedy, .. }) => {
+                concealment = Some(Refusal { reason: format!("{tried} {answer}"), remedy });
+            }
+        }
     }
     let instance = |one: &Value| {
         let trace = secrets.as_ref().zip(one["trace"].as_str()).map(|(secrets, trace)| secrets.scrubbed(trace));
@@ -179,7 +207,8 @@ async fn offsets(call: &Call, group: &str, name: &str) -> Result<Reply, Problem>
     let window = call.window(&["partition"])?;
     rights(call, Operation::DescribeConfigs).await?;
     let connect = connect(call, group, name)?;
-    let secrets = Secrets::of(&read(&connect, name, &ConnectCall::Config).await?, &BTreeSet::new());
+    let config = read(&connect, name, &ConnectCall::Config).await?;
+    let secrets = Secrets::of(&config, &password_keys(&connect, class_of(&config)).await?);
     let listed = read(&connect, name, &ConnectCall::ListOffsets).await?;
     // A connector may name a partition by its URL.
     let fields = |value: &Value| {
@@ -227,7 +256,7 @@ async fn in_time<T>(connect: &Connect, asking: impl Future<Output = Result<T, Re
 /// Returns a connector's row. Without `secrets` it has no error, since that may quote a record or a setting.
 fn row(connect: &Connect, name: &str, status: &Value, secrets: Option<&Secrets>) -> ConnectorRow {
     let facts = facts(name, status);
-    let trace = instances(status).filter(|one| one["state"] == "FAILED").find_map(|one| one["trace"].as_str());
+    let trace = first_trace(status);
     ConnectorRow {
         connect: connect.name.clone(),
         name: name.to_owned(),
@@ -251,10 +280,51 @@ fn facts(name: &str, status: &Value) -> ConnectorFacts {
     ConnectorFacts { name: name.to_owned(), state: text(&status["connector"]["state"]), tasks }
 }
 
+fn first_trace(status: &Value) -> Option<&str> {
+    instances(status).filter(|one| one["state"] == "FAILED").find_map(|one| one["trace"].as_str())
+}
+
+fn class_of(config: &Value) -> &str {
+    config["connector.class"].as_str().unwrap_or_default()
+}
+
 fn instances(status: &Value) -> impl Iterator<Item = &Value> {
     std::iter::once(&status["connector"]).chain(status["tasks"].as_array().into_iter().flatten())
 }
 
 fn text(value: &Value) -> String {
     value.as_str().unwrap_or_default().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_console_cluster::services::RestApi;
+    use ottla_http::{Request, Response, Server, Stop};
+    use serde_json::json;
+
+    use super::*;
+
+    fn answer_as_worker(request: &Request) -> Response {
+        let status = json!({"connector": {"state": "FAILED", "trace": "cannot use hunter2"}});
+        let failed =
+            |class| json!({"info": {"config": {"connector.class": class, "pin": "hunter2"}}, "status": status});
+        let (code, body) = match request.uri.path() {
+            "/connectors" => (StatusCode::OK, json!({"a": failed("Known"), "b": failed("Busy"), "c": failed("Old")})),
+            "/connector-plugins/Known/config" => (StatusCode::OK, json!([{"name": "pin", "type": "PASSWORD"}])),
+            "/connector-plugins/Busy/config" => (StatusCode::INTERNAL_SERVER_ERROR, json!({"message": "busy"})),
+            _ => (StatusCode::NOT_FOUND, json!({"message": "not found"})),
+        };
+        ottla_http::response(code, "application/json", body.to_string())
+    }
+
+    #[tokio::test]
+    async fn a_declared_password_stays_out_of_the_list_even_if_the_worker_fails_to_name_it() {
+        let socket = ottla_http::bind(Some("127.0.0.1"), 0).unwrap();
+        let api = RestApi::new(&format!("http://{}", socket.local_addr().unwrap()));
+        let respond = |request| std::future::ready(answer_as_worker(&request));
+        tokio::spawn(Server::default().serve(socket, Stop::default(), respond));
+        let rows = read_rows(&Connect { name: "workers".to_owned(), api }, true).await.unwrap();
+        let errors: Vec<_> = rows.iter().map(|(row, _)| row.error.as_deref()).collect();
+        assert_eq!(errors, [Some("cannot use [hidden]"), None, Some("cannot use hunter2")]);
+    }
 }
