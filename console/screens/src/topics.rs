@@ -12,7 +12,7 @@ mod logs;
 mod page;
 pub(crate) mod settings;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use ottla_advice::topics::Headline;
 use ottla_console_cluster::{Call, Problem, Reply, Severity, Verb};

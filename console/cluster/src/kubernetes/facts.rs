@@ -58,7 +58,7 @@ pub struct Facts {
     pub kafka: Option<Arc<Resource>>,
     /// The KafkaTopics that the operator enforces, by the topic's name.
     pub topics: BTreeMap<String, Arc<Resource>>,
-    /// The KafkaUsers that the operator enforces, by the principal without `User:`.
+    /// Its KafkaUsers, including paused ones, by the principal without `User:`.
     pub users: BTreeMap<String, Arc<Resource>>,
     /// Its pools, rebalances, registries, Schemas, Connect clusters, connectors and mirrors; see [`Facts::of_kind`].
     pub others: Vec<Arc<Resource>>,
@@ -177,7 +177,7 @@ impl Facts {
         let is_ours = match resource.kind {
             Kind::Kafka => resource.namespace == scope.namespace && resource.name == scope.name,
             Kind::KafkaTopic => resource.is_reconciled && is_in(scope.topics_namespace.as_ref()),
-            Kind::KafkaUser => resource.is_reconciled && is_in(scope.users_namespace.as_ref()),
+            Kind::KafkaUser => is_in(scope.users_namespace.as_ref()),
             Kind::KafkaNodePool | Kind::KafkaRebalance => is_in(Some(&scope.namespace)),
             Kind::KafkaConnector => resource.cluster.as_ref().is_some_and(|workers| has(Kind::KafkaConnect, workers)),
             Kind::Schema => has(Kind::SchemaRegistry, &text(&resource.spec()["registry"])),

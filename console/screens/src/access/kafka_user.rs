@@ -7,6 +7,7 @@ use ottla_client::admin::quotas::{QuotaChanges, QuotaEntity, USER};
 use ottla_client::authorization::{PatternType, Permission, ResourceType, Rule};
 use ottla_console_cluster::kubernetes::{Change, Kind, Resource};
 use ottla_console_cluster::{Call, Preview, Severity};
+use ottla_plan::settings::IGNORED_USERS;
 use serde_json::{Map, Value, json};
 
 use crate::through_resource;
@@ -97,13 +98,26 @@ fn warn_of_removal(call: &Call, preview: Preview, principal: &str, spec: Option<
     let (Some(facts), Some(name), Some(mut spec)) = (facts, ottla_plan::users::name_of(principal), spec) else {
         return preview;
     };
-    if name == "ANONYMOUS" || all(call).contains_key(principal) {
-        return preview;
+    // One KafkaUser stands for both `alice` and `CN=alice`, and the YAML would replace it.
+    match facts.users.values().find(|user| user.name == name) {
+        Some(user) if user.is_reconciled => {
+            let reason = format!("The KafkaUser {name} logs in under another name, so the operator would remove this.");
+            return preview.refused(reason, format!("Use the name {}.", user.kafka_name));
+        }
+        None if !["ANONYMOUS", ottla_plan::console::USER].contains(&name) => {}
+        Some(_) | None => return preview,
     }
     if principal.starts_with("User:CN=") {
         spec["authentication"] = json!({"type": "tls-external"});
     }
     let Some(creation) = facts.create_user(name, &spec) else { return preview };
+    if !ottla_plan::names::is_valid(name) {
+        let text = format!(
+            "No KafkaUser can be named {name}, so the operator removes this again within minutes, unless that is a \
+             super user or matches {IGNORED_USERS}."
+        );
+        return preview.consequence(Severity::Look, text);
+    }
     let text = format!(
         "{name} has no KafkaUser, so the operator removes this again within minutes, unless it is set to ignore that \
          user. To make it last, apply the YAML instead."
@@ -188,6 +202,8 @@ fn type_name(kind: ResourceType) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use ottla_console_cluster::kubernetes::{Facts, Item, Scope};
+
     use super::*;
     use crate::access::rule::typed;
 
@@ -212,5 +228,35 @@ mod tests {
             json!({"resource": {"type": "topic", "name": "orders", "patternType": "prefix"}, "operations": ["Read"]})
         );
         assert_eq!(with_rules(&spec, &rules(json!({"kind": "user", "operations": ["CreateTokens"]})), &[]), None);
+    }
+
+    /// Plans a new rule in a cluster with the KafkaUsers `ada`, who has a certificate, and `bob`, who is paused.
+    fn plan(authorization: &Value, principal: &str) -> (Preview, Option<Change>) {
+        let object = |kind: &str, name: &str, spec: Value| {
+            let mut metadata = json!({"name": name, "namespace": "a", "labels": {"strimzi.io/cluster": "shop"}});
+            metadata["annotations"]["strimzi.io/pause-reconciliation"] = json!((name == "bob").to_string());
+            Item::read(&json!({"kind": kind, "metadata": metadata, "spec": spec})).unwrap()
+        };
+        let items = [
+            object("Kafka", "shop", json!({"kafka": {"authorization": authorization}})),
+            object("KafkaUser", "ada", json!({"authentication": {"type": "tls"}})),
+            object("KafkaUser", "bob", json!({})),
+        ];
+        let (namespace, name) = ("a".to_owned(), "shop".to_owned());
+        let scope = Scope { users_namespace: Some(namespace.clone()), namespace, name, ..Scope::default() };
+        let call = crate::topics::tests::call_with(Facts::gather(scope, items.iter()));
+        plan_rules(&call, Preview::new(&call, "Add"), &typed(&json!({"principal": principal})).unwrap(), &[])
+    }
+
+    #[tokio::test]
+    async fn a_new_kafka_user_is_offered_only_under_a_free_and_valid_name() {
+        let preview = |principal| plan(&json!({"type": "simple"}), principal).0;
+        assert!(preview("carl").yaml.is_some());
+        for (principal, warnings) in [("ada", 0), ("bob", 0), ("ottla_console", 0), ("dora@example.com", 1)] {
+            let Preview { yaml, consequences, .. } = preview(principal);
+            assert_eq!((yaml, consequences.len()), (None, warnings), "{principal}");
+        }
+        assert_eq!(preview("ada").refusal.unwrap().remedy, "Use the name CN=ada.");
+        assert!(preview("bob").refusal.is_none());
     }
 }

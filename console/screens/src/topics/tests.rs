@@ -87,21 +87,33 @@ async fn restrict(admin: &mut Admin, resource_type: ResourceType, name: &str) {
     }
 }
 
-/// Applies an action. Returns what the platform was asked to write, or else the reason for the refusal.
-async fn apply(cluster: &Arc<Cluster>, platform: &Recorder, path: &str, input: Value) -> String {
-    let confirmation = input.get("topic").cloned().unwrap_or_else(|| json!("shop-node-1"));
+fn post(cluster: &Arc<Cluster>, path: &str, body: &Value) -> Call {
     let request = Request {
         method: Method::POST,
         uri: Uri::from_static("/"),
         headers: HeaderMap::new(),
-        body: json!({"step": "apply", "input": input, "confirmation": confirmation}).to_string().into(),
+        body: body.to_string().into(),
         client: ([127, 0, 0, 1], 1).into(),
         is_tls: false,
         subject: None,
     };
     let segments: Vec<String> = path.split('/').map(str::to_owned).collect();
     let visitor = Visitor::of_console("User:ANONYMOUS".to_owned(), cluster);
-    let call = Call::new(&request, &segments, Arc::clone(cluster), visitor).unwrap();
+    Call::new(&request, &segments, Arc::clone(cluster), visitor).unwrap()
+}
+
+/// Returns a call to a cluster that has these objects and no broker.
+pub(crate) fn call_with(facts: Facts) -> Call {
+    let platform = Arc::new(Recorder { facts: Arc::new(facts), written: Mutex::default() });
+    let settings = ClusterSettings { platform: Some(platform), ..ClusterSettings::default() };
+    let connection = Connection { bootstrap: Vec::new(), settings: ottla_client::Settings::default() };
+    post(&Cluster::start(settings, connection), "", &Value::Null)
+}
+
+/// Applies an action. Returns what the platform was asked to write, or else the reason for the refusal.
+async fn apply(cluster: &Arc<Cluster>, platform: &Recorder, path: &str, input: Value) -> String {
+    let confirmation = input.get("topic").cloned().unwrap_or_else(|| json!("shop-node-1"));
+    let call = post(cluster, path, &json!({"step": "apply", "input": input, "confirmation": confirmation}));
     let answer = crate::route(&call).await.map(|_: Reply| String::new()).unwrap_or_else(|problem| problem.answer);
     platform.written.lock().drain(..).chain([answer]).collect()
 }
