@@ -8,6 +8,7 @@ use ottla_client::authorization::{PatternType, Permission, ResourceType, Rule};
 use ottla_console_cluster::kubernetes::{Change, Kind, Resource};
 use ottla_console_cluster::{Call, Preview, Severity};
 use ottla_plan::settings::IGNORED_USERS;
+use ottla_plan::validate::manages_acls;
 use serde_json::{Map, Value, json};
 
 use crate::through_resource;
@@ -39,6 +40,10 @@ pub(super) fn plan_rules(
     let Some(principal) = created.iter().chain(deleted).map(|rule| &rule.principal).next() else {
         return (preview, None);
     };
+    let kafka = call.cluster.platform().and_then(|platform| platform.facts().kafka.clone());
+    if kafka.is_some_and(|kafka| !manages_acls(&kafka.spec()["kafka"]["authorization"])) {
+        return (preview, None);
+    }
     let Some(user) = enforced(call, principal) else {
         let patch = with_rules(&Value::Null, created, &[]).filter(|_| !created.is_empty());
         return (warn_of_removal(call, preview, principal, patch), None);
@@ -258,5 +263,13 @@ mod tests {
         }
         assert_eq!(preview("ada").refusal.unwrap().remedy, "Use the name CN=ada.");
         assert!(preview("bob").refusal.is_none());
+    }
+
+    #[tokio::test]
+    async fn a_rule_goes_to_the_brokers_if_the_operator_does_not_manage_rules() {
+        for is_managed in [true, false] {
+            let (_, change) = plan(&json!({"type": "custom", "supportsAdminApi": is_managed}), "CN=ada");
+            assert_eq!(change.is_some(), is_managed);
+        }
     }
 }
