@@ -58,6 +58,8 @@ pub struct Facts {
     pub kafka: Option<Arc<Resource>>,
     /// The KafkaTopics that the operator enforces, by the topic's name.
     pub topics: BTreeMap<String, Arc<Resource>>,
+    /// The topics that several KafkaTopics name. Deleting one of those leaves the topic.
+    pub shared_topics: BTreeSet<String>,
     /// Its KafkaUsers, including paused ones, by the principal without `User:`.
     pub users: BTreeMap<String, Arc<Resource>>,
     /// Its pools, rebalances, registries, Schemas, Connect clusters, connectors and mirrors; see [`Facts::of_kind`].
@@ -102,6 +104,7 @@ impl Facts {
                 Item::Pod(_) | Item::Claim(_) | Item::Event(_) => {}
             }
         }
+        facts.topics.retain(|_, resource| resource.is_reconciled);
         let events = items.filter_map(|item| if let Item::Event(event) = item { Some(&**event) } else { None });
         let mut events: Vec<&Event> = events.filter(|event| facts.is_concerned_by(event)).collect();
         events.sort_by_key(|event| std::cmp::Reverse(event.at));
@@ -176,7 +179,7 @@ impl Facts {
             |kind: Kind, name: &str| scope.services.contains(&(kind, resource.namespace.clone(), name.to_owned()));
         let is_ours = match resource.kind {
             Kind::Kafka => resource.namespace == scope.namespace && resource.name == scope.name,
-            Kind::KafkaTopic => resource.is_reconciled && is_in(scope.topics_namespace.as_ref()),
+            Kind::KafkaTopic => is_in(scope.topics_namespace.as_ref()),
             Kind::KafkaUser => is_in(scope.users_namespace.as_ref()),
             Kind::KafkaNodePool | Kind::KafkaRebalance => is_in(Some(&scope.namespace)),
             Kind::KafkaConnector => resource.cluster.as_ref().is_some_and(|workers| has(Kind::KafkaConnect, workers)),
@@ -188,13 +191,19 @@ impl Facts {
         }
         let by_name = match resource.kind {
             Kind::Kafka => return self.kafka = Some(resource.clone()),
-            Kind::KafkaTopic => &mut self.topics,
+            Kind::KafkaTopic => {
+                if self.topics.contains_key(&resource.kafka_name) {
+                    self.shared_topics.insert(resource.kafka_name.clone());
+                }
+                &mut self.topics
+            }
             Kind::KafkaUser => &mut self.users,
             _ => return self.others.push(resource.clone()),
         };
-        // Of two resources for one topic, the operator obeys the older one.
+        // Of two resources for one topic, the older one wins, even while it is paused.
         let known = by_name.entry(resource.kafka_name.clone()).or_insert_with(|| resource.clone());
-        if (resource.created, &resource.name) < (known.created, &known.name) {
+        if (!resource.claims_name, resource.created, &resource.name) < (!known.claims_name, known.created, &known.name)
+        {
             *known = resource.clone();
         }
     }

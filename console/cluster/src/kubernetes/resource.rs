@@ -24,8 +24,10 @@ pub struct Resource {
     pub cluster: Option<String>,
     /// The tool that it comes from. Without one, the console may change it.
     pub owner: Option<Owner>,
-    /// False if it is paused or unmanaged, so that the operator reverts nothing.
+    /// False if it is paused, unmanaged or renamed, so that the operator reverts nothing.
     pub is_reconciled: bool,
+    /// False for a KafkaTopic that is unmanaged, or that the operator refuses because its topic name has changed.
+    pub(super) claims_name: bool,
     pub(super) created: Option<Timestamp>,
     pub(super) uid: String,
     pub(super) generation: i64,
@@ -61,6 +63,9 @@ impl Resource {
             (Kind::KafkaUser, Some("tls" | "tls-external")) => format!("CN={name}"),
             _ => name.clone(),
         };
+        let is_renamed = document["status"]["topicName"].as_str().is_some_and(|before| before != kafka_name);
+        let claims_name =
+            kind != Kind::KafkaTopic || (annotation(document, names::MANAGED) != Some("false") && !is_renamed);
         let author = writers_of_spec(document).min_by_key(|one| time(&one["time"])).unwrap_or(document);
         Some(Resource {
             kind,
@@ -69,8 +74,8 @@ impl Resource {
             kafka_name,
             cluster: label(document, names::CLUSTER).map(str::to_owned),
             owner: Owner::of(document),
-            is_reconciled: annotation(document, names::PAUSE) != Some("true")
-                && (kind != Kind::KafkaTopic || annotation(document, names::MANAGED) != Some("false")),
+            is_reconciled: annotation(document, names::PAUSE) != Some("true") && claims_name,
+            claims_name,
             created: time(&metadata["creationTimestamp"]),
             uid: text(&metadata["uid"]),
             generation: metadata["generation"].as_i64().unwrap_or(0),

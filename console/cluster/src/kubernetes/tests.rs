@@ -57,6 +57,22 @@ fn a_topic_belongs_to_the_resource_that_the_operator_obeys() {
 }
 
 #[test]
+fn a_resource_that_the_operator_refuses_does_not_stand_for_a_topic() {
+    let paused = json!({"annotations": {"strimzi.io/pause-reconciliation": "true"}});
+    let mut renamed = topic("a", "c-renamed", &json!({}), &json!({"topicName": "orders"}));
+    renamed["status"] = json!({"topicName": "salaries"});
+    let facts = gather(&[
+        topic("a", "a-paused", &paused, &json!({"topicName": "bills"})),
+        topic("a", "bills", &json!({}), &json!({})),
+        renamed,
+        topic("a", "orders", &json!({}), &json!({})),
+        topic("a", "single", &json!({}), &json!({})),
+    ]);
+    assert_eq!(Vec::from_iter(facts.topics.values().map(|resource| &resource.name)), ["orders", "single"]);
+    assert_eq!(Vec::from_iter(facts.shared_topics), ["bills", "orders"]);
+}
+
+#[test]
 fn a_change_is_shown_in_the_version_of_its_author_and_as_a_command() {
     let managers =
         json!([{"manager": "kubectl", "apiVersion": "kafka.strimzi.io/v1beta2", "fieldsV1": {"f:spec": {}}}]);

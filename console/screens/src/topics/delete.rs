@@ -60,6 +60,11 @@ pub(super) async fn topic(call: &Call) -> Result<Reply, Problem> {
     draft.explain(of_deletion(&usage, now()));
     draft.explain(logs::hidden_readers(&view, topic));
     draft.explain([(Severity::Look, "This cannot be put back.".to_owned())]);
+    let facts = call.cluster.platform().map(|platform| platform.facts());
+    if facts.is_some_and(|facts| facts.topics.contains_key(name) && facts.shared_topics.contains(name)) {
+        let reason = "Several KafkaTopics name this topic, so the operator would keep it.";
+        draft = draft.invalid(reason, "First delete the KafkaTopics that do not manage it.");
+    }
     let draft = draft.managed(call, (name, allowed.contains(Operation::DescribeConfigs)), Resource::delete).await;
     if !action.is_cleared(&draft.preview)? {
         return Ok(draft.preview.reply(()));
