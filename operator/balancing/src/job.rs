@@ -27,6 +27,8 @@ pub(crate) struct Job {
     pub(crate) started_ms: i64,
     /// When a roll or a suspension of the cluster last held it up.
     held_ms: Option<i64>,
+    /// Whether the cluster has been suspended and unreachable since the last step, as it is during hibernation.
+    has_slept: bool,
     /// The bytes that earlier jobs of the same session had copied.
     pub(crate) inherited_bytes: u64,
     pub(crate) progress: Progress,
@@ -46,7 +48,7 @@ pub(crate) struct Advance {
     /// The job after this step.
     pub(crate) job: Job,
     pub(crate) step: Step,
-    /// Whether the job has begun or ended, or has begun to stop.
+    /// Whether the job has begun, woken or ended, or has begun to stop.
     pub(crate) is_turning_point: bool,
 }
 
@@ -59,7 +61,7 @@ pub(crate) fn advance(
 ) -> Option<Advance> {
     let chosen = choose(rebalances, jobs.running.as_ref());
     jobs.yielded.retain(|session, _| rebalances.iter().any(|one| one.wants_to_run() && one.session() == *session));
-    let before = jobs.running.as_ref().map(|job| job.is_stopping);
+    let before = jobs.running.as_ref().filter(|job| !job.has_slept).map(|job| job.is_stopping);
     let mut job = match jobs.running.take() {
         Some(job) => job,
         None => begin(chosen.filter(|one| one.spec().is_some())?, jobs, inputs),
@@ -67,7 +69,8 @@ pub(crate) fn advance(
     let own = chosen.filter(|chosen| chosen.session() == job.session);
     job.is_stopping |= own.is_none();
     let upkeep = inputs.cluster.upkeep.as_ref();
-    let is_rolling = upkeep.is_none_or(|upkeep| upkeep.is_rolling || delays_restart(&job, upkeep, observed.world));
+    let is_rolling = std::mem::take(&mut job.has_slept)
+        || upkeep.is_none_or(|upkeep| upkeep.is_rolling || delays_restart(&job, upkeep, observed.world));
     job.held_ms = if is_rolling { Some(inputs.now.0) } else { job.held_ms };
     let signals = Signals { stop: job.is_stopping, is_rolling, ..observed.signals.clone() };
     let request = match own.and_then(|own| Some((own, own.spec()?))) {
@@ -102,6 +105,13 @@ pub(crate) fn advance(
     }
     let is_turning_point = before != Some(job.is_stopping) || step.status.is_final();
     Some(Advance { job, step, is_turning_point })
+}
+
+/// Notes that the running job cannot be watched while its cluster is suspended. Its next step counts as the end of a roll, so
+/// that this time makes no move look stuck. Returns whether the job has changed.
+pub(crate) fn note_sleep(inputs: &Inputs<'_>, jobs: &mut Jobs) -> bool {
+    let is_asleep = inputs.cluster.upkeep.is_none() && inputs.observed.is_err();
+    is_asleep && jobs.running.as_mut().is_some_and(|job| !std::mem::replace(&mut job.has_slept, true))
 }
 
 /// Returns whether a restart waits only for one of the job's moves, or has not yet seen its end. Each new batch would delay

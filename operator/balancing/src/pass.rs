@@ -86,7 +86,7 @@ pub fn plan_pass(inputs: &Inputs<'_>, memory: &mut Memory) -> Pass {
     let observed = inputs.observed.as_ref().ok();
     let advance = observed.and_then(|observed| job::advance(inputs, observed, &rebalances, &mut memory.jobs));
 
-    let mut pass = Pass::default();
+    let mut pass = Pass { stores_memory: job::note_sleep(inputs, &mut memory.jobs), ..Pass::default() };
     let is_progress_due = PROGRESS_MS <= (inputs.now.0 - memory.reported_ms).abs();
     let (mut proposals, mut waiting) = (0, None);
     let mut move_events = advance.as_ref().map(move_events).unwrap_or_default();

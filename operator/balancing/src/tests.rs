@@ -309,3 +309,16 @@ fn no_batch_starts_while_a_restart_waits_for_one_of_its_moves() {
     rig.pass();
     assert!(5 < rig.started, "{}", rig.message("r"));
 }
+
+#[test]
+fn hibernation_does_not_make_moves_look_stuck() {
+    let mut rig = Rig::moving_replicas();
+    let upkeep = rig.cluster.upkeep.take();
+    (rig.is_reachable, rig.restarts_after_each_pass) = (false, true);
+    rig.wait_minutes(130);
+    (rig.cluster.upkeep, rig.is_reachable) = (upkeep, true);
+    rig.settle("r");
+    assert!(!rig.events.contains(&"MoveFailed"), "{:?}", rig.events);
+    assert_eq!((rig.started, rig.moving()), (5, 5));
+    assert_eq!(rig.run("r"), "Ready");
+}
