@@ -27,8 +27,8 @@ pub const STATUS_KEY: &str = "autoRebalance.json";
 /// The entry of the healing ConfigMap with the warnings, as a list of texts.
 pub const WARNINGS_KEY: &str = "warnings.json";
 
-/// The topics that brokers create themselves. No resource describes them, so they lose replicas when the cluster shrinks.
-pub const INTERNAL_TOPICS: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
+/// The topics that brokers and the console create. No resource describes them, so they lose replicas when the cluster shrinks.
+pub const INTERNAL_TOPICS: [&str; 3] = ["__consumer_offsets", "__transaction_state", crate::console::JOURNAL];
 
 const MINUTE_MS: i64 = 60_000;
 

@@ -326,6 +326,7 @@ fn three_attempts_without_gain_suspend_healing_and_a_stop_holds() {
 #[test]
 fn a_scale_down_needs_no_configuration_and_shrinks_the_internal_topics() {
     let mut cluster = Cluster::new(3);
+    cluster.add("__ottla_console_changes-0", &[2, 1, 0]);
     cluster.add("__consumer_offsets-0", &[2, 1, 0]);
     cluster.upkeep.healing = Healing::Off;
     cluster.drain(2);
