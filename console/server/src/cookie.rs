@@ -27,8 +27,10 @@ pub(crate) enum Cookie {
 impl Cookie {
     pub(crate) fn read(self, request: &Request) -> Option<Secret> {
         let name = self.name(request);
-        let lines = request.headers.get_all(header::COOKIE).into_iter().filter_map(|line| line.to_str().ok());
-        let mut pairs = lines.flat_map(|line| line.split(';')).filter_map(|pair| pair.trim().split_once('='));
+        let lines = request.headers.get_all(header::COOKIE).into_iter();
+        // Other sites of the domain may have set cookies with any bytes.
+        let cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+        let mut pairs = cookies.filter_map(|pair| str::from_utf8(pair).ok()?.trim_ascii().split_once('='));
         pairs.find(|(key, _)| *key == name).map(|(_, value)| Secret::new(value))
     }
 
@@ -96,5 +98,12 @@ mod tests {
             let read = Cookie::Session.read(&request(Method::GET, &[("host", host), ("cookie", &sent)]));
             assert_eq!(read, Some(Secret::new("x")));
         }
+    }
+
+    #[test]
+    fn the_cookies_of_other_sites_neither_hide_nor_replace_the_session() {
+        let sent = "city=Plze\u{148}; \u{2000}__Host-ottla-session=planted; __Host-ottla-session=x";
+        let read = Cookie::Session.read(&request(Method::GET, &[("host", "console.example"), ("cookie", sent)]));
+        assert_eq!(read, Some(Secret::new("x")));
     }
 }
