@@ -45,6 +45,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("groups", &["vocabulary", "wire", "records", "config", "replicated", "metadata"]),
     ("lag", &["vocabulary", "config", "groups"]),
     ("transactions", &["vocabulary", "wire", "replicated"]),
+    ("share-state", &["vocabulary", "wire", "replicated"]),
     ("peers", &["vocabulary", "wire", "config", "metadata", "waiting"]),
     (
         "controller",
@@ -88,6 +89,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "metadata",
             "groups",
             "transactions",
+            "share-state",
             "commit-log",
             "replicated",
             "waiting",
@@ -129,6 +131,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "metadata",
             "groups",
             "transactions",
+            "share-state",
             "commit-log",
             "quorum",
             "waiting",

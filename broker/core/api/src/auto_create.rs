@@ -8,7 +8,7 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_controller::{Controller, Replied};
-use ottla_coordinators::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use ottla_coordinators::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_topics::decide_create_topics;
 use ottla_peers::PeerAnswer;
@@ -59,7 +59,8 @@ impl InFlight {
         if !topics.is_empty() {
             self.0.with(|names| {
                 topics.retain(|topic| {
-                    let is_internal = matches!(topic.name.as_ref(), OFFSETS_TOPIC | TRANSACTIONS_TOPIC);
+                    let is_internal =
+                        matches!(topic.name.as_ref(), OFFSETS_TOPIC | TRANSACTIONS_TOPIC | SHARE_STATE_TOPIC);
                     (is_internal || names.len() < IN_FLIGHT_MAX) && names.insert(topic.name.to_string())
                 });
             });
@@ -99,6 +100,18 @@ pub(crate) fn topic(config: &BrokerConfig, name: &TopicName) -> CreatableTopic<'
                 ("segment.bytes", config.transactions.segment_bytes.to_string()),
             ];
             (config.transactions.partitions, config.transactions.replication_factor, configs)
+        }
+        SHARE_STATE_TOPIC => {
+            let configs = vec![
+                ("cleanup.policy", "delete".to_owned()),
+                ("retention.ms", "-1".to_owned()),
+                ("compression.type", "producer".to_owned()),
+                ("min.insync.replicas", config.share_state.in_sync_replicas_min.to_string()),
+                ("segment.bytes", config.share_state.segment_bytes.to_string()),
+                // Kafka omits this, so that a broker's `log.retention.bytes` deletes state that is still needed.
+                ("retention.bytes", "-1".to_owned()),
+            ];
+            (config.share_state.partitions, config.share_state.replication_factor, configs)
         }
         _ => (config.topics.partitions, config.topics.replication_factor, Vec::new()),
     };

@@ -1,12 +1,13 @@
 //! FindCoordinator: finds the broker that coordinates a group or a transactional id. Needs Describe on that resource.
 //! The first request creates the coordinator's internal topic.
 //!
-//! Share coordinators are not supported yet.
+//! Only brokers look for the coordinator of a share partition, which needs ClusterAction.
 
 use std::borrow::Cow;
 
 use ottla_commit_log::Files;
-use ottla_coordinators::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use ottla_coordinators::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
+use ottla_share_state::ShareKey;
 use ottla_vocabulary::TopicName;
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_wire::create_topics_request::CreatableTopic;
@@ -22,11 +23,12 @@ use crate::{auto_create, topics};
 /// Kafka's key types.
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
-/// Not served yet.
 const SHARE: i8 = 2;
 
 /// The first version with several keys per request.
 const MANY: i16 = 4;
+/// The first version with the key type [`SHARE`].
+const WITH_SHARE: i16 = 6;
 
 pub(crate) fn handle<'a, F: Files>(
     apis: &Apis<F>,
@@ -91,6 +93,11 @@ fn find<'a>(
             return refuse(ErrorCode::TransactionalIdAuthorizationFailed);
         }
         TRANSACTION => TRANSACTIONS_TOPIC,
+        SHARE if context.version() < WITH_SHARE => return refuse(ErrorCode::InvalidRequest),
+        SHARE if !context.allows(Operation::ClusterAction, Resource::Cluster) => {
+            return refuse(ErrorCode::ClusterAuthorizationFailed);
+        }
+        SHARE if ShareKey::parse(key).is_some() => SHARE_STATE_TOPIC,
         _ => return refuse(ErrorCode::InvalidRequest),
     };
     let Some(found) = context.view.image.topics.by_text(topic) else {

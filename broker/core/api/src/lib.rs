@@ -62,6 +62,7 @@ mod quotas;
 mod registration;
 pub mod sasl;
 mod scram_credentials;
+mod share_state;
 mod telemetry;
 mod transaction;
 mod unregister;

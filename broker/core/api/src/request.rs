@@ -23,7 +23,8 @@ use crate::{
     create_partitions, create_topics, delegation_tokens, delete_records, delete_topics, describe_cluster,
     describe_log_dirs, describe_producers, describe_quorum, describe_topic_partitions, elect_leaders, envelope, fetch,
     find_coordinator, group, list_offsets, list_partition_reassignments, metadata, offset_for_leader_epoch, produce,
-    quorum, quotas, registration, sasl, scram_credentials, telemetry, transaction, unregister, update_features,
+    quorum, quotas, registration, sasl, scram_credentials, share_state, telemetry, transaction, unregister,
+    update_features,
 };
 
 /// A request's body, and the memory budget for decoding it.
@@ -170,6 +171,19 @@ fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mu
         ApiKey::DescribeTransactions => transaction::describe::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::ListTransactions => transaction::list::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs => configs::preflight::handle(apis, context, body),
+        _ => dispatch_share_groups(apis, context, body),
+    }
+}
+
+/// Continues [`dispatch_to_node`] with the APIs that coordinate share groups.
+fn dispatch_share_groups<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
+    let Body { reader, budget, .. } = &mut body;
+    match context.head.api {
+        ApiKey::InitializeShareGroupState => share_state::initialize(apis, context, &read(context, reader)?, budget),
+        ApiKey::ReadShareGroupState => share_state::read(apis, context, &read(context, reader)?, budget),
+        ApiKey::WriteShareGroupState => share_state::write(apis, context, &read(context, reader)?, budget),
+        ApiKey::DeleteShareGroupState => share_state::delete(apis, context, &read(context, reader)?, budget),
+        ApiKey::ReadShareGroupStateSummary => share_state::summarize(apis, context, &read(context, reader)?, budget),
         _ => apis.hand_over(context, body),
     }
 }

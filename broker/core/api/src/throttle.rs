@@ -74,6 +74,11 @@ fn is_exempt(context: &Context<'_>, body: &Body<'_>) -> bool {
         ApiKey::Produce => produce::expects_no_response(body.frame),
         _ if !context.is_between_nodes() => false,
         ApiKey::ApiVersions | ApiKey::WriteTxnMarkers => true,
+        ApiKey::InitializeShareGroupState
+        | ApiKey::ReadShareGroupState
+        | ApiKey::WriteShareGroupState
+        | ApiKey::DeleteShareGroupState
+        | ApiKey::ReadShareGroupStateSummary => true,
         // From version 4 on, only brokers send it.
         ApiKey::AddPartitionsToTxn => 4 <= context.version(),
         ApiKey::Fetch => FetchRequest::read(&mut Reader::new(&body.frame[body.begin()..]), context.version())

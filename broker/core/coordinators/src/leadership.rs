@@ -1,4 +1,4 @@
-//! Starts and stops the coordinators of both internal topics as their leaderships change.
+//! Starts and stops the coordinators of the internal topics as their leaderships change.
 
 use std::sync::Arc;
 
@@ -8,11 +8,14 @@ use ottla_metadata::Image;
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
 use ottla_replicas::partition::Partition;
-use ottla_vocabulary::{PartitionIndex, TopicName};
+use ottla_vocabulary::group::coordinator_partition;
+use ottla_vocabulary::{NodeId, PartitionIndex, TopicName};
 use ottla_waiting::{Disks, Entropy};
 
 use crate::groups::{Shared, group_settings};
-use crate::{GroupCoordinators, OFFSETS_TOPIC, ProducerIds, TRANSACTIONS_TOPIC, Transactions};
+use crate::{
+    GroupCoordinators, OFFSETS_TOPIC, ProducerIds, SHARE_STATE_TOPIC, ShareStates, TRANSACTIONS_TOPIC, Transactions,
+};
 
 /// All coordinators of a node.
 #[derive(Debug)]
@@ -21,6 +24,8 @@ pub struct Coordinators<F: Files> {
     pub groups: Arc<GroupCoordinators<F>>,
     /// The coordinators of transactions, and the writes that depend on them.
     pub transactions: Transactions<F>,
+    /// The state of share partitions.
+    pub share_states: ShareStates<F>,
     /// The source of producer ids.
     pub producer_ids: Arc<ProducerIds<F>>,
     view: Arc<ClusterView>,
@@ -38,6 +43,7 @@ impl<F: Files> Coordinators<F> {
         disks: Disks,
     ) -> Coordinators<F> {
         let config = view.config();
+        let share_states = ShareStates::new(Arc::clone(&view), Arc::clone(&replicas), peers, disks.clone());
         let shared = Shared {
             settings: group_settings(&config),
             view: Arc::clone(&view),
@@ -54,7 +60,7 @@ impl<F: Files> Coordinators<F> {
             peers,
             disks,
         );
-        Coordinators { groups, transactions, producer_ids, view, replicas }
+        Coordinators { groups, transactions, share_states, producer_ids, view, replicas }
     }
 
     /// Runs the coordinator of a partition of an internal topic while it is led here.
@@ -67,13 +73,15 @@ impl<F: Files> Coordinators<F> {
             _ if !leads => self.resign(&partition.name.topic, partition.index()),
             OFFSETS_TOPIC => self.groups.lead(partition),
             TRANSACTIONS_TOPIC => self.transactions.lead(partition),
+            SHARE_STATE_TOPIC => self.share_states.lead(partition),
             _ => {}
         }
     }
 
     /// Starts the coordinators that have waited for the registration.
     pub fn coordinate_all(&self, image: &Image) {
-        for topic in [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].into_iter().filter_map(|name| image.topics.by_text(name)) {
+        let names = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC];
+        for topic in names.into_iter().filter_map(|name| image.topics.by_text(name)) {
             for partition in topic.partitions.keys().filter_map(|index| self.replicas.get(topic.id, *index).ok()) {
                 self.coordinate(image, &partition);
             }
@@ -85,7 +93,16 @@ impl<F: Files> Coordinators<F> {
         match topic.as_str() {
             OFFSETS_TOPIC => self.groups.resign(index),
             TRANSACTIONS_TOPIC => self.transactions.resign(index),
+            SHARE_STATE_TOPIC => self.share_states.resign(index),
             _ => {}
         }
     }
+}
+
+/// Returns the partition of an internal topic that keeps a key, and its leader; `None` while the topic does not exist.
+pub(crate) fn locate(image: &Image, topic: &str, key: &str) -> Option<(PartitionIndex, Option<NodeId>)> {
+    let topic = image.topics.by_text(topic)?;
+    let count = i32::try_from(topic.partitions.len()).ok().filter(|count| 0 < *count)?;
+    let index = coordinator_partition(key, count);
+    Some((index, topic.partition(index)?.leader))
 }

@@ -1,11 +1,11 @@
-//! The group and transaction coordinators of a node: one for each partition of an internal topic that it leads.
+//! The group, transaction and share coordinators of a node: one for each partition of an internal topic that it leads.
 //!
-//! The protocols are in the crates `groups` and `transactions`. This crate runs their state machines on partitions of
+//! The protocols are in the crates `groups`, `transactions` and `share-state`. This crate runs their state machines on partitions of
 //! `replicas`, and sends the requests between coordinators and the leaders of other partitions.
 //!
 //! Reading order: [`Coordinators`] follows the leaderships. `host` keeps a table of coordinators, `hosted` runs one of
 //! them, `load` replays its partition and `journal` appends to it. These work for any kind of shard, and
-//! [`GroupCoordinators`] and [`Transactions`] adapt theirs to them. [`ProducerIds`] hands out producer ids.
+//! [`GroupCoordinators`], [`Transactions`] and [`ShareStates`] adapt theirs to them. [`ProducerIds`] hands out producer ids.
 
 mod groups;
 mod host;
@@ -14,9 +14,11 @@ mod journal;
 mod leadership;
 mod load;
 mod producer_ids;
+mod share_states;
 mod transactions;
 
 pub use groups::{GroupCoordinators, OFFSETS_TOPIC};
 pub use leadership::Coordinators;
 pub use producer_ids::ProducerIds;
+pub use share_states::{SHARE_STATE_TOPIC, ShareStateMetrics, ShareStates};
 pub use transactions::{Enlistment, TRANSACTIONS_TOPIC, TransactionMetrics, Transactions};

@@ -13,7 +13,8 @@ use ottla_wire::{FeatureLevelRecord, VotersRecord};
 use crate::decide::Record;
 use crate::image::credentials::credential_record;
 use crate::image::features::{
-    ELIGIBLE_LEADER_REPLICAS, FEATURES, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, TRANSACTION_VERSION,
+    ELIGIBLE_LEADER_REPLICAS, FEATURES, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, SHARE_VERSION,
+    TRANSACTION_VERSION,
 };
 use crate::image::{Account, Features, Image, MetadataVersion};
 use crate::snapshot::{Quorum, SnapshotError, SnapshotId, image_records, read_snapshot, write_snapshot};
@@ -79,6 +80,7 @@ pub fn bootstrap_records(asked: &[(String, i16)]) -> Result<Vec<Record>, LevelEr
         requested_level(name).unwrap_or(match name {
             METADATA_VERSION => metadata_version.0,
             KRAFT_VERSION => 1,
+            SHARE_VERSION => metadata_version.default_share_version(),
             GROUP_VERSION => i16::from(metadata_version.has_consumer_groups_by_default()),
             ELIGIBLE_LEADER_REPLICAS => i16::from(metadata_version.has_elr_by_default()),
             TRANSACTION_VERSION if metadata_version.has_epoch_bump_by_default() => 2,

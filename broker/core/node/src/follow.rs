@@ -102,6 +102,7 @@ impl<F: Files> Broker<F> {
         let deleted: Vec<TopicName> = delta.deleted.iter().map(|topic| topic.name.clone()).collect();
         if !deleted.is_empty() {
             self.coordinators.groups.on_topics_deleted(&deleted);
+            self.coordinators.share_states.on_topics_deleted(&deleted);
         }
     }
 

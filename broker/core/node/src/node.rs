@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_controller::{CommitPoint, ControllerThread};
-use ottla_coordinators::{GroupCoordinators, ProducerIds, Transactions};
+use ottla_coordinators::{GroupCoordinators, ProducerIds, ShareStates, Transactions};
 use ottla_metadata::Image;
 use ottla_peers::Identity;
 use ottla_replicas::Replicas;
@@ -33,6 +33,8 @@ pub struct Node<F: Files> {
     pub groups: Arc<GroupCoordinators<F>>,
     /// The coordinators of transactions, and the writes that depend on them.
     pub transactions: Transactions<F>,
+    /// The state of share partitions.
+    pub share_states: ShareStates<F>,
     /// The source of producer ids.
     pub producer_ids: Arc<ProducerIds<F>>,
     /// The fetch sessions of clients.
@@ -56,6 +58,7 @@ impl<F: Files> Node<F> {
             replicas: Arc::clone(&broker.replicas),
             groups: Arc::clone(&broker.coordinators.groups),
             transactions: broker.coordinators.transactions.clone(),
+            share_states: broker.coordinators.share_states.clone(),
             producer_ids: Arc::clone(&broker.coordinators.producer_ids),
             fetch_sessions: Arc::new(fetch_sessions),
             usage: ClientUsage::new(&broker.view.config()),

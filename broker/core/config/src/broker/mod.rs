@@ -17,6 +17,7 @@ mod rules;
 pub mod sasl;
 pub mod sections;
 pub mod service;
+pub mod share_groups;
 pub mod tls;
 pub mod tokens;
 
@@ -84,6 +85,10 @@ pub struct BrokerConfig {
     pub consumer_groups: consumer_groups::ConsumerGroupConfig,
     /// The offsets topic and its retention.
     pub offsets: OffsetsConfig,
+    /// The membership of share groups.
+    pub share_groups: share_groups::ShareGroupConfig,
+    /// The share coordinator and its topic.
+    pub share_state: share_groups::ShareStateConfig,
     /// Transactions and their topic.
     pub transactions: TransactionConfig,
     /// Producer ids.
@@ -189,6 +194,8 @@ impl BrokerConfig {
             groups: GroupConfig::read(&values),
             consumer_groups: consumer_groups::ConsumerGroupConfig::read(&values),
             offsets: OffsetsConfig::read(&values),
+            share_groups: share_groups::ShareGroupConfig::read(&values),
+            share_state: share_groups::ShareStateConfig::read(&values),
             transactions: TransactionConfig::read(&values),
             producers: ProducerConfig::read(&values),
             quotas: QuotaConfig::read(&values),

@@ -44,13 +44,13 @@ pub(super) const GROUP: &[Key] = &[
         .at_least(0)
         .cluster_wide()
         .falls_back_to(&["group.share.assignment.interval.ms"])
-        .not_yet("share groups")
+        .by("group coordinator")
         .doc("The minimum time between two assignments of this share group."),
     boolean("share.assignor.offload.enable", true)
         .cluster_wide()
         .internal()
         .falls_back_to(&["group.share.assignor.offload.enable"])
-        .not_yet("share groups")
+        .no_effect("assignments are computed in the heartbeat that needs them")
         .doc("Whether assignments of this share group are computed on a background thread."),
     string("share.auto.offset.reset", "latest")
         .bounds(Bounds::ShareStart)
@@ -67,7 +67,7 @@ pub(super) const GROUP: &[Key] = &[
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["group.share.heartbeat.interval.ms"])
-        .not_yet("share groups")
+        .by("group coordinator")
         .doc("How often members of this share group send heartbeats."),
     string("share.isolation.level", "read_uncommitted")
         .one_of(&["read_committed", "read_uncommitted"])
@@ -97,7 +97,7 @@ pub(super) const GROUP: &[Key] = &[
         .at_least(1)
         .cluster_wide()
         .falls_back_to(&["group.share.session.timeout.ms"])
-        .not_yet("share groups")
+        .by("group coordinator")
         .doc("A member of this share group that sends no heartbeat for this long is removed."),
     long("streams.acceptable.recovery.lag", "10000")
         .at_least(0)

@@ -23,7 +23,6 @@ use ottla_replicas::Replicas;
 use ottla_replicas::partition::Partition;
 use ottla_transactions::table::Table;
 use ottla_transactions::{Reply, Request, Transaction, TransactionalId};
-use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{Duration, NodeId, PartitionIndex, Principal};
 use ottla_waiting::{BoxFuture, Disks, all};
 use ottla_wire::ErrorCode;
@@ -222,8 +221,5 @@ async fn look<F: Files, T: Send + 'static>(
 
 /// Returns the partition of `__transaction_state` that keeps an id, and its leader; `None` while the topic does not exist.
 fn locate(image: &Image, id: &TransactionalId) -> Option<(PartitionIndex, Option<NodeId>)> {
-    let topic = image.topics.by_text(TRANSACTIONS_TOPIC)?;
-    let count = i32::try_from(topic.partitions.len()).ok().filter(|count| 0 < *count)?;
-    let index = coordinator_partition(id.as_str(), count);
-    Some((index, topic.partition(index)?.leader))
+    crate::leadership::locate(image, TRANSACTIONS_TOPIC, id.as_str())
 }

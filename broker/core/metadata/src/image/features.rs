@@ -14,6 +14,8 @@ pub const METADATA_VERSION: &str = "metadata.version";
 pub const KRAFT_VERSION: &str = "kraft.version";
 /// The feature that selects the format of transaction records (1) and the protocol of KIP-890 (2).
 pub const TRANSACTION_VERSION: &str = "transaction.version";
+/// The feature that enables share groups (1, KIP-932) and their dead letter topics (2, KIP-1191).
+pub const SHARE_VERSION: &str = "share.version";
 /// The feature that enables consumer groups (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
 /// The feature that enables eligible leader replicas.
@@ -139,6 +141,11 @@ impl MetadataVersion {
         MetadataVersion(30) <= self
     }
 
+    /// Returns the `share.version` of new clusters: 1 from 4.2-IV0 on, and 2 from 4.4-IV0 on.
+    pub fn default_share_version(self) -> i16 {
+        i16::from(MetadataVersion(28) <= self) + i16::from(MetadataVersion(31) <= self)
+    }
+
     /// Returns whether access rules can name address ranges (4.4-IV1).
     pub fn has_address_ranges(self) -> bool {
         MetadataVersion(32) <= self
@@ -180,7 +187,7 @@ pub const FEATURES: &[Feature] = &[
     Feature { name: GROUP_VERSION, min: 0, max: 1, served: 1, needs: MetadataVersion::MINIMUM },
     Feature { name: KRAFT_VERSION, min: 0, max: 1, served: 1, needs: MetadataVersion::MINIMUM },
     Feature { name: METADATA_VERSION, min: 7, max: 33, served: 33, needs: MetadataVersion::MINIMUM },
-    Feature { name: "share.version", min: 0, max: 2, served: 0, needs: MetadataVersion::MINIMUM },
+    Feature { name: SHARE_VERSION, min: 0, max: 2, served: 2, needs: MetadataVersion::MINIMUM },
     Feature { name: "streams.version", min: 0, max: 1, served: 0, needs: MetadataVersion::MINIMUM },
     Feature { name: TRANSACTION_VERSION, min: 0, max: 2, served: 2, needs: MetadataVersion::MINIMUM },
 ];

@@ -1,0 +1,207 @@
+//! The durable state of share partitions: the coordinators of the partitions of `__share_group_state` that this node
+//! leads, and the way to those of other nodes. Kafka calls the latter the persister.
+//!
+//! `shard` adapts the crate `share-state` to the coordinator host. `remote` batches the requests to other brokers, and
+//! `messages` encodes them.
+
+mod shard;
+
+mod messages;
+mod remote;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+
+use ottla_commit_log::Files;
+use ottla_metadata::Image;
+use ottla_peers::{ClusterView, Peers};
+use ottla_replicas::Replicas;
+use ottla_replicas::partition::Partition;
+use ottla_share_state::{Reply, Request, ShareKey, ShareState};
+use ottla_vocabulary::group::coordinator_partition;
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, PartitionIndex, TopicName};
+use ottla_waiting::{BoxFuture, Disks, before};
+use ottla_wire::ErrorCode;
+
+use self::remote::Lane;
+use self::shard::{Context, HostedShard};
+use crate::host::{Host, some_at_a_time};
+use crate::hosted::Limits;
+
+/// The topic in which the state of share partitions is kept.
+pub const SHARE_STATE_TOPIC: &str = "__share_group_state";
+
+/// The first and the longest pause before a request is repeated. Most failures end with the next metadata image.
+const BACKOFF_MIN: Duration = Duration::from_millis(20);
+const BACKOFF_MAX: Duration = Duration::from_millis(500);
+
+/// The number of connection pools. A message carries only one group, so several groups need several connections.
+const LANES: i32 = 4;
+
+/// The part of a node that stores the state of share partitions, here or on another node. Cheap to clone.
+#[derive(Debug)]
+pub struct ShareStates<F: Files> {
+    shared: Arc<Shared<F>>,
+}
+
+/// The metrics of the share coordinators of this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ShareStateMetrics {
+    /// The number of share partitions.
+    pub share_partitions: usize,
+    /// The number of records written since startup.
+    pub writes: u64,
+}
+
+#[derive(Debug)]
+struct Shared<F: Files> {
+    view: Arc<ClusterView>,
+    disks: Disks,
+    coordinators: Host<F, HostedShard>,
+    lanes: Vec<Arc<Lane>>,
+    gauges: Arc<Gauges>,
+}
+
+#[derive(Debug, Default)]
+struct Gauges {
+    share_partitions: AtomicUsize,
+    writes: AtomicU64,
+}
+
+impl<F: Files> Clone for ShareStates<F> {
+    fn clone(&self) -> Self {
+        ShareStates { shared: Arc::clone(&self.shared) }
+    }
+}
+
+impl<F: Files> ShareStates<F> {
+    pub(crate) fn new(view: Arc<ClusterView>, replicas: Arc<Replicas<F>>, peers: &Peers, disks: Disks) -> Self {
+        let (config, gauges) = (view.config().share_state, Arc::<Gauges>::default());
+        let limits = Limits { load_bytes: config.load_buffer_bytes, commit_timeout: config.write_timeout };
+        let context = Context { config, view: Arc::clone(&view), replicas, gauges: Arc::clone(&gauges) };
+        let coordinators = Host::new(context, limits, disks.clone());
+        let lanes = (0..LANES).map(|_| Lane::new(peers.another(), disks.clone(), config.write_timeout)).collect();
+        ShareStates { shared: Arc::new(Shared { view, disks, coordinators, lanes, gauges }) }
+    }
+
+    /// Returns the state of a share partition to its leader, and fences the earlier leaders. Kafka's response has no
+    /// count of finished records, so that is −1.
+    ///
+    /// # Errors
+    /// INVALID_REQUEST if the share partition is not initialized, FENCED_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION, or
+    /// COORDINATOR_NOT_AVAILABLE at the deadline.
+    pub async fn read(
+        &self,
+        key: &ShareKey,
+        leader_epoch: LeaderEpoch,
+        deadline: Instant,
+    ) -> Result<ShareState, ErrorCode> {
+        let state = self.call(key, Request::Read(leader_epoch), deadline).await?;
+        Ok(ShareState { leader_epoch, delivery_complete_count: -1, ..state })
+    }
+
+    /// Merges a change into the state of a share partition, and waits until it is committed. For each offset, the
+    /// higher delivery count wins, and then the higher state. The start offset never goes back.
+    ///
+    /// # Errors
+    /// Those of [`ShareStates::read`], and FENCED_STATE_EPOCH after a reset. The change may be stored nevertheless.
+    pub async fn write(&self, key: &ShareKey, change: ShareState, deadline: Instant) -> Result<(), ErrorCode> {
+        self.call(key, Request::Write(change), deadline).await.map(drop)
+    }
+
+    /// Sends requests to the coordinators of this node, once, and returns their replies in order.
+    pub async fn handle_here(&self, requests: Vec<(ShareKey, Request)>) -> Vec<Reply> {
+        let handle = |(key, request)| {
+            let this = self.clone();
+            Box::pin(async move {
+                let (index, _) = locate(&this.shared.view.image(), &key).ok_or(ErrorCode::NotCoordinator)?;
+                this.submit(index, key, request).await
+            }) as BoxFuture<Reply>
+        };
+        some_at_a_time(requests.into_iter().map(handle)).await
+    }
+
+    /// Returns the current metrics.
+    pub fn metrics(&self) -> ShareStateMetrics {
+        let Gauges { share_partitions, writes } = self.shared.gauges.as_ref();
+        ShareStateMetrics {
+            share_partitions: share_partitions.load(Ordering::Relaxed),
+            writes: writes.load(Ordering::Relaxed),
+        }
+    }
+
+    /// Deletes the share partitions of deleted topics.
+    pub fn on_topics_deleted(&self, topics: &[TopicName]) {
+        self.shared.coordinators.every().into_iter().for_each(|coordinator| coordinator.on_topics_deleted(topics));
+    }
+
+    /// Runs the coordinator of a partition that this node leads.
+    pub(crate) fn lead(&self, partition: &Arc<Partition<F>>) {
+        self.shared.coordinators.lead(partition);
+    }
+
+    /// Stops the coordinator of a partition.
+    pub(crate) fn resign(&self, index: PartitionIndex) {
+        self.shared.coordinators.resign(index);
+    }
+
+    /// Sends a request to the key's coordinator, and repeats it after temporary errors until the deadline.
+    pub(crate) async fn call(
+        &self,
+        key: &ShareKey,
+        request: Request,
+        deadline: Instant,
+    ) -> Result<ShareState, ErrorCode> {
+        let disks = &self.shared.disks;
+        let attempts = async {
+            let mut backoff = BACKOFF_MIN;
+            loop {
+                match self.call_once(key, request.clone()).await {
+                    Err(code) if self.is_temporary(key, code) => disks.sleep(backoff).await,
+                    reply => return reply,
+                }
+                backoff = BACKOFF_MAX.min(backoff * 2);
+            }
+        };
+        before(disks.runtime().sleep_until(deadline), attempts).await.unwrap_or(Err(ErrorCode::CoordinatorNotAvailable))
+    }
+
+    async fn call_once(&self, key: &ShareKey, request: Request) -> Result<ShareState, ErrorCode> {
+        let Shared { view, lanes, .. } = self.shared.as_ref();
+        let Some((index, leader)) = locate(&view.image(), key) else {
+            // Without the topic there is no state. A group can be deleted even if the topic cannot be created.
+            let needs_topic = !matches!(request, Request::Delete | Request::Summarize);
+            return if needs_topic { Err(ErrorCode::CoordinatorNotAvailable) } else { Ok(ShareState::UNSET) };
+        };
+        if leader == Some(view.identity.node_id) {
+            return self.submit(index, key.clone(), request).await.map_err(|refusal| refusal.code);
+        }
+        let address = leader.and_then(|leader| view.address_of(leader)).ok_or(ErrorCode::CoordinatorNotAvailable)?;
+        lanes[coordinator_partition(key.group.as_str(), LANES).0 as usize].send(address, key.clone(), request).await
+    }
+
+    async fn submit(&self, index: PartitionIndex, key: ShareKey, request: Request) -> Reply {
+        let coordinator = self.shared.coordinators.at(index).ok_or(ErrorCode::NotCoordinator)?;
+        coordinator.submit(move |shard, journal, to| journal.reply(to, shard.handle(journal, &key, &request))).await?
+    }
+
+    fn is_temporary(&self, key: &ShareKey, code: ErrorCode) -> bool {
+        match code {
+            ErrorCode::NotCoordinator
+            | ErrorCode::CoordinatorNotAvailable
+            | ErrorCode::CoordinatorLoadInProgress
+            | ErrorCode::NotEnoughReplicasAfterAppend
+            | ErrorCode::NetworkException => true,
+            // The coordinator's metadata may be older than ours.
+            ErrorCode::UnknownTopicOrPartition => {
+                self.shared.view.image().topics.partition(key.topic_id, key.partition).is_some()
+            }
+            _ => false,
+        }
+    }
+}
+
+/// Returns the partition of `__share_group_state` that keeps a key, and its leader; `None` while the topic does not exist.
+fn locate(image: &Image, key: &ShareKey) -> Option<(PartitionIndex, Option<NodeId>)> {
+    crate::leadership::locate(image, SHARE_STATE_TOPIC, &key.to_string())
+}

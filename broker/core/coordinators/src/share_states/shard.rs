@@ -1,0 +1,174 @@
+//! A shard of the crate `share-state` in a coordinator, with the periodic work that keeps its partition short.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use ottla_commit_log::Files;
+use ottla_config::broker::share_groups::ShareStateConfig;
+use ottla_peers::ClusterView;
+use ottla_replicas::Replicas;
+use ottla_replicated::Machine;
+use ottla_share_state::{Record, Reply, Request, Settings, Shard, ShareKey};
+use ottla_vocabulary::{Instant, Offset, TopicName};
+use ottla_wire::ErrorCode;
+
+use super::{Gauges, SHARE_STATE_TOPIC};
+use crate::hosted::Hosted;
+use crate::journal::{Journal, NewRecord};
+use crate::load::{Entry, Kind, Replayed};
+
+/// The memory for the share partitions of a cluster, divided among the partitions of `__share_group_state`. It holds
+/// about a million.
+const BYTES_MAX: usize = 256 << 20;
+
+/// The number of records in a batch of periodic work. A snapshot of 10,000 records in flight takes up to 200 kB.
+const BATCH_RECORDS_MAX: usize = 16;
+
+/// The state shared by all shards of a node.
+#[derive(Debug)]
+pub(super) struct Context<F: Files> {
+    pub(super) config: ShareStateConfig,
+    pub(super) view: Arc<ClusterView>,
+    pub(super) replicas: Arc<Replicas<F>>,
+    pub(super) gauges: Arc<Gauges>,
+}
+
+/// The share partitions of one partition.
+#[derive(Debug)]
+pub(super) struct HostedShard {
+    shard: Shard,
+    snapshots_due: Instant,
+    /// The log end at the previous round of snapshots.
+    cold_before: Offset,
+    prune_due: Instant,
+    /// The first needed offset and the log end at the previous round of pruning.
+    prunable: (Offset, Offset),
+    pruned: Offset,
+    gauges: Arc<Gauges>,
+    /// This shard's part of the gauge of share partitions.
+    counted: usize,
+}
+
+impl HostedShard {
+    pub(super) fn handle<F: Files>(
+        &mut self,
+        journal: &Journal<'_, F, Self>,
+        key: &ShareKey,
+        request: &Request,
+    ) -> Reply {
+        let exists = journal.coordinator.context.view.image().topics.partition(key.topic_id, key.partition).is_some();
+        let decision = self.shard.decide(journal.now.wall, key, exists, request);
+        self.append(journal, &decision.records)?;
+        decision.reply
+    }
+
+    /// Appends and replays records. A refused snapshot would block its share partition for good, so their size is
+    /// bounded by the leader's limit on records in flight instead of by `max.message.bytes`.
+    fn append<F: Files>(&mut self, journal: &Journal<'_, F, Self>, records: &[Record]) -> Result<(), ErrorCode> {
+        let encode = |record: &Record| record.to_bytes().map(|(key, value)| NewRecord { key, value, header: None });
+        for batch in records.chunks(BATCH_RECORDS_MAX) {
+            let first = journal.append_of_any_size(batch.iter().map(encode))?;
+            for (offset, record) in (first.0..).zip(batch) {
+                let Ok(()) = self.shard.replay(Offset(offset), record);
+            }
+            self.gauges.writes.fetch_add(batch.len() as u64, Ordering::Relaxed);
+            self.count(self.shard.count());
+        }
+        Ok(())
+    }
+
+    fn count(&mut self, count: usize) {
+        let before = std::mem::replace(&mut self.counted, count);
+        self.gauges.share_partitions.fetch_add(count.wrapping_sub(before), Ordering::Relaxed);
+    }
+
+    /// Deletes the share partitions of deleted topics, including those that an earlier coordinator has missed.
+    fn clean_up<F: Files>(&mut self, journal: &Journal<'_, F, Self>) {
+        let (coordinator, image) = (journal.coordinator, journal.coordinator.context.view.image());
+        // Only an image that shows this leadership is sure to have every topic that earlier coordinators knew.
+        let own = image.topics.by_text(SHARE_STATE_TOPIC).and_then(|own| own.partition(coordinator.partition.index()));
+        if own.is_some_and(|own| coordinator.led_since <= own.leader_epoch) {
+            let tombstones = self.shard.decide_cleanup(|topic| image.topics.get(topic).is_some());
+            let _repeated_in_the_next_round = self.append(journal, &tombstones);
+        }
+    }
+
+    /// Deletes the records that were obsolete one round ago. The delay gives the snapshots that replace them time to
+    /// reach the disks; otherwise a power failure could take both.
+    fn prune<F: Files>(&mut self, journal: &Journal<'_, F, Self>) {
+        let (coordinator, context) = (journal.coordinator, &journal.coordinator.context);
+        let next = (self.shard.first_needed().unwrap_or(journal.end()), journal.end());
+        let (start, end) = std::mem::replace(&mut self.prunable, next);
+        if start <= self.pruned || !coordinator.partition.is_committed(Offset(end.0 - 1), coordinator.led_since) {
+            return;
+        }
+        let Some(topic) = context.view.image().topics.by_text(SHARE_STATE_TOPIC).map(|topic| topic.id) else { return };
+        let (replicas, index) = (Arc::clone(&context.replicas), coordinator.partition.index());
+        let timeout = context.config.write_timeout;
+        self.pruned = start;
+        coordinator.disks.runtime().spawn(Box::pin(async move {
+            if let Err(code) = replicas.delete_records(topic, index, start, timeout).get().await {
+                tracing::warn!("cannot prune {SHARE_STATE_TOPIC}-{}: {}", index.0, code.name());
+            }
+        }));
+    }
+}
+
+impl Drop for HostedShard {
+    fn drop(&mut self) {
+        self.count(0);
+    }
+}
+
+impl<F: Files> Hosted<F> for HostedShard {
+    type Context = Context<F>;
+
+    fn empty(Context { config, gauges, .. }: &Context<F>) -> HostedShard {
+        let bytes_max = BYTES_MAX / config.partitions as usize;
+        HostedShard {
+            shard: Shard::new(Settings { updates_per_snapshot: config.updates_per_snapshot, bytes_max }),
+            snapshots_due: Instant::default(),
+            cold_before: Offset::ZERO,
+            prune_due: Instant::default(),
+            prunable: (Offset::ZERO, Offset::ZERO),
+            pruned: Offset::ZERO,
+            gauges: Arc::clone(gauges),
+            counted: 0,
+        }
+    }
+
+    fn load(&mut self, entry: Entry<'_>) -> Replayed {
+        // No coordinator writes to this topic in a transaction.
+        let Entry::Record { offset, producer: None, key, value, .. } = entry else { return Ok(Kind::Unknown) };
+        let Some(record) = Record::from_bytes(key, value)? else { return Ok(Kind::Unknown) };
+        self.shard.replay(offset, &record)?;
+        Ok(Kind::Known)
+    }
+
+    fn start(&mut self, journal: &Journal<'_, F, Self>) {
+        self.count(self.shard.count());
+        self.tick(journal);
+    }
+
+    fn due(&self) -> Option<Instant> {
+        Some(self.snapshots_due.min(self.prune_due))
+    }
+
+    fn tick(&mut self, journal: &Journal<'_, F, Self>) {
+        let (now, config) = (journal.now, &journal.coordinator.context.config);
+        if self.snapshots_due <= now.instant {
+            self.clean_up(journal);
+            let snapshots = self.shard.decide_cold_snapshots(now.wall, self.cold_before, journal.end());
+            let _repeated_in_the_next_round = self.append(journal, &snapshots);
+            (self.snapshots_due, self.cold_before) = (now.instant + config.cold_snapshot_interval, journal.end());
+        }
+        if self.prune_due <= now.instant {
+            self.prune(journal);
+            self.prune_due = now.instant + config.prune_interval;
+        }
+    }
+
+    fn forget_topics(&mut self, journal: &Journal<'_, F, Self>, _topics: &[TopicName]) {
+        self.clean_up(journal);
+    }
+}
