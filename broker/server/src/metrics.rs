@@ -11,6 +11,7 @@ mod lag;
 mod moves;
 mod partitions;
 mod process;
+mod queues;
 mod quotas;
 mod requests;
 mod services;
@@ -145,6 +146,7 @@ impl Open {
         cleaner::render(page, &measures.cleaner);
         moves::render(page, &node.replicas.move_metrics());
         transactions::render(page, &measures);
+        queues::render(page, &measures);
         groups::render(page, node.groups.meters());
         if node.config().roles.controller {
             controller::render_cluster(page, &measures);

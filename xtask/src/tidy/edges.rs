@@ -98,6 +98,25 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "replicas",
         ],
     ),
+    ("delivery", &["vocabulary", "wire", "config"]),
+    (
+        "queues",
+        &[
+            "vocabulary",
+            "wire",
+            "config",
+            "records",
+            "metadata",
+            "delivery",
+            "share-state",
+            "commit-log",
+            "waiting",
+            "peers",
+            "controller",
+            "replicas",
+            "coordinators",
+        ],
+    ),
     (
         "node",
         &[
@@ -116,6 +135,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "controller",
             "replicas",
             "coordinators",
+            "queues",
         ],
     ),
     (
@@ -139,6 +159,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "controller",
             "replicas",
             "coordinators",
+            "delivery",
+            "queues",
             "node",
             "sasl",
         ],

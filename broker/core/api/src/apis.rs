@@ -148,11 +148,13 @@ impl<F: Files> Apis<F> {
             .unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(context.head))).into())
     }
 
-    /// Handles a closed connection. A broker that sent heartbeats over it may have died.
+    /// Handles a closed connection. A broker that sent heartbeats over it may have died, and its share sessions end.
     pub fn on_closed(&self, peer: &Peer) {
         if peer.listener.role == ListenerRole::Controller {
             let way = peer.address;
             drop(self.node.controller.submit(move |controller, _, now| controller.on_connection_closed(way, now)));
+        } else {
+            self.node.queues.on_closed(&peer.connection());
         }
     }
 

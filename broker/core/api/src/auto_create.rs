@@ -7,18 +7,13 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
-use ottla_controller::{Controller, Replied};
 use ottla_coordinators::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
-use ottla_metadata::decide::Refusal;
-use ottla_metadata::decide::create_topics::decide_create_topics;
-use ottla_peers::PeerAnswer;
 use ottla_quotas::Kind;
-use ottla_vocabulary::{Now, TopicName};
+use ottla_vocabulary::TopicName;
 use ottla_waiting::{Lock, Rank};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use ottla_wire::create_topics_response::CreatableTopicResult;
 use ottla_wire::frame::request_frame;
-use ottla_wire::{CreateTopicsRequest, CreateTopicsResponse, ErrorCode, Message};
+use ottla_wire::{CreateTopicsRequest, Message};
 
 use crate::answer::Failure;
 use crate::apis::Apis;
@@ -153,45 +148,9 @@ pub(crate) fn create_for_client<F: Files>(
 /// Asks the active controller to create these topics, without waiting for the result. The client will retry.
 pub(crate) fn create_in_background<F: Files>(apis: &Apis<F>, mut topics: Vec<CreatableTopic<'static>>) {
     let Some(reservation) = apis.creating.reserve(&mut topics) else { return };
-    let request =
-        CreateTopicsRequest { topics: topics.clone().into(), timeout_ms: TIMEOUT_MS, ..CreateTopicsRequest::default() };
-    let asking = Arc::clone(&apis.node);
+    let controller = Arc::clone(&apis.node.controller);
     apis.node.runtime().spawn(Box::pin(async move {
-        let decide = move |controller: &mut Controller<F>, config: &BrokerConfig, _: &_, now| {
-            create(controller, config, &topics, now)
-        };
-        let read = |answer: &PeerAnswer| {
-            let response: CreateTopicsResponse<'_> = answer.read()?;
-            response.topics.iter().for_each(|topic| log_failure(&topic));
-            Ok(Ok(()))
-        };
-        if let Err(code) = asking.controller.call_active(request, decide, read).await {
-            tracing::warn!("cannot auto-create topics: {}", code.name());
-        }
+        controller.create_topics(topics).await;
         drop(reservation);
     }));
-}
-
-fn create<F: Files>(
-    controller: &mut Controller<F>,
-    config: &BrokerConfig,
-    topics: &[CreatableTopic<'_>],
-    now: Now,
-) -> Replied<()> {
-    let decision = controller.decide(config, |cluster, random| {
-        decide_create_topics(cluster, topics, false, &|_| false, random, &mut |_| Ok(()))
-    });
-    let Some(decision) = decision else {
-        return (Err(Refusal::of(ErrorCode::NotController)), Err(ErrorCode::NotController));
-    };
-    decision.reply.iter().flatten().for_each(log_failure);
-    (Ok(()), controller.append(&decision.records, now))
-}
-
-/// Logs why a topic was not created. TOPIC_ALREADY_EXISTS is expected when two clients ask at the same time.
-fn log_failure(topic: &CreatableTopicResult<'_>) {
-    if topic.error_code != 0 && topic.error_code != ErrorCode::TopicAlreadyExists.code() {
-        let why = topic.error_message.as_deref().unwrap_or_default();
-        tracing::warn!(topic = %topic.name, "cannot auto-create the topic: {why}");
-    }
 }

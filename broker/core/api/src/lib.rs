@@ -57,6 +57,7 @@ mod list_partition_reassignments;
 mod metadata;
 mod offset_for_leader_epoch;
 mod produce;
+mod queue;
 mod quorum;
 mod quotas;
 mod registration;

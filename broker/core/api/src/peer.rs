@@ -50,6 +50,11 @@ impl Peer {
         self.software.get().map_or(("unknown", "unknown"), |[name, version]| (name, version))
     }
 
+    /// Identifies the connection among the open ones.
+    pub(crate) fn connection(&self) -> (SocketAddr, String) {
+        (self.address, self.listener.name.clone())
+    }
+
     pub(crate) fn on_api_versions(&self, name: &str, version: &str) {
         self.software.get_or_init(|| [name, version].map(|text| text.chars().take(SOFTWARE_CHARS_MAX).collect()));
     }

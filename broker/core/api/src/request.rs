@@ -23,7 +23,7 @@ use crate::{
     create_partitions, create_topics, delegation_tokens, delete_records, delete_topics, describe_cluster,
     describe_log_dirs, describe_producers, describe_quorum, describe_topic_partitions, elect_leaders, envelope, fetch,
     find_coordinator, group, list_offsets, list_partition_reassignments, metadata, offset_for_leader_epoch, produce,
-    quorum, quotas, registration, sasl, scram_credentials, share_state, telemetry, transaction, unregister,
+    queue, quorum, quotas, registration, sasl, scram_credentials, share_state, telemetry, transaction, unregister,
     update_features,
 };
 
@@ -151,6 +151,8 @@ fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mu
             fetch::handle_metadata(apis, context, &read(context, reader)?, budget)
         }
         ApiKey::Fetch => fetch::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ShareFetch => queue::fetch::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ShareAcknowledge => queue::acknowledge::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::GetTelemetrySubscriptions => telemetry::subscribe(apis, context, &read(context, reader)?),
         ApiKey::PushTelemetry => telemetry::push(apis, context, &read(context, reader)?),
         ApiKey::Envelope => envelope::handle(apis, context, &read(context, reader)?),

@@ -80,6 +80,8 @@ pub const SERVED: &[ApiKey] = &[
     ApiKey::AssignReplicasToDirs,
     ApiKey::ListConfigResources,
     ApiKey::DescribeTopicPartitions,
+    ApiKey::ShareFetch,
+    ApiKey::ShareAcknowledge,
     ApiKey::AddRaftVoter,
     ApiKey::RemoveRaftVoter,
     ApiKey::UpdateRaftVoter,

@@ -6,13 +6,13 @@
 
 use std::ops::Range;
 
-use ottla_records::{BatchError, RecordError};
+use ottla_records::{BatchError, BatchHeader, RecordError};
 use ottla_vocabulary::Offset;
 
 use crate::files::{Descriptor, FileError, FileFault, FileOperation, Files, LogFile};
 use crate::log::{Log, Reached};
 use crate::transaction_index::{AbortedTransaction, Walk};
-use crate::walk::WalkError;
+use crate::walk::{self, LOOKUP_BYTES, WalkError};
 
 /// A byte range of a segment's file.
 #[derive(Clone, Debug)]
@@ -135,6 +135,23 @@ impl<F: Files> Log<F> {
             self.note_reached(Reached { offset: self.log_end, base, position: size });
         }
         Ok(Some(Span { file, segment: base, position: first.into(), length: end - first, has_more }))
+    }
+
+    /// Passes the batch headers of a span that [`Log::read`] has just returned to `visit`, for as long as it returns true.
+    ///
+    /// # Errors
+    /// If the segment is corrupt, or on an I/O error.
+    pub fn visit_headers(
+        &mut self,
+        span: &SpanOf<F>,
+        mut visit: impl FnMut(&BatchHeader) -> bool,
+    ) -> Result<(), ReadError> {
+        self.in_segment(self.segment_of(span.segment), |place, segment| {
+            let end = span.position + u64::from(span.length);
+            let mut walk = walk::Walk::new(segment.log(place), span.position, end, LOOKUP_BYTES);
+            while walk.next()?.is_some_and(|batch| visit(&batch.header)) {}
+            Ok(())
+        })
     }
 
     /// Returns the aborted transactions that overlap `from..upper_bound`. A `read_committed` consumer uses them to skip

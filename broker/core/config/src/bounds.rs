@@ -4,6 +4,7 @@
 
 use core::fmt;
 
+use crate::broker::delivery::OffsetReset;
 use crate::endpoint::{HostPort, Voter};
 use crate::value::{Value, java_double};
 
@@ -214,12 +215,7 @@ fn throttled_replicas(name: &str, value: &Value) -> Result<(), String> {
 }
 
 fn share_start(name: &str, value: &Value) -> Result<(), String> {
-    let good = match value {
-        Value::Text(text) if text == "latest" || text == "earliest" => true,
-        Value::Text(text) => text.strip_prefix("by_duration:").is_some_and(is_duration),
-        _ => false,
-    };
-    if good {
+    if matches!(value, Value::Text(text) if OffsetReset::parse(text).is_some()) {
         return Ok(());
     }
     let rule = format!(
@@ -227,40 +223,4 @@ fn share_start(name: &str, value: &Value) -> Result<(), String> {
          format 'by_duration:<PnDTnHnMn.nS>'."
     );
     violation(name, value, &rule)
-}
-
-/// Returns whether a text is a non-negative ISO 8601 duration of days, hours, minutes and seconds, as Java's `Duration`
-/// parses it.
-fn is_duration(text: &str) -> bool {
-    let upper = text.to_ascii_uppercase();
-    let Some(rest) = upper.strip_prefix('P') else { return false };
-    let (days, time) = match rest.split_once('T') {
-        Some((days, time)) if !time.is_empty() => (days, time),
-        Some(_) => return false,
-        None => (rest, ""),
-    };
-    if days.is_empty() && time.is_empty() {
-        return false;
-    }
-    let mut left = time;
-    for (unit, fraction) in [('H', false), ('M', false), ('S', true)] {
-        if let Some((number, rest)) = left.split_once(unit) {
-            if !is_number(number, fraction) {
-                return false;
-            }
-            left = rest;
-        }
-    }
-    left.is_empty() && (days.is_empty() || days.strip_suffix('D').is_some_and(|number| is_number(number, false)))
-}
-
-fn is_number(text: &str, fraction: bool) -> bool {
-    let text = text.strip_prefix('+').unwrap_or(text);
-    let (whole, part) = match text.split_once('.') {
-        Some((whole, part)) if fraction => (whole, part),
-        Some(_) => return false,
-        None => (text, ""),
-    };
-    let digits = |s: &str| s.bytes().all(|b| b.is_ascii_digit());
-    !whole.is_empty() && whole.len() <= 18 && digits(whole) && part.len() <= 9 && digits(part)
 }

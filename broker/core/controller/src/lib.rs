@@ -17,6 +17,7 @@
 mod append;
 mod brokers;
 mod client;
+mod create_topics;
 mod fetch;
 mod fetch_snapshot;
 mod join;

@@ -300,5 +300,5 @@ fn assemble<F: Files>(
         heartbeat_peers: peers.another(),
         disks,
     });
-    Ok(Arc::new(Node::around(broker, FetchSessions::new(slots, first_session))))
+    Ok(Arc::new(Node::around(broker, FetchSessions::new(slots, first_session), &peers)))
 }

@@ -36,6 +36,8 @@ pub struct NodeMetrics {
     pub transactions: TransactionMetrics,
     /// The number of partitions with a transaction that has exceeded the maximum timeout.
     pub late_transactions: usize,
+    /// The deliveries to share groups.
+    pub queues: ottla_queues::QueueMetrics,
     /// The metadata quorum.
     pub quorum: QuorumMetrics,
     /// The cluster.
@@ -80,6 +82,7 @@ impl<F: Files> Node<F> {
             sessions: self.fetch_sessions.metrics(),
             transactions: self.transactions.metrics(),
             late_transactions: self.replicas.count_late_transactions(),
+            queues: self.queues.metrics(),
             quorum: self.controller.metrics(),
             cluster: self.cluster_metrics(),
             cleaner: self.replicas.cleaner_metrics(),

@@ -11,7 +11,8 @@ use ottla_config::BrokerConfig;
 use ottla_controller::{CommitPoint, ControllerThread};
 use ottla_coordinators::{GroupCoordinators, ProducerIds, ShareStates, Transactions};
 use ottla_metadata::Image;
-use ottla_peers::Identity;
+use ottla_peers::{Identity, Peers};
+use ottla_queues::Queues;
 use ottla_replicas::Replicas;
 use ottla_replicas::fetch_sessions::FetchSessions;
 use ottla_vocabulary::{Duration, Offset};
@@ -39,6 +40,8 @@ pub struct Node<F: Files> {
     pub producer_ids: Arc<ProducerIds<F>>,
     /// The fetch sessions of clients.
     pub fetch_sessions: Arc<FetchSessions<F>>,
+    /// The records that share groups have in flight.
+    pub queues: Arc<Queues<F>>,
     /// The quota usage of each client.
     pub usage: ClientUsage,
     pub(crate) requests: AtomicU64,
@@ -52,7 +55,15 @@ impl<F: Files> core::fmt::Debug for Node<F> {
 
 impl<F: Files> Node<F> {
     /// Creates the node that hands out the components of a broker.
-    pub(crate) fn around(broker: Arc<Broker<F>>, fetch_sessions: FetchSessions<F>) -> Node<F> {
+    pub(crate) fn around(broker: Arc<Broker<F>>, fetch_sessions: FetchSessions<F>, peers: &Peers) -> Node<F> {
+        let queues = Queues::new(
+            Arc::clone(&broker.view),
+            Arc::clone(&broker.replicas),
+            Arc::clone(&broker.controller),
+            broker.coordinators.share_states.clone(),
+            peers.another(),
+            broker.disks.clone(),
+        );
         Node {
             controller: Arc::clone(&broker.controller),
             replicas: Arc::clone(&broker.replicas),
@@ -61,6 +72,7 @@ impl<F: Files> Node<F> {
             share_states: broker.coordinators.share_states.clone(),
             producer_ids: Arc::clone(&broker.coordinators.producer_ids),
             fetch_sessions: Arc::new(fetch_sessions),
+            queues: Arc::new(queues),
             usage: ClientUsage::new(&broker.view.config()),
             requests: AtomicU64::new(0),
             broker,

@@ -9,6 +9,7 @@
 mod compact;
 mod followers;
 mod moving;
+mod outline;
 mod queued_reads;
 mod read;
 mod relocate;
@@ -30,6 +31,7 @@ pub use self::followers::Follower;
 pub(crate) use self::followers::Followers;
 pub(crate) use self::moving::Lane;
 use self::moving::Moving;
+pub use self::outline::{BatchOutline, Outline, Readable};
 pub(crate) use self::queued_reads::QueuedRead;
 use self::queued_reads::QueuedReads;
 pub(crate) use self::read::{Fetched, Watch};

@@ -5,6 +5,7 @@
 
 pub mod authorization;
 pub mod consumer_groups;
+pub mod delivery;
 mod ignored;
 pub mod kerberos;
 mod keys;
@@ -89,6 +90,8 @@ pub struct BrokerConfig {
     pub share_groups: share_groups::ShareGroupConfig,
     /// The share coordinator and its topic.
     pub share_state: share_groups::ShareStateConfig,
+    /// How records are delivered to share groups.
+    pub delivery: delivery::DeliveryConfig,
     /// Transactions and their topic.
     pub transactions: TransactionConfig,
     /// Producer ids.
@@ -196,6 +199,7 @@ impl BrokerConfig {
             offsets: OffsetsConfig::read(&values),
             share_groups: share_groups::ShareGroupConfig::read(&values),
             share_state: share_groups::ShareStateConfig::read(&values),
+            delivery: delivery::DeliveryConfig::read(&values),
             transactions: TransactionConfig::read(&values),
             producers: ProducerConfig::read(&values),
             quotas: QuotaConfig::read(&values),

@@ -34,11 +34,11 @@ pub(super) const GROUP: &[Key] = &[
         .doc("A member of this consumer group that sends no heartbeat for this long is removed."),
     boolean("errors.deadletterqueue.copy.record.enable", false)
         .cluster_wide()
-        .not_yet("share groups")
-        .doc("Whether the whole failed record is copied to the dead letter topic, rather than only its metadata."),
+        .by("queues")
+        .doc("Whether the key and the value of a failed record are copied to the dead letter topic."),
     string("errors.deadletterqueue.topic.name", "")
         .cluster_wide()
-        .not_yet("share groups")
+        .by("queues")
         .doc("The topic for records that this share group failed to process; none if empty."),
     int("share.assignment.interval.ms", "1000")
         .at_least(0)
@@ -55,13 +55,13 @@ pub(super) const GROUP: &[Key] = &[
     string("share.auto.offset.reset", "latest")
         .bounds(Bounds::ShareStart)
         .cluster_wide()
-        .not_yet("share groups")
+        .by("queues")
         .doc("Where this share group begins to read a partition: latest, earliest, or a duration back in time."),
     int("share.delivery.count.limit", "5")
         .at_least(2)
         .cluster_wide()
         .falls_back_to(&["group.share.delivery.count.limit"])
-        .not_yet("share groups")
+        .by("queues")
         .doc("How many times a record is delivered to this share group before it counts as failed."),
     int("share.heartbeat.interval.ms", "5000")
         .at_least(1)
@@ -72,26 +72,26 @@ pub(super) const GROUP: &[Key] = &[
     string("share.isolation.level", "read_uncommitted")
         .one_of(&["read_committed", "read_uncommitted"])
         .cluster_wide()
-        .not_yet("share groups")
+        .by("queues")
         .doc("Whether records of open and aborted transactions are delivered to this share group."),
     int("share.partition.max.record.locks", "2000")
         .at_least(100)
         .cluster_wide()
         .falls_back_to(&["group.share.partition.max.record.locks"])
-        .not_yet("share groups")
+        .by("queues")
         .doc("How many records of a partition may be in flight to this share group at a time."),
     int("share.record.lock.duration.ms", "30000")
         .at_least(1_000)
         .cluster_wide()
         .falls_back_to(&["group.share.record.lock.duration.ms"])
-        .not_yet("share groups")
+        .by("queues")
         .doc(
             "How long a delivered record stays locked against other members of this share group before it is \
              delivered again.",
         ),
     boolean("share.renew.acknowledge.enable", true)
         .cluster_wide()
-        .not_yet("share groups")
+        .by("queues")
         .doc("Whether members may renew their lock on a record."),
     int("share.session.timeout.ms", "45000")
         .at_least(1)

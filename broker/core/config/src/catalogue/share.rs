@@ -6,11 +6,11 @@ use crate::key::{Key, boolean, int, list, short, string};
 pub(super) const BROKER: &[Key] = &[
     boolean("errors.deadletterqueue.auto.create.topics.enable", false)
         .cluster_wide()
-        .not_yet("share groups")
+        .by("queues")
         .doc("Whether a share group's topic for failed records is created when it is missing."),
     string("errors.deadletterqueue.topic.name.prefix", "dlq.")
         .cluster_wide()
-        .not_yet("share groups")
+        .by("queues")
         .doc("The required prefix of the names of dead letter topics."),
     int("group.share.assignment.interval.ms", "1000")
         .at_least(0)
@@ -28,11 +28,11 @@ pub(super) const BROKER: &[Key] = &[
         .doc("The assignor of share groups."),
     int("group.share.delivery.count.limit", "5")
         .between(2, 10)
-        .not_yet("share groups")
+        .by("queues")
         .doc("How many times a record is delivered to a share group before it counts as failed."),
     string("group.share.dlq.manager.class.name", "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager")
         .internal()
-        .not_yet("share groups")
+        .no_effect("dead letters are always written by the broker itself")
         .doc("The class that writes failed records to their topic."),
     int("group.share.heartbeat.interval.ms", "5000")
         .at_least(1)
@@ -50,7 +50,7 @@ pub(super) const BROKER: &[Key] = &[
         .doc("The maximum that a group may set for share.assignment.interval.ms."),
     int("group.share.max.delivery.count.limit", "10")
         .between(5, 25)
-        .not_yet("share groups")
+        .by("queues")
         .doc("The maximum that a group may set for share.delivery.count.limit."),
     int("group.share.max.heartbeat.interval.ms", "15000")
         .at_least(1)
@@ -58,11 +58,11 @@ pub(super) const BROKER: &[Key] = &[
         .doc("The maximum that a group may set for share.heartbeat.interval.ms."),
     int("group.share.max.partition.max.record.locks", "4000")
         .between(2_000, 10_000)
-        .not_yet("share groups")
+        .by("queues")
         .doc("The maximum that a group may set for share.partition.max.record.locks."),
     int("group.share.max.record.lock.duration.ms", "60000")
         .between(30_000, 3_600_000)
-        .not_yet("share groups")
+        .by("queues")
         .doc("The maximum that a group may set for share.record.lock.duration.ms."),
     int("group.share.max.session.timeout.ms", "60000")
         .at_least(1)
@@ -70,7 +70,7 @@ pub(super) const BROKER: &[Key] = &[
         .doc("The maximum that a group may set for share.session.timeout.ms."),
     int("group.share.max.share.sessions", "2000")
         .at_least(1)
-        .not_yet("share groups")
+        .by("queues")
         .doc("How many sessions of share groups a broker keeps."),
     int("group.share.max.size", "200")
         .between(1, 1_000)
@@ -82,7 +82,7 @@ pub(super) const BROKER: &[Key] = &[
         .doc("The minimum that a group may set for share.assignment.interval.ms."),
     int("group.share.min.delivery.count.limit", "2")
         .between(2, 5)
-        .not_yet("share groups")
+        .by("queues")
         .doc("The minimum that a group may set for share.delivery.count.limit."),
     int("group.share.min.heartbeat.interval.ms", "5000")
         .at_least(1)
@@ -90,11 +90,11 @@ pub(super) const BROKER: &[Key] = &[
         .doc("The minimum that a group may set for share.heartbeat.interval.ms."),
     int("group.share.min.partition.max.record.locks", "100")
         .between(100, 2_000)
-        .not_yet("share groups")
+        .by("queues")
         .doc("The minimum that a group may set for share.partition.max.record.locks."),
     int("group.share.min.record.lock.duration.ms", "15000")
         .between(1_000, 30_000)
-        .not_yet("share groups")
+        .by("queues")
         .doc("The minimum that a group may set for share.record.lock.duration.ms."),
     int("group.share.min.session.timeout.ms", "45000")
         .at_least(1)
@@ -102,7 +102,7 @@ pub(super) const BROKER: &[Key] = &[
         .doc("The minimum that a group may set for share.session.timeout.ms."),
     int("group.share.partition.max.record.locks", "2000")
         .between(100, 10_000)
-        .not_yet("share groups")
+        .by("queues")
         .doc("How many records of a partition may be in flight at a time."),
     string("group.share.persister.class.name", "org.apache.kafka.server.share.persister.DefaultStatePersister")
         .internal()
@@ -110,7 +110,7 @@ pub(super) const BROKER: &[Key] = &[
         .doc("The class that keeps the state of share groups."),
     int("group.share.record.lock.duration.ms", "30000")
         .between(1_000, 3_600_000)
-        .not_yet("share groups")
+        .by("queues")
         .doc("How long a delivered record stays locked against other members before it is delivered again."),
     int("group.share.session.timeout.ms", "45000")
         .at_least(1)
@@ -179,6 +179,6 @@ pub(super) const BROKER: &[Key] = &[
         .by("share coordinator")
         .doc("How long a write of the share coordinator waits for its replicas."),
     int("share.fetch.purgatory.purge.interval.requests", "1000")
-        .not_yet("share groups")
+        .no_effect("completed requests are removed immediately, so there is nothing to purge")
         .doc("The number of requests after which completed share fetches are purged from the purgatory."),
 ];

@@ -46,7 +46,7 @@ pub(super) const TOPIC: &[Key] = &[
         .doc("How long tombstones and transaction markers stay in a compacted topic."),
     boolean("errors.deadletterqueue.group.enable", false)
         .cluster_wide()
-        .not_yet("share groups")
+        .by("queues")
         .doc("Whether share groups may use this topic for their failed records."),
     long("file.delete.delay.ms", "60000")
         .at_least(0)

@@ -432,7 +432,7 @@ fn read<F: Files>(
     Ok((told, span))
 }
 
-fn read_code(error: &ReadError, name: &TopicPartition) -> ErrorCode {
+pub(super) fn read_code(error: &ReadError, name: &TopicPartition) -> ErrorCode {
     match error {
         ReadError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
         ReadError::RecordTooLarge { .. } => ErrorCode::InvalidRecord,

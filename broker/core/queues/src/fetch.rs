@@ -1,0 +1,227 @@
+//! Acquires records for one ShareFetch, and waits for them if there are none.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use ottla_commit_log::{Files, ReadLimits, SpanOf};
+use ottla_config::broker::delivery::DeliveryRules;
+use ottla_delivery::sessions::{Member, Place, Turn};
+use ottla_delivery::{Acquired, Batch, Demand};
+use ottla_replicas::partition::{Isolation, Outline};
+use ottla_vocabulary::{Duration, Instant, Offset};
+use ottla_waiting::{Disk, Inbox, MaybeReady, Ticket, before};
+use ottla_wire::ErrorCode;
+
+use crate::queue::Queue;
+use crate::queues::Queues;
+
+/// How long a fetch waits for disks after its own wait time.
+const READ_MAX: Duration = Duration::from_secs(5);
+
+/// A read finds nothing if another member was faster, or if the batches were aborted. After this many such reads in a
+/// row, the fetch pauses to let other requests use its thread.
+const FRUITLESS_MAX: u32 = 8;
+const PAUSE: Duration = Duration::from_millis(1);
+
+/// The parameters of a ShareFetch.
+#[derive(Clone, Debug)]
+pub struct Fetch {
+    /// The member.
+    pub member: Member,
+    /// The partitions that it may read.
+    pub turn: Turn,
+    /// How many records it wants.
+    pub demand: Demand,
+    /// The number of bytes that are worth responding with before the deadline.
+    pub bytes_min: u32,
+    /// The byte limit, which only the first batch may exceed.
+    pub bytes_max: u32,
+    /// When to stop waiting for records.
+    pub deadline: Instant,
+}
+
+/// The records that a member has acquired from one partition.
+#[derive(Debug)]
+pub struct Delivered<F: Files> {
+    /// Their offsets.
+    pub acquired: Vec<Acquired>,
+    /// The batches that contain them, and possibly others in between.
+    pub span: (Disk, SpanOf<F>),
+}
+
+/// The partitions that have records or an error.
+pub type Fetched<F> = BTreeMap<Place, Result<Delivered<F>, ErrorCode>>;
+
+/// A queue that a fetch reads. Dropping it cancels its watches.
+struct Source<F: Files> {
+    queue: Arc<Queue<F>>,
+    /// The watches on the queue and on its log.
+    tickets: Option<(Ticket, Ticket)>,
+}
+
+/// A fetch in progress.
+struct Fetching<'a, F: Files> {
+    queues: &'a Queues<F>,
+    /// Its limits shrink as records are acquired.
+    fetch: Fetch,
+    rules: DeliveryRules,
+    read_deadline: Instant,
+    sources: Vec<Source<F>>,
+    /// Receives the positions of the sources that may have changed.
+    inbox: Arc<Inbox>,
+    fetched: Fetched<F>,
+    has_records: bool,
+}
+
+impl<F: Files> Queues<F> {
+    /// Acquires records. `is_allowed` is asked before each attempt, because rights can end while the fetch waits.
+    pub async fn fetch(self: &Arc<Self>, fetch: Fetch, is_allowed: impl Fn() -> bool) -> Fetched<F> {
+        let (mut sources, mut fetched) = (Vec::new(), Fetched::new());
+        let added: BTreeSet<&Place> = fetch.turn.added.iter().collect();
+        for place in &fetch.turn.places {
+            match self.open(&fetch.member.group, *place, added.contains(place)) {
+                Ok(queue) => sources.push(Source { queue, tickets: None }),
+                Err(code) => drop(fetched.insert(*place, Err(code))),
+            }
+        }
+        if fetch.demand.records_max <= 0 || fetch.bytes_max == 0 {
+            return fetched;
+        }
+        let (rules, read_deadline) = (self.rules(&fetch.member.group), fetch.deadline.max(self.now()) + READ_MAX);
+        let inbox = Arc::default();
+        Fetching { queues: self, fetch, rules, read_deadline, sources, inbox, fetched, has_records: false }
+            .run(is_allowed)
+            .await
+    }
+}
+
+impl<F: Files> Fetching<'_, F> {
+    async fn run(mut self, is_allowed: impl Fn() -> bool) -> Fetched<F> {
+        let (queues, mut fruitless) = (self.queues, 0);
+        let mut changed: BTreeSet<usize> = (0..self.sources.len()).collect();
+        // The sources with records, and their bytes, while these are too few.
+        let mut waiting = BTreeMap::new();
+        while is_allowed()
+            && queues.sessions.with(|sessions| sessions.is_latest(&self.fetch.member, self.fetch.turn.number))
+        {
+            let is_late = self.fetch.deadline <= queues.now();
+            for index in std::mem::take(&mut changed) {
+                let bytes = if self.fetch.bytes_min <= 1 { 1 } else { self.available_bytes(index).await };
+                waiting.insert(index, u64::from(bytes));
+            }
+            if is_late || u64::from(self.fetch.bytes_min) <= waiting.values().sum() {
+                for index in std::mem::take(&mut waiting).into_keys() {
+                    if self.acquire(index).await {
+                        changed.insert(index);
+                    }
+                }
+            }
+            let has_moved = self.fetched.values().any(|one| matches!(one, Err(ErrorCode::NotLeaderOrFollower)));
+            if self.has_records || has_moved || self.fetched.len() == self.fetch.turn.places.len() {
+                break;
+            }
+            fruitless += 1;
+            if changed.is_empty() || FRUITLESS_MAX <= fruitless {
+                if is_late {
+                    break;
+                } else if changed.is_empty() {
+                    before(queues.disks.runtime().sleep_until(self.fetch.deadline), self.inbox.changed()).await;
+                } else {
+                    queues.disks.sleep(PAUSE).await;
+                }
+                fruitless = 0;
+            }
+            changed.extend(self.inbox.take().into_iter().map(|key| key as usize));
+        }
+        self.fetched
+    }
+
+    /// Returns roughly how many bytes a source could deliver.
+    async fn available_bytes(&mut self, index: usize) -> u32 {
+        let Some((_, Outline { span, .. })) = self.read(index, 1).await else { return 0 };
+        if span.has_more { u32::MAX } else { span.length }
+    }
+
+    /// Acquires records from a source. Returns whether it had batches, but no records to deliver in them.
+    async fn acquire(&mut self, index: usize) -> bool {
+        let Some((from, outline)) = self.read(index, self.fetch.demand.records_max).await else { return false };
+        let batches =
+            outline.batches.iter().map(|batch| Batch { offsets: batch.offsets.clone(), is_visible: batch.is_visible });
+        let (batches, queue, now) = (batches.collect::<Vec<_>>(), &self.sources[index].queue, self.queues.now());
+        let acquired =
+            queue.change(&self.rules, |window| window.acquire(from, &batches, &self.fetch.demand, &self.rules, now));
+        let (Some(first), Some(last)) = (acquired.first(), acquired.last()) else { return true };
+        let span = outline.into_span(&(first.offsets.start..last.offsets.end));
+        queue.partition.on_delivered(span.length);
+        self.fetch.demand.records_max -= acquired.iter().map(|one| one.offsets.end - one.offsets.start).sum::<i64>();
+        self.fetch.bytes_max = self.fetch.bytes_max.saturating_sub(span.length);
+        self.fetched.insert(queue.place, Ok(Delivered { acquired, span: (queue.partition.disk(), span) }));
+        self.has_records = true;
+        false
+    }
+
+    /// Outlines the batches with the next available records of a source, and returns the offset of the first.
+    async fn read(&mut self, index: usize, records: i64) -> Option<(Offset, Outline<F>)> {
+        if records <= 0 || self.fetch.bytes_max == 0 {
+            return None;
+        }
+        match self.try_read(index, records).await {
+            Ok(found) => found,
+            // The start of the log has just moved, or its end was lost in an unclean election.
+            Err(ErrorCode::OffsetOutOfRange) => None,
+            Err(code) => {
+                self.fetched.insert(self.sources[index].queue.place, Err(code));
+                None
+            }
+        }
+    }
+
+    async fn try_read(&mut self, index: usize, records: i64) -> Result<Option<(Offset, Outline<F>)>, ErrorCode> {
+        let (source, rules, disks) = (&mut self.sources[index], &self.rules, &self.queues.disks);
+        source.unwatch();
+        let queue = &source.queue;
+        let isolation = if rules.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
+        // Taken first, so that no later change is missed.
+        let (start, seen) = queue.state.read_and_mark(|state, _| (state.loads_due == 0).then(|| state.window.start()));
+        let readable = queue.readable(isolation)?;
+        let (inbox, key) = (&self.inbox, index as u32);
+        source.tickets =
+            Some((queue.state.watch(seen, inbox, key), queue.partition.watch_readable(readable.seen, inbox, key)));
+        let Some(start) = start else { return Ok(None) };
+        if start < readable.offsets.start {
+            queue.change(rules, |window| window.on_log_start(readable.offsets.start));
+        }
+        let wanted = queue.state.read(|state| state.window.wanted(records, rules));
+        let Some(wanted) = wanted.filter(|wanted| wanted.start < readable.offsets.end.0) else { return Ok(None) };
+        let from = Offset(wanted.start);
+        let limits = ReadLimits {
+            upper_bound: readable.offsets.end,
+            bytes_max: self.fetch.bytes_max,
+            at_least_one: !self.has_records,
+        };
+        let outline = match queue.partition.soon(disks, move |partition| partition.outline(wanted, isolation, limits)) {
+            MaybeReady::Now(outline) => outline?,
+            // The locks of acquired records are running, so these do not wait for another disk.
+            MaybeReady::Later(_) if self.has_records => None,
+            MaybeReady::Later(later) => {
+                before(disks.runtime().sleep_until(self.read_deadline), later).await.unwrap_or(Ok(None))?
+            }
+        };
+        Ok(outline.map(|outline| (from, outline)))
+    }
+}
+
+impl<F: Files> Source<F> {
+    fn unwatch(&mut self) {
+        if let Some((of_queue, of_log)) = self.tickets.take() {
+            self.queue.state.unwatch(of_queue);
+            self.queue.partition.unwatch_readable(of_log);
+        }
+    }
+}
+
+impl<F: Files> Drop for Source<F> {
+    fn drop(&mut self) {
+        self.unwatch();
+    }
+}

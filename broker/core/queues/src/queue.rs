@@ -1,0 +1,102 @@
+//! One partition as one share group sees it, for one uninterrupted leadership.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::broker::delivery::DeliveryRules;
+use ottla_delivery::sessions::Place;
+use ottla_delivery::{Revision, Window};
+use ottla_replicas::partition::{Isolation, Partition, Readable};
+use ottla_vocabulary::{Instant, LeaderEpoch, Offset};
+use ottla_waiting::{Inbox, Watched, ranks};
+use ottla_wire::ErrorCode;
+
+pub(crate) struct Queue<F: Files> {
+    pub(crate) group: Arc<str>,
+    pub(crate) place: Place,
+    pub(crate) partition: Arc<Partition<F>>,
+    /// The leader epoch with which the share coordinator fences earlier leaders.
+    pub(crate) epoch: LeaderEpoch,
+    led_since: LeaderEpoch,
+    /// Wakes fetches.
+    pub(crate) state: Watched<State>,
+    /// Why the queue was closed. Its mark is the saved revision.
+    pub(crate) saved: Watched<Option<ErrorCode>>,
+    /// Wakes the queue's task.
+    pub(crate) work: Inbox,
+}
+
+pub(crate) struct State {
+    pub(crate) window: Window,
+    /// The number of requests to compare the window with the saved state. Nothing is delivered until all are met.
+    pub(crate) loads_due: u64,
+    pub(crate) used_at: Instant,
+    /// Whether a task is writing dead letters.
+    pub(crate) is_archiving: bool,
+}
+
+impl<F: Files> Queue<F> {
+    pub(crate) fn new(
+        group: Arc<str>,
+        place: Place,
+        partition: Arc<Partition<F>>,
+        now: Instant,
+    ) -> Result<Queue<F>, ErrorCode> {
+        let Readable { epoch, led_since, .. } = partition.readable(Isolation::ReadUncommitted)?;
+        let state =
+            State { window: Window::starting_at(Offset::ZERO), loads_due: 1, used_at: now, is_archiving: false };
+        let state = Watched::new(ranks::PUBLISHED_STATE, state, Offset::ZERO);
+        let saved = Watched::new(ranks::PUBLISHED_STATE, None, Offset::ZERO);
+        Ok(Queue { group, place, partition, epoch, led_since, state, saved, work: Inbox::default() })
+    }
+
+    /// Returns the readable offsets of the log, or why this queue can no longer be used.
+    pub(crate) fn readable(&self, isolation: Isolation) -> Result<Readable, ErrorCode> {
+        if let Some(code) = self.saved.read(|closed| *closed) {
+            return Err(code);
+        }
+        let readable = self.partition.readable(isolation)?;
+        // Another leader may have delivered records meanwhile.
+        if readable.led_since == self.led_since { Ok(readable) } else { Err(ErrorCode::NotLeaderOrFollower) }
+    }
+
+    pub(crate) fn check(&self) -> Result<(), ErrorCode> {
+        self.readable(Isolation::ReadUncommitted).map(drop)
+    }
+
+    /// Changes the window. Wakes the task if it has something new to do, and the fetches if records became available.
+    pub(crate) fn change<T>(&self, rules: &DeliveryRules, act: impl FnOnce(&mut Window) -> T) -> T {
+        let duties = |window: &Window| (window.revision(), window.next_expiry());
+        let available = |window: &Window| window.wanted(1, rules).map_or(i64::MAX, |wanted| wanted.start);
+        let (done, has_work, has_records) = self.state.update(|State { window, .. }| {
+            let before = (duties(window), available(window));
+            (act(window), duties(window) != before.0, available(window) < before.1)
+        });
+        if has_work {
+            self.work.put(0);
+        }
+        if has_records {
+            self.wake_fetches();
+        }
+        done
+    }
+
+    pub(crate) fn wake_fetches(&self) {
+        drop(self.state.update_and_wake(|_| ()));
+    }
+
+    /// Waits until a revision is durable.
+    pub(crate) async fn has_saved(&self, Revision(revision): Revision) -> Result<(), ErrorCode> {
+        let outcome = |closed: &mut Option<ErrorCode>, saved: Offset| {
+            if revision <= saved.0 { Some(Ok(())) } else { closed.map(Err) }
+        };
+        self.saved.until(Offset(revision - 1), outcome).await
+    }
+
+    /// Fails all requests that use this queue. The next fetch loads a new one.
+    pub(crate) fn close(&self, code: ErrorCode) {
+        drop(self.saved.update_and_wake(|closed| *closed = closed.or(Some(code))));
+        self.wake_fetches();
+        self.work.put(0);
+    }
+}

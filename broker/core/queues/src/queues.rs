@@ -1,0 +1,207 @@
+//! The share sessions and the queues of a node.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::broker::delivery::DeliveryRules;
+use ottla_controller::ControllerThread;
+use ottla_coordinators::ShareStates;
+use ottla_delivery::Acknowledgements;
+use ottla_delivery::sessions::{Connection, Member, Place, Sessions};
+use ottla_metadata::decide::Refusal;
+use ottla_metadata::image::features::SHARE_VERSION;
+use ottla_metadata::image::{Resource, ResourceType};
+use ottla_peers::{ClusterView, Peers};
+use ottla_replicas::Replicas;
+use ottla_replicas::partition::Isolation;
+use ottla_vocabulary::{Duration, Instant};
+use ottla_waiting::{BoxFuture, Disks, Lock, before, ranks};
+use ottla_wire::ErrorCode;
+
+use crate::queue::Queue;
+
+/// How long an acknowledgement waits to be saved. This covers an election, and ends before clients time out.
+const SAVE_MAX: Duration = Duration::from_secs(20);
+
+/// The level of `share.version` that brought dead letters (KIP-1191).
+const DEAD_LETTERS: i16 = 2;
+
+/// The queues of one group.
+type Group<F> = BTreeMap<Place, Arc<Queue<F>>>;
+
+/// The part of share groups that runs on the leaders of their partitions.
+pub struct Queues<F: Files> {
+    pub(crate) view: Arc<ClusterView>,
+    pub(crate) replicas: Arc<Replicas<F>>,
+    pub(crate) controller: Arc<ControllerThread<F>>,
+    pub(crate) states: ShareStates<F>,
+    pub(crate) peers: Peers,
+    pub(crate) disks: Disks,
+    /// The sessions of the members.
+    pub sessions: Lock<Sessions>,
+    groups: Lock<BTreeMap<Arc<str>, Group<F>>>,
+    pub(crate) counts: Lock<QueueMetrics>,
+}
+
+/// The figures of a node's queues.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct QueueMetrics {
+    /// The open sessions.
+    pub sessions: usize,
+    /// The partitions in these sessions.
+    pub partitions: usize,
+    /// The records that are locked now.
+    pub locks: i64,
+    /// The locks that have expired.
+    pub expired: u64,
+    /// The acknowledged records, by the protocol's acknowledge type.
+    pub acknowledged: [u64; 5],
+    /// The dead letters that were written.
+    pub dead_letters: u64,
+    /// The failed records that got no dead letter, because their group's topic cannot take them.
+    pub dead_letters_dropped: u64,
+    /// The attempts to write dead letters that failed and will be repeated.
+    pub dead_letter_retries: u64,
+}
+
+impl<F: Files> core::fmt::Debug for Queues<F> {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("Queues").finish_non_exhaustive()
+    }
+}
+
+impl<F: Files> Queues<F> {
+    /// Creates the queues of a node without sessions.
+    pub fn new(
+        view: Arc<ClusterView>,
+        replicas: Arc<Replicas<F>>,
+        controller: Arc<ControllerThread<F>>,
+        states: ShareStates<F>,
+        peers: Peers,
+        disks: Disks,
+    ) -> Queues<F> {
+        let sessions = Lock::new(ranks::TABLE, Sessions::default());
+        let groups = Lock::new(ranks::TABLE, BTreeMap::new());
+        let counts = Lock::new(ranks::TABLE, QueueMetrics::default());
+        Queues { view, replicas, controller, states, peers, disks, sessions, groups, counts }
+    }
+
+    /// Returns the current settings of a group.
+    pub fn rules(&self, group: &str) -> DeliveryRules {
+        let image = self.view.image();
+        let own = image.configs.get(&Resource::new(ResourceType::GROUP, group));
+        let mut rules = self.view.config().delivery.rules(|name| own?.get(name).map(String::as_str));
+        rules.dead_letter_topic.take_if(|_| image.features.level(SHARE_VERSION) < DEAD_LETTERS);
+        rules
+    }
+
+    /// Applies acknowledgements at once. The returned future completes when they are durable.
+    ///
+    /// # Errors
+    /// When the partition is not led here, or the member lacks one of the locks. Nothing is applied then.
+    pub fn acknowledge(
+        &self,
+        member: &Member,
+        place: Place,
+        acknowledgements: &Acknowledgements,
+    ) -> Result<BoxFuture<Result<(), Refusal>>, Refusal> {
+        let Some(queue) = self.groups.with(|groups| groups.get(&member.group)?.get(&place).cloned()) else {
+            let led = self.replicas.get(place.0, place.1).and_then(|found| found.readable(Isolation::ReadUncommitted));
+            return Err(Refusal::of(led.err().unwrap_or(ErrorCode::UnknownTopicOrPartition)));
+        };
+        queue.check().map_err(Refusal::of)?;
+        let (rules, now) = (self.rules(&member.group), self.now());
+        let (counted, revision) = queue.change(&rules, |window| {
+            (window.acknowledge(&member.id, acknowledgements, &rules, now), window.revision())
+        });
+        let counted = counted.map_err(|error| Refusal::new(error.code(), error.to_string()))?;
+        self.counts.with(|counts| counts.acknowledged.iter_mut().zip(counted).for_each(|(total, more)| *total += more));
+        let deadline = self.disks.sleep(SAVE_MAX);
+        Ok(Box::pin(async move {
+            let late = "The share coordinator did not save the acknowledgements in time. They may still take effect.";
+            let saved = before(deadline, queue.has_saved(revision)).await;
+            saved.ok_or(Refusal::new(ErrorCode::CoordinatorNotAvailable, late))?.map_err(Refusal::of)
+        }))
+    }
+
+    /// Ends a member's session, and releases its locks.
+    pub fn close(&self, member: &Member) {
+        self.sessions.with(|sessions| sessions.close(member));
+        self.release(member);
+    }
+
+    /// Ends the sessions of a closed connection, and releases their locks.
+    pub fn on_closed(&self, connection: &Connection) {
+        for member in self.sessions.with(|sessions| sessions.on_closed(connection)) {
+            self.release(&member);
+        }
+    }
+
+    fn release(&self, member: &Member) {
+        let rules = self.rules(&member.group);
+        for queue in self.groups.with(|groups| groups.get(&member.group).cloned()).unwrap_or_default().values() {
+            queue.change(&rules, |window| window.release(&member.id, &rules));
+        }
+    }
+
+    /// Returns the current figures.
+    pub fn metrics(&self) -> QueueMetrics {
+        let (sessions, partitions) = self.sessions.with(|sessions| sessions.counts());
+        let queues: Vec<_> = self.groups.with(|groups| groups.values().flat_map(Group::values).cloned().collect());
+        let locks = queues.iter().map(|queue| queue.state.read(|state| state.window.locks())).sum();
+        QueueMetrics { sessions, partitions, locks, ..self.counts.with(|counts| *counts) }
+    }
+
+    pub(crate) fn now(&self) -> Instant {
+        self.disks.runtime().now().instant
+    }
+
+    /// Returns a queue, and starts loading it if there is no usable one.
+    ///
+    /// Nobody tells a leader that an empty group was reset or deleted, so the saved state is read again for each newcomer.
+    pub(crate) fn open(
+        self: &Arc<Self>,
+        group: &Arc<str>,
+        place: Place,
+        is_newcomer: bool,
+    ) -> Result<Arc<Queue<F>>, ErrorCode> {
+        let (partition, now) = (self.replicas.get(place.0, place.1)?, self.now());
+        let (queue, is_new) = self.groups.with(|groups| {
+            if let Some(known) = groups.get(group).and_then(|queues| queues.get(&place)) {
+                match known.check() {
+                    Ok(()) => return Ok((Arc::clone(known), false)),
+                    Err(code) => known.close(code),
+                }
+            }
+            let queue = Arc::new(Queue::new(Arc::clone(group), place, partition, now)?);
+            groups.entry(Arc::clone(group)).or_default().insert(place, Arc::clone(&queue));
+            Ok::<_, ErrorCode>((queue, true))
+        })?;
+        if is_new {
+            self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep(Arc::clone(&queue))));
+        } else if is_newcomer {
+            queue.state.update(|state| state.loads_due += 1);
+            queue.work.put(0);
+        }
+        queue.state.update(|state| state.used_at = now);
+        Ok(queue)
+    }
+
+    /// Removes a queue from the table if a condition holds, during which no request can find it. Returns the condition.
+    pub(crate) fn remove_if(&self, queue: &Arc<Queue<F>>, condition: impl FnOnce() -> bool) -> bool {
+        self.groups.with(|groups| {
+            let holds = condition();
+            if let Some(queues) = groups.get_mut(&queue.group)
+                && holds
+                && queues.get(&queue.place).is_some_and(|known| Arc::ptr_eq(known, queue))
+            {
+                queues.remove(&queue.place);
+                if queues.is_empty() {
+                    groups.remove(&queue.group);
+                }
+            }
+            holds
+        })
+    }
+}

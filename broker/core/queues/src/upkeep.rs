@@ -1,0 +1,169 @@
+//! The task of one queue. It alone talks to the share coordinator, one request at a time, so changes are saved in order,
+//! and all that happen during one write share the next.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::broker::delivery::{DeliveryRules, OffsetReset};
+use ottla_delivery::{Changes, SavedRun};
+use ottla_replicas::partition::{Isolation, OffsetSpec};
+use ottla_share_state::{ShareKey, ShareState, StateBatch};
+use ottla_vocabulary::{Duration, GroupId, LeaderEpoch, Offset, Timestamp};
+use ottla_waiting::before;
+use ottla_wire::ErrorCode;
+
+use crate::queue::Queue;
+use crate::queues::Queues;
+
+/// A queue without locks is dropped when no fetch has used it for this long.
+const IDLE_MAX: Duration = Duration::from_secs(60);
+/// How long one request to the share coordinator is tried, and the pause before the next.
+const REQUEST_MAX: Duration = Duration::from_secs(10);
+const PAUSE: Duration = Duration::from_millis(100);
+
+struct Upkeep<F: Files> {
+    queues: Arc<Queues<F>>,
+    queue: Arc<Queue<F>>,
+    key: ShareKey,
+    /// The state epoch and the start offset that the coordinator has, unless an administrator has changed them.
+    stored: Option<(i32, Offset)>,
+}
+
+impl<F: Files> Queues<F> {
+    /// Looks after a queue until it is idle, fenced, or no longer led here.
+    pub(crate) async fn keep(self: Arc<Self>, queue: Arc<Queue<F>>) {
+        let key = ShareKey { group: GroupId::new(&queue.group), topic_id: queue.place.0, partition: queue.place.1 };
+        let mut upkeep = Upkeep { queues: self, queue, key, stored: None };
+        while !upkeep.retire() {
+            let code = match upkeep.step().await {
+                Ok(()) => continue,
+                Err(ErrorCode::CoordinatorNotAvailable | ErrorCode::OffsetNotAvailable) => {
+                    upkeep.queues.disks.sleep(PAUSE).await;
+                    continue;
+                }
+                Err(ErrorCode::FencedLeaderEpoch | ErrorCode::FencedStateEpoch) => ErrorCode::NotLeaderOrFollower,
+                // The group has no state for this partition. Clients retry this code.
+                Err(ErrorCode::InvalidRequest) => ErrorCode::UnknownTopicOrPartition,
+                Err(
+                    code @ (ErrorCode::NotLeaderOrFollower
+                    | ErrorCode::UnknownTopicOrPartition
+                    | ErrorCode::KafkaStorageError),
+                ) => code,
+                Err(code) => {
+                    let (group, partition) = (&*upkeep.queue.group, &upkeep.queue.partition.name);
+                    tracing::error!(group, %partition, "cannot load or save the state of a share group: {}", code.name());
+                    upkeep.queues.disks.sleep(PAUSE).await;
+                    ErrorCode::UnknownServerError
+                }
+            };
+            upkeep.queue.close(code);
+            upkeep.queues.remove_if(&upkeep.queue, || true);
+            return;
+        }
+    }
+}
+
+impl<F: Files> Upkeep<F> {
+    /// Removes the queue if it is idle, and returns whether it did.
+    fn retire(&self) -> bool {
+        let (queue, now) = (&self.queue, self.queues.now());
+        let is_idle = || queue.state.read(|state| state.used_at + IDLE_MAX <= now && state.window.is_idle());
+        // Any reference besides those of the table and this task belongs to a request.
+        is_idle() && self.queues.remove_if(queue, || Arc::strong_count(queue) <= 2 && is_idle())
+    }
+
+    /// Does the next piece of work, or waits for one.
+    async fn step(&mut self) -> Result<(), ErrorCode> {
+        let (queues, queue) = (&self.queues, &self.queue);
+        queue.work.take();
+        queue.check()?;
+        let (rules, now) = (queues.rules(&queue.group), queues.now());
+        let expired = queue.change(&rules, |window| window.expire(&rules, now));
+        if 0 < expired {
+            queues.counts.with(|counts| counts.expired += expired);
+        }
+        let (changes, loads_due, expiry, must_archive) = queue.state.update(|state| {
+            let must_archive = !state.is_archiving && !state.window.dead_letters().is_empty();
+            state.is_archiving |= must_archive;
+            (state.window.changes(), state.loads_due, state.window.next_expiry(), must_archive)
+        });
+        if must_archive {
+            queues.disks.runtime().spawn(Box::pin(Arc::clone(queues).archive(Arc::clone(queue))));
+        }
+        match (changes, self.stored) {
+            (Some(changes), Some((state_epoch, _))) => self.save(state_epoch, changes).await,
+            _ if 0 < loads_due => self.load(loads_due, &rules).await,
+            _ => {
+                before(queues.disks.runtime().sleep_until(expiry.unwrap_or(now + IDLE_MAX)), queue.work.changed())
+                    .await;
+                Ok(())
+            }
+        }
+    }
+
+    async fn save(&mut self, state_epoch: i32, changes: Changes) -> Result<(), ErrorCode> {
+        let batches = changes.runs.iter().map(|run| StateBatch {
+            first: Offset(run.offsets.start),
+            last: Offset(run.offsets.end - 1),
+            state: run.state,
+            delivery_count: run.deliveries,
+        });
+        let change = ShareState {
+            state_epoch,
+            leader_epoch: self.queue.epoch,
+            start_offset: changes.start,
+            delivery_complete_count: changes.complete,
+            batches: batches.collect(),
+        };
+        self.queues.states.write(&self.key, change, self.queues.now() + REQUEST_MAX).await?;
+        self.stored = Some((state_epoch, changes.start));
+        self.queue.state.update(|state| state.window.on_saved(changes.revision));
+        drop(self.queue.saved.advance(Offset(changes.revision.0), |_| ()));
+        Ok(())
+    }
+
+    /// Reads the saved state, and adopts it unless this task wrote it.
+    async fn load(&mut self, loads: u64, rules: &DeliveryRules) -> Result<(), ErrorCode> {
+        let (queues, queue) = (&self.queues, &self.queue);
+        let mut saved = queues.states.read(&self.key, queue.epoch, queues.now() + REQUEST_MAX).await?;
+        if self.stored != Some((saved.state_epoch, saved.start_offset)) {
+            if saved.start_offset < Offset::ZERO {
+                // Saved before the first delivery. The next leader would otherwise choose a later start, and skip records.
+                (saved.start_offset, saved.delivery_complete_count) = (self.first_offset(rules).await?, 0);
+                queues.states.write(&self.key, saved.clone(), queues.now() + REQUEST_MAX).await?;
+            }
+            let runs = saved.batches.iter().map(|batch| SavedRun {
+                offsets: batch.first.0.max(0)..batch.last.0.saturating_add(1),
+                state: batch.state,
+                deliveries: batch.delivery_count,
+            });
+            let revision = queue.state.update(|state| {
+                state.window.restore(saved.start_offset, &runs.collect::<Vec<_>>(), rules);
+                state.window.revision()
+            });
+            drop(queue.saved.advance(Offset(revision.0), |_| ()));
+            self.stored = Some((saved.state_epoch, saved.start_offset));
+        }
+        drop(queue.state.update_and_wake(|state| state.loads_due -= loads));
+        Ok(())
+    }
+
+    /// Applies `share.auto.offset.reset`.
+    async fn first_offset(&self, rules: &DeliveryRules) -> Result<Offset, ErrorCode> {
+        let replicas = &self.queues.replicas;
+        let find =
+            |spec| replicas.list_offset(self.queue.place, Isolation::ReadUncommitted, LeaderEpoch::NONE, spec).get();
+        match rules.offset_reset {
+            OffsetReset::Earliest => Ok(find(OffsetSpec::Earliest).await?.offset),
+            OffsetReset::Latest => Ok(find(OffsetSpec::Latest).await?.offset),
+            OffsetReset::ByDuration(age) => {
+                let age = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
+                let time = Timestamp(self.queues.disks.runtime().now().wall.0.saturating_sub(age).max(0));
+                // The end comes first, so that a record appended between the lookups is not skipped.
+                let end = find(OffsetSpec::Latest).await?.offset;
+                let found = find(OffsetSpec::Time(time)).await?.offset;
+                Ok(if found == Offset::NONE { end } else { found })
+            }
+        }
+    }
+}
