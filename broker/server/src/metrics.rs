@@ -148,6 +148,9 @@ impl Open {
         transactions::render(page, &measures);
         queues::render(page, &measures);
         groups::render(page, node.groups.meters());
+        let shares = node.share_states.metrics();
+        page.add("kafka_server_share_coordinator_metrics_write_total", &[], shares.writes);
+        page.add("ottla_share_coordinator_share_partitions", &[], shares.share_partitions as u64);
         if node.config().roles.controller {
             controller::render_cluster(page, &measures);
         }

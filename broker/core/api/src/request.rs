@@ -181,6 +181,17 @@ fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mu
 fn dispatch_share_groups<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
     let Body { reader, budget, .. } = &mut body;
     match context.head.api {
+        ApiKey::ShareGroupHeartbeat => group::share::heartbeat::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ShareGroupDescribe => group::share::describe::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::DescribeShareGroupOffsets => {
+            group::share::describe_offsets::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::AlterShareGroupOffsets => {
+            group::share::alter_offsets::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::DeleteShareGroupOffsets => {
+            group::share::delete_offsets::handle(apis, context, &read(context, reader)?, budget)
+        }
         ApiKey::InitializeShareGroupState => share_state::initialize(apis, context, &read(context, reader)?, budget),
         ApiKey::ReadShareGroupState => share_state::read(apis, context, &read(context, reader)?, budget),
         ApiKey::WriteShareGroupState => share_state::write(apis, context, &read(context, reader)?, budget),

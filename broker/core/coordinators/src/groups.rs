@@ -31,7 +31,7 @@ use crate::load::{Entry, Kind, Replayed};
 /// The topic in which the state of groups is kept.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// The size limit for a change of a consumer group, regardless of `max.message.bytes`. One heartbeat may change the
+/// The size limit for a change of a consumer or share group, regardless of `max.message.bytes`. One heartbeat may change the
 /// target assignment of every member, and the group is stuck if that is rejected. Splitting the batch would let a crash
 /// leave half a change behind. The limit is enough for a million partitions, and fits into a segment of the default
 /// size.
@@ -221,6 +221,7 @@ impl<F: Files> Hosted<F> for GroupShard {
 fn observe<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard>) {
     let shared = &journal.coordinator.context;
     shard.observe(&shared.view.image(), &shared.view.config().consumer_groups);
+    shard.set_share_config(&shared.view.config().share_groups);
     shard.set_record_bytes_max(journal.batch_bytes_max());
 }
 
@@ -246,7 +247,7 @@ fn execute<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard
 
 fn append<F: Files>(journal: &Journal<'_, F, GroupShard>, records: &[Record]) -> Result<Offset, ErrorCode> {
     let encoded = records.iter().map(encode);
-    if records.iter().any(|record| matches!(record, Record::Consumer { .. })) {
+    if records.iter().any(|record| matches!(record, Record::Consumer { .. } | Record::Share { .. })) {
         journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
     } else {
         journal.append(encoded)
@@ -276,6 +277,7 @@ pub(crate) fn group_settings(config: &BrokerConfig) -> Settings {
         offsets_retention: config.offsets.retention,
         offsets_retention_check_interval: config.offsets.retention_check_interval,
         consumer: config.consumer_groups.clone(),
+        share: config.share_groups.clone(),
     }
 }
 

@@ -14,7 +14,8 @@ use ottla_waiting::{Disks, Entropy};
 
 use crate::groups::{Shared, group_settings};
 use crate::{
-    GroupCoordinators, OFFSETS_TOPIC, ProducerIds, SHARE_STATE_TOPIC, ShareStates, TRANSACTIONS_TOPIC, Transactions,
+    GroupCoordinators, OFFSETS_TOPIC, ProducerIds, SHARE_STATE_TOPIC, ShareGroups, ShareStates, TRANSACTIONS_TOPIC,
+    Transactions,
 };
 
 /// All coordinators of a node.
@@ -24,6 +25,8 @@ pub struct Coordinators<F: Files> {
     pub groups: Arc<GroupCoordinators<F>>,
     /// The coordinators of transactions, and the writes that depend on them.
     pub transactions: Transactions<F>,
+    /// The members and offsets of share groups.
+    pub share_groups: Arc<ShareGroups<F>>,
     /// The state of share partitions.
     pub share_states: ShareStates<F>,
     /// The source of producer ids.
@@ -51,6 +54,14 @@ impl<F: Files> Coordinators<F> {
             wall_clock: replicas.wall_clock(),
         };
         let groups = Arc::new(GroupCoordinators::new(shared, config.offsets.load_buffer_bytes, disks.clone(), entropy));
+        let share_groups = Arc::new(ShareGroups {
+            groups: Arc::clone(&groups),
+            states: share_states.clone(),
+            view: Arc::clone(&view),
+            replicas: Arc::clone(&replicas),
+            peers: peers.another(),
+            disks: disks.clone(),
+        });
         let producer_ids = Arc::new(ProducerIds::new(Arc::clone(&view), controller, disks.clone()));
         let transactions = Transactions::new(
             Arc::clone(&view),
@@ -60,7 +71,7 @@ impl<F: Files> Coordinators<F> {
             peers,
             disks,
         );
-        Coordinators { groups, transactions, share_states, producer_ids, view, replicas }
+        Coordinators { groups, transactions, share_groups, share_states, producer_ids, view, replicas }
     }
 
     /// Runs the coordinator of a partition of an internal topic while it is led here.

@@ -6,6 +6,7 @@
 //! Reading order: [`Coordinators`] follows the leaderships. `host` keeps a table of coordinators, `hosted` runs one of
 //! them, `load` replays its partition and `journal` appends to it. These work for any kind of shard, and
 //! [`GroupCoordinators`], [`Transactions`] and [`ShareStates`] adapt theirs to them. [`ProducerIds`] hands out producer ids.
+//! [`ShareGroups`] connects the coordinator of a share group with those of its state.
 
 mod groups;
 mod host;
@@ -14,11 +15,13 @@ mod journal;
 mod leadership;
 mod load;
 mod producer_ids;
+mod share_groups;
 mod share_states;
 mod transactions;
 
 pub use groups::{GroupCoordinators, OFFSETS_TOPIC};
 pub use leadership::Coordinators;
 pub use producer_ids::ProducerIds;
+pub use share_groups::{ShareGroups, ShareProgress};
 pub use share_states::{SHARE_STATE_TOPIC, ShareStateMetrics, ShareStates};
 pub use transactions::{Enlistment, TRANSACTIONS_TOPIC, TransactionMetrics, Transactions};

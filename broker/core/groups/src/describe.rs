@@ -50,7 +50,7 @@ pub struct Listed {
     pub protocol_type: String,
     /// Kafka's name of the state.
     pub state: &'static str,
-    /// `classic` or `consumer`.
+    /// `classic`, `consumer` or `share`.
     pub group_type: &'static str,
 }
 
@@ -58,7 +58,8 @@ impl<To> Shard<To> {
     pub(crate) fn describe(&self, id: &GroupId) -> Description {
         let Some(group) = self.groups.get(id) else {
             // A group that only has committed or pending offsets is an empty group without a protocol type.
-            let is_other_type = self.foreign.contains(id) || self.consumers.contains_key(id);
+            let is_other_type =
+                self.foreign.contains(id) || self.consumers.contains_key(id) || self.shares.contains_key(id);
             let is_simple = self.has_group(id) && !is_other_type;
             return Description {
                 error: if is_simple { ErrorCode::None } else { ErrorCode::GroupIdNotFound },
@@ -89,7 +90,7 @@ impl<To> Shard<To> {
         }
     }
 
-    /// Lists the classic and consumer groups of this shard.
+    /// Lists the groups of this shard.
     pub fn list(&self) -> Vec<Listed> {
         let listed = |id: &GroupId, protocol_type: &str, state, group_type| Listed {
             group: id.clone(),
@@ -103,6 +104,7 @@ impl<To> Shard<To> {
         let simple = self.simple_groups().map(|id| listed(id, "", State::Empty.as_str(), "classic"));
         let consumers =
             self.consumers.iter().map(|(id, group)| listed(id, PROTOCOL_TYPE, group.state().as_str(), "consumer"));
-        classic.chain(simple).chain(consumers).collect()
+        let shares = self.shares.iter().map(|(id, group)| listed(id, "share", group.stored.state(), "share"));
+        classic.chain(simple).chain(consumers).chain(shares).collect()
     }
 }

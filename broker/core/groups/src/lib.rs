@@ -12,6 +12,8 @@
 //! group a member does. Classic groups support static members (KIP-345), required member ids (KIP-394) and cooperative
 //! rebalancing (KIP-429), which needs nothing from the coordinator.
 //!
+//! The members of a [`share`] group (KIP-932) read partitions together, as a queue.
+//!
 //! Reading order: [`request`], [`shard`], [`group`], `classic` (join, rebalance, sync, heartbeat, leave), [`consumer`],
 //! [`assignor`], [`pattern`], `offsets` (commit, fetch, delete, expire), [`describe`], [`record`], [`settings`],
 //! [`meters`], [`progress`].
@@ -30,6 +32,7 @@ pub mod record;
 pub mod request;
 pub mod settings;
 pub mod shard;
+pub mod share;
 mod timers;
 
 pub use pattern::{Pattern, PatternError};

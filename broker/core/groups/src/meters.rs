@@ -8,7 +8,7 @@ use ottla_vocabulary::{Duration, Instant};
 use crate::consumer::change::Change;
 use crate::record::Record;
 use crate::shard::Shard;
-use crate::{consumer, group};
+use crate::{consumer, group, share};
 
 /// How long the gauges may lag. Counting visits every member of the shard; Kafka does it once a minute.
 const COUNT_DELAY: Duration = Duration::from_secs(2);
@@ -18,10 +18,11 @@ const CLASSIC_STATES: [group::State; 4] =
 const CONSUMER_STATES: [consumer::State; 4] =
     [consumer::State::Empty, consumer::State::Assigning, consumer::State::Reconciling, consumer::State::Stable];
 
-/// The indexes of the gauges: classic groups by state, consumer groups by state, and offsets.
+/// The indexes of the gauges: classic groups by state, consumer groups by state, offsets, and share groups by state.
 const CONSUMER: usize = CLASSIC_STATES.len();
 const OFFSETS: usize = CONSUMER + CONSUMER_STATES.len();
-const GAUGES: usize = OFFSETS + 1;
+const SHARE: usize = OFFSETS + 1;
+const GAUGES: usize = SHARE + 2;
 
 /// An event that coordinators count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +35,8 @@ pub enum Event {
     OffsetDeletion,
     /// A classic group completed a rebalance.
     ClassicRebalance,
+    /// A share group entered a new epoch.
+    ShareRebalance,
     /// A consumer group entered a new epoch.
     ConsumerRebalance,
 }
@@ -54,6 +57,12 @@ impl Meters {
     /// Returns the number of consumer groups in each state.
     pub fn consumer_groups(&self) -> [(consumer::State, u64); 4] {
         CONSUMER_STATES.map(|state| (state, self.gauges[CONSUMER + state as usize].load(Ordering::Relaxed)))
+    }
+
+    /// Returns the number of share groups in each state.
+    pub fn share_groups(&self) -> [(&'static str, u64); 2] {
+        [("Stable", SHARE), ("Empty", SHARE + 1)]
+            .map(|(state, gauge)| (state, self.gauges[gauge].load(Ordering::Relaxed)))
     }
 
     /// Returns the number of committed offsets.
@@ -92,6 +101,9 @@ impl Reporter {
         self.add(removal, count(|record| matches!(record, Record::Offset { committed: None, .. })));
         let epochs = count(|record| matches!(record, Record::Consumer { change: Change::Epoch(Some(_)), .. }));
         self.add(Event::ConsumerRebalance, epochs.min(1));
+        let epochs =
+            count(|record| matches!(record, Record::Share { change: share::change::Change::Epoch(Some(_)), .. }));
+        self.add(Event::ShareRebalance, epochs);
     }
 
     /// Notes that the groups may have changed.
@@ -127,6 +139,7 @@ impl<To> Shard<To> {
         self.groups.values().for_each(|group| counts[group.state as usize] += 1);
         counts[group::State::Empty as usize] += self.simple_groups().count() as u64;
         self.consumers.values().for_each(|group| counts[CONSUMER + group.state() as usize] += 1);
+        self.shares.values().for_each(|group| counts[SHARE + usize::from(group.stored.is_empty())] += 1);
         counts[OFFSETS] = self.offsets.values().map(|offsets| offsets.len() as u64).sum();
         self.reporter.report(counts);
     }

@@ -1,6 +1,6 @@
 //! Serialization of the records of `__consumer_offsets`.
 //!
-//! Records of other types are preserved. We do not serve share and streams groups yet, but must neither lose them nor
+//! Records of other types are preserved. We do not serve streams groups yet, but must neither lose them nor
 //! reuse their group ids.
 
 use ottla_vocabulary::{GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
@@ -9,6 +9,7 @@ use ottla_wire::{GroupMetadataKey, GroupRecordKey, GroupRecordValue, OffsetCommi
 
 use crate::consumer::{self, change::Change};
 use crate::request::Committed;
+use crate::share;
 
 /// The version of a classic group's record that Kafka writes. All releases since 2.3 can read it.
 const GROUP_METADATA: i16 = 3;
@@ -47,9 +48,16 @@ pub enum Record {
         /// The change.
         change: Change,
     },
+    /// A change of a share group.
+    Share {
+        /// The group.
+        group: GroupId,
+        /// The change.
+        change: share::change::Change,
+    },
     /// A record of a type that we do not serve.
     Unserved {
-        /// The group id, if this is the main record of a share or streams group.
+        /// The group id, if this is the main record of a streams group.
         group: Option<GroupId>,
         /// Whether Kafka 4.4 knows this type.
         is_known: bool,
@@ -120,6 +128,7 @@ impl Record {
                 Ok((GroupRecordKey::from(key).to_bytes()?, value))
             }
             Record::Consumer { group, change } => consumer::write(group, change),
+            Record::Share { group, change } => share::write(group, change),
             Record::Unserved { key, value, .. } => Ok((key.clone(), value.clone())),
         }
     }
@@ -141,6 +150,9 @@ impl Record {
             Err(WireError::UnknownKey { .. }) => return Ok(unserved(None, false)),
             other => other?,
         };
+        if let Some(record) = share::read(&key, value)? {
+            return Ok(record);
+        }
         Ok(match &key {
             GroupRecordKey::LegacyOffsetCommit(key) => {
                 let key =
@@ -155,7 +167,6 @@ impl Record {
                 };
                 Record::Group { group: GroupId::new(&head.group), generation: value.map(read).transpose()? }
             }
-            GroupRecordKey::ShareGroupMetadata(key) => foreign(&key.group_id),
             GroupRecordKey::StreamsGroupMetadata(key) => foreign(&key.group_id),
             other => consumer::read(other, value)?.unwrap_or_else(|| unserved(None, true)),
         })
@@ -329,8 +340,8 @@ mod tests {
 
     #[test]
     fn groups_of_newer_kinds_are_known_by_name() {
-        // Key type 11, ShareGroupMetadata, of group "new".
-        let key = [0, 11, 0, 3, b'n', b'e', b'w'];
+        // Key type 17, StreamsGroupMetadata, of group "new".
+        let key = [0, 17, 0, 3, b'n', b'e', b'w'];
         let value = [0, 0, 0, 0, 0, 1, 0];
         let found = Record::from_bytes(&key, Some(&value)).unwrap();
         let (group, value) = (Some(GroupId::new("new")), Some(value.to_vec()));

@@ -6,12 +6,19 @@ use ottla_vocabulary::{
 };
 use ottla_wire::ErrorCode;
 
-use crate::consumer;
 use crate::describe::{Description, Listed};
+use crate::{consumer, share};
 
 /// A request to a group's coordinator. The group id has been authorized, but may still be empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
+    /// A request to a share group.
+    Share {
+        /// The group.
+        group: GroupId,
+        /// The request.
+        request: Box<share::request::Request>,
+    },
     /// JoinGroup.
     Join(Join),
     /// SyncGroup: submits or fetches the assignment of a generation.
@@ -234,6 +241,10 @@ pub enum Reply {
     Describe(Description),
     /// The reply to ListGroups.
     List(Vec<Listed>),
+    /// The reply of a share group.
+    Share(Result<share::request::Answer, consumer::request::Refusal>),
+    /// The reply to DeleteGroups for a share group, which only [`share::request::Request::Delete`] deletes.
+    IsShareGroup,
 }
 
 /// The response to a join.

@@ -1,6 +1,8 @@
 //! The coordinator's settings, taken from the broker's configuration.
 
+use ottla_config::broker::consumer_groups::Overridable;
 pub use ottla_config::broker::consumer_groups::{ConsumerGroupConfig, MigrationPolicy};
+pub use ottla_config::broker::share_groups::ShareGroupConfig;
 use ottla_metadata::Image;
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_vocabulary::{Duration, GroupId};
@@ -29,6 +31,8 @@ pub struct Settings {
     pub offsets_retention_check_interval: Duration,
     /// The `group.consumer.` keys.
     pub consumer: ConsumerGroupConfig,
+    /// The `group.share.` keys.
+    pub share: ShareGroupConfig,
 }
 
 impl Default for Settings {
@@ -45,11 +49,12 @@ impl Default for Settings {
             offsets_retention: Duration::from_secs(7 * 24 * 60 * 60),
             offsets_retention_check_interval: Duration::from_secs(10 * 60),
             consumer: ConsumerGroupConfig::default(),
+            share: ShareGroupConfig::default(),
         }
     }
 }
 
-/// The effective timeouts and intervals of one consumer group: from its own configuration, or else the broker's.
+/// The effective timeouts and intervals of one group: from its own configuration, or else the broker's.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Timing {
     pub(crate) session_timeout: Duration,
@@ -59,11 +64,23 @@ pub(crate) struct Timing {
 
 impl Settings {
     pub(crate) fn timing_of(&self, image: &Image, group: &GroupId) -> Timing {
+        let ConsumerGroupConfig { session_timeout, heartbeat_interval, assignment_interval, .. } = &self.consumer;
+        Timing::of(image, group, "consumer", [session_timeout, heartbeat_interval, assignment_interval])
+    }
+
+    pub(crate) fn share_timing_of(&self, image: &Image, group: &GroupId) -> Timing {
+        let ShareGroupConfig { session_timeout, heartbeat_interval, assignment_interval, .. } = &self.share;
+        Timing::of(image, group, "share", [session_timeout, heartbeat_interval, assignment_interval])
+    }
+}
+
+impl Timing {
+    /// Applies the group's own keys, which start with `kind`, to the broker's values.
+    fn of(image: &Image, group: &GroupId, kind: &str, [session, heartbeat, assignment]: [&Overridable; 3]) -> Timing {
         let own = image.configs.get(&Resource::new(ResourceType::GROUP, group.as_str()));
-        let set = |name: &str| own.and_then(|own| own.get(name)).map(String::as_str);
-        let broker = &self.consumer;
-        let session_timeout = broker.session_timeout.with(set("consumer.session.timeout.ms"));
-        let heartbeat_interval = broker.heartbeat_interval.with(set("consumer.heartbeat.interval.ms"));
+        let set = |name: &str| own.and_then(|own| own.get(&format!("{kind}.{name}"))).map(String::as_str);
+        let session_timeout = session.with(set("session.timeout.ms"));
+        let heartbeat_interval = heartbeat.with(set("heartbeat.interval.ms"));
         Timing {
             session_timeout,
             // The controller checks this, but against its own bounds and defaults, which may differ or have changed.
@@ -72,7 +89,7 @@ impl Settings {
             } else {
                 session_timeout / 3
             },
-            assignment_interval: broker.assignment_interval.with(set("consumer.assignment.interval.ms")),
+            assignment_interval: assignment.with(set("assignment.interval.ms")),
         }
     }
 }

@@ -19,7 +19,8 @@ use crate::meters::{Event, Reporter};
 use crate::offsets::{Deletion, PendingOffsets};
 use crate::record::Record;
 use crate::request::{Committed, Join, Joined, Reply, Request};
-use crate::settings::{ConsumerGroupConfig, Settings};
+use crate::settings::{ConsumerGroupConfig, Settings, ShareGroupConfig};
+use crate::share::{self, ShareGroup};
 use crate::timers::{Timer, Timers};
 
 /// Committed offsets of one group.
@@ -67,6 +68,8 @@ pub(crate) enum Purpose<To> {
     Join { join: Box<Join>, to: To },
     /// A group or some of its offsets are deleted, and more batches may follow.
     Deletion(Deletion<To>),
+    /// A share group has changed.
+    Share(Box<share::Pending<To>>),
 }
 
 /// The context of a protocol step: the time, the settings, and where timers and actions go.
@@ -95,9 +98,10 @@ pub struct Shard<To> {
     /// Classic groups.
     pub(crate) groups: BTreeMap<GroupId, Group<To>>,
     pub(crate) consumers: BTreeMap<GroupId, ConsumerGroup>,
+    pub(crate) shares: BTreeMap<GroupId, ShareGroup>,
     pub(crate) offsets: BTreeMap<GroupId, Offsets>,
     pub(crate) pending: PendingOffsets,
-    /// Share and streams groups, whose names are taken.
+    /// Streams groups, whose names are taken.
     pub(crate) foreign: BTreeSet<GroupId>,
     pub(crate) timers: Timers,
     pub(crate) reporter: Reporter,
@@ -113,6 +117,7 @@ impl<To> Shard<To> {
             cluster: Cluster::default(),
             groups: BTreeMap::new(),
             consumers: BTreeMap::new(),
+            shares: BTreeMap::new(),
             offsets: BTreeMap::new(),
             pending: PendingOffsets::default(),
             foreign: BTreeSet::new(),
@@ -129,6 +134,7 @@ impl<To> Shard<To> {
         for id in self.consumers.keys().cloned().collect::<Vec<_>>() {
             self.start_sessions(now, &id);
         }
+        self.start_share_sessions(now);
         self.count_groups();
         self.timers.at(now.instant + self.settings.offsets_retention_check_interval, Timer::ExpireOffsets);
     }
@@ -138,6 +144,11 @@ impl<To> Shard<To> {
         self.settings.record_bytes_max = bytes;
     }
 
+    /// Updates the broker's dynamic configuration of share groups.
+    pub fn set_share_config(&mut self, config: &ShareGroupConfig) {
+        self.settings.share.clone_from(config);
+    }
+
     /// Sets whether the wall clock can be trusted. While it cannot, no offsets expire.
     pub fn set_wall_trusted(&mut self, is_trusted: bool) {
         self.is_wall_trusted = is_trusted;
@@ -145,7 +156,7 @@ impl<To> Shard<To> {
 
     /// Updates the cluster's metadata and the broker's dynamic configuration. Groups react at their next heartbeat.
     pub fn observe(&mut self, image: &Arc<Image>, config: &ConsumerGroupConfig) {
-        self.cluster.update(image, !self.consumers.is_empty());
+        self.cluster.update(image, !self.consumers.is_empty() || !self.shares.is_empty());
         if self.settings.consumer != *config {
             self.settings.consumer = config.clone();
         }
@@ -176,6 +187,10 @@ impl<To> Shard<To> {
                 self.actions.push(Action::Reply { to, reply: Reply::OffsetFetch(reply) });
             }
             Request::OffsetDelete { group, partitions } => self.delete_offsets(now, &group, partitions, to),
+            Request::Share { group, request } => self.on_share_request(now, &group, *request, to),
+            Request::Delete { group } if self.shares.contains_key(&group) => {
+                self.out(now).reply(to, Reply::IsShareGroup);
+            }
             Request::Delete { group } => self.delete_group(now, &group, to),
             Request::Describe { group } => {
                 let reply = Reply::Describe(self.describe(&group));
@@ -226,6 +241,7 @@ impl<To> Shard<To> {
                 self.with_group(now, &group, |group, out| group.hand_over(out));
             }
             Purpose::Join { join, to } => self.join(now, *join, to),
+            Purpose::Share(pending) => self.conclude_share(now, *pending, Ok(())),
             Purpose::Deletion(deletion) => self.continue_deletion(now, deletion),
             Purpose::Keep | Purpose::Expiry | Purpose::Rejoin(_) | Purpose::Consumer { .. } => {}
         }
@@ -241,6 +257,7 @@ impl<To> Shard<To> {
                 return self.on_append_failed(now, error, Continuation(*then));
             }
             Purpose::Join { join, to } => self.out(now).reply(to, Reply::Join(Joined::refused(join.member, error))),
+            Purpose::Share(pending) => self.conclude_share(now, *pending, Err(error)),
             Purpose::Deletion(Deletion { to, failed, .. }) => self.out(now).reply(to, failed(error)),
             Purpose::Answer { to, reply, failed } => {
                 let reply = failed(&reply, error);
@@ -271,6 +288,10 @@ impl<To> Shard<To> {
                     if self.expire_consumer(now, &group, &member) {
                         break;
                     }
+                }
+                Timer::Share(group, member) => {
+                    self.expire_share_member(now, &group, &member);
+                    break;
                 }
                 Timer::Heartbeat(group, member) => {
                     self.with_group(now, &group, |group, out| group.expire(&member, out));
@@ -321,7 +342,10 @@ impl<To> Shard<To> {
             .consumers
             .iter()
             .flat_map(|(id, group)| group.live_changes().map(|change| Record::Consumer { group: id.clone(), change }));
-        offsets.chain(groups).chain(consumers)
+        let shares = self.shares.iter().flat_map(|(id, group)| {
+            group.stored.live_changes().map(|change| Record::Share { group: id.clone(), change })
+        });
+        offsets.chain(groups).chain(consumers).chain(shares)
     }
 
     /// Returns whether there is a group of any type with this name. Committed offsets alone count as a classic group.
@@ -336,7 +360,10 @@ impl<To> Shard<To> {
     }
 
     fn has_typed_group(&self, id: &GroupId) -> bool {
-        self.groups.contains_key(id) || self.consumers.contains_key(id) || self.foreign.contains(id)
+        self.groups.contains_key(id)
+            || self.consumers.contains_key(id)
+            || self.shares.contains_key(id)
+            || self.foreign.contains(id)
     }
 
     /// Removes a group that nobody ever joined, so that clients which only request a member id leave nothing behind.
@@ -408,6 +435,7 @@ impl<To> Machine for Shard<To> {
                 self.end(former);
             }
             Record::Consumer { group, change } => self.replay_consumer(group, change),
+            Record::Share { group, change } => self.replay_share(group, change),
             Record::Unserved { group, value, .. } => match (group, value) {
                 (Some(group), Some(_)) => drop(self.foreign.insert(group.clone())),
                 (Some(group), None) => drop(self.foreign.remove(group)),

@@ -18,6 +18,8 @@ pub(crate) enum Timer {
     Sync(GroupId),
     /// A member of a consumer group may have missed a deadline.
     Consumer(GroupId, MemberId),
+    /// The session of a member of a share group has expired.
+    Share(GroupId, MemberId),
     /// The periodic check for expired offsets.
     ExpireOffsets,
 }

@@ -9,6 +9,7 @@
 
 mod command;
 mod consumer;
+mod share;
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -87,6 +88,8 @@ struct World {
     append_fails: Option<ErrorCode>,
     requests: usize,
     uniques: usize,
+    /// The unfinished jobs of share groups.
+    jobs: Vec<ottla_groups::share::request::Job>,
 }
 
 impl World {
@@ -106,13 +109,14 @@ impl World {
             append_fails: None,
             requests: 0,
             uniques: 0,
+            jobs: Vec::new(),
         }
     }
 
     fn obey(&mut self, command: &str) {
         let words: Vec<&str> = command.split(' ').collect();
         let words = Words(&words);
-        if self.obey_consumer(&words) || self.obey_event(&words) {
+        if self.obey_consumer(&words) || self.obey_share(&words) || self.obey_event(&words) {
             return;
         }
         self.uniques += usize::from(words.0[0] == "join");
@@ -184,7 +188,10 @@ impl World {
     fn act(&mut self, actions: Vec<Action<String>>) {
         for action in actions {
             match action {
-                Action::Reply { to, reply } => self.happened.push(format!("{to}: {}", show(&reply))),
+                Action::Reply { to, reply } => {
+                    self.happened.push(format!("{to}: {}", show(&reply)));
+                    self.take_job(reply);
+                }
                 Action::Append { records, then } => {
                     let more = if let Some(error) = self.append_fails.take() {
                         self.happened.push("append fails".to_owned());
@@ -300,6 +307,8 @@ fn show(reply: &Reply) -> String {
         }),
         Reply::ConsumerHeartbeat(answer) => consumer::show_answer(answer),
         Reply::ConsumerDescribe(group) => consumer::show_description(group),
+        Reply::Share(answer) => share::show_answer(answer),
+        Reply::IsShareGroup => "a share group".to_owned(),
         Reply::Describe(group) => {
             let members = list(&group.members, |one| format!("{}:{}", one.member, text(&one.assignment)));
             format!(
@@ -308,7 +317,7 @@ fn show(reply: &Reply) -> String {
             )
         }
         Reply::List(groups) => list(groups, |one| {
-            let protocol = if one.group_type == "classic" { "" } else { " (consumer protocol)" };
+            let protocol = if one.group_type == "consumer" { " (consumer protocol)" } else { "" };
             format!("{} {} type={}{protocol}", one.group, one.state, one.protocol_type)
         }),
     }
@@ -326,6 +335,7 @@ fn show_record(record: &Record) -> String {
             format!("{group} generation={} [{members}]", kept.number)
         }
         Record::Consumer { group, change } => format!("{group} {}", consumer::show_change(change)),
+        Record::Share { group, change } => format!("{group} {}", share::show_change(change)),
         Record::Unserved { .. } => "a record of another kind".to_owned(),
     }
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_controller::{CommitPoint, ControllerThread};
-use ottla_coordinators::{GroupCoordinators, ProducerIds, ShareStates, Transactions};
+use ottla_coordinators::{GroupCoordinators, ProducerIds, ShareGroups, ShareStates, Transactions};
 use ottla_metadata::Image;
 use ottla_peers::{Identity, Peers};
 use ottla_queues::Queues;
@@ -34,6 +34,8 @@ pub struct Node<F: Files> {
     pub groups: Arc<GroupCoordinators<F>>,
     /// The coordinators of transactions, and the writes that depend on them.
     pub transactions: Transactions<F>,
+    /// The members and offsets of share groups.
+    pub share_groups: Arc<ShareGroups<F>>,
     /// The state of share partitions.
     pub share_states: ShareStates<F>,
     /// The source of producer ids.
@@ -69,6 +71,7 @@ impl<F: Files> Node<F> {
             replicas: Arc::clone(&broker.replicas),
             groups: Arc::clone(&broker.coordinators.groups),
             transactions: broker.coordinators.transactions.clone(),
+            share_groups: Arc::clone(&broker.coordinators.share_groups),
             share_states: broker.coordinators.share_states.clone(),
             producer_ids: Arc::clone(&broker.coordinators.producer_ids),
             fetch_sessions: Arc::new(fetch_sessions),

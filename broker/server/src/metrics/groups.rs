@@ -8,12 +8,13 @@ pub(super) fn render(page: &mut Page, meters: &Meters) {
     let classic = meters.classic_groups().map(|(state, count)| (state.as_str(), count));
     let consumer = meters.consumer_groups().map(|(state, count)| (state.as_str(), count));
     for (protocol, name, states) in [
-        ("classic", "kafka_server_group_coordinator_metrics_classic_group_count", classic),
-        ("consumer", "kafka_server_group_coordinator_metrics_consumer_group_count", consumer),
+        ("classic", "kafka_server_group_coordinator_metrics_classic_group_count", classic.as_slice()),
+        ("consumer", "kafka_server_group_coordinator_metrics_consumer_group_count", &consumer),
+        ("share", "kafka_server_group_coordinator_metrics_share_group_count", &meters.share_groups()),
     ] {
         let groups: u64 = states.iter().map(|(_, count)| count).sum();
         page.add("kafka_server_group_coordinator_metrics_group_count", &[protocol], groups);
-        states.into_iter().for_each(|(state, count)| page.add(name, &[state], count));
+        states.iter().copied().for_each(|(state, count)| page.add(name, &[state], count));
     }
     page.add("kafka_server_group_coordinator_metrics_offset_count", &[], meters.offsets());
     for (name, event) in [
@@ -22,6 +23,7 @@ pub(super) fn render(page: &mut Page, meters: &Meters) {
         ("kafka_server_group_coordinator_metrics_offset_deletion_count", Event::OffsetDeletion),
         ("kafka_server_group_coordinator_metrics_group_completed_rebalance_count", Event::ClassicRebalance),
         ("kafka_server_group_coordinator_metrics_consumer_group_rebalance_count", Event::ConsumerRebalance),
+        ("kafka_server_group_coordinator_metrics_share_group_rebalance_count", Event::ShareRebalance),
     ] {
         page.add(name, &[], meters.count(event));
     }

@@ -7,7 +7,7 @@ use ottla_groups::{Reply, Request};
 use ottla_wire::delete_groups_response::DeletableGroupResult;
 use ottla_wire::{Budget, DeleteGroupsRequest, DeleteGroupsResponse, ErrorCode};
 
-use super::{GroupReply, Groups, named};
+use super::{GroupReply, Groups, named, partitions};
 use crate::answer::{Answered, Failure, now};
 use crate::apis::Apis;
 use crate::authorizer::Operation;
@@ -25,8 +25,13 @@ pub(crate) fn handle<F: Files>(
     if asked.is_empty() {
         return answer(context, groups, Vec::new()).map(now::<F>);
     }
-    let questions = asked.into_iter().map(|group| (group.clone(), Request::Delete { group }));
-    apis.call_groups(context, questions, |context, replies| answer(context, groups, replies))
+    let (node, partition_of) = (Arc::clone(&apis.node), partitions(context.view.image));
+    let questions = asked.clone().into_iter().map(move |group| (partition_of(&group), Request::Delete { group }));
+    let replies = async move {
+        let replies = node.groups.handle_each(questions).await;
+        Arc::clone(&node.share_groups).complete_deletions(asked, replies).await
+    };
+    Ok(apis.answer_later(context, replies, |context, replies| answer(context, groups, replies)))
 }
 
 fn answer(context: &Context<'_>, groups: Groups, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {

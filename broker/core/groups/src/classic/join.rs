@@ -57,7 +57,7 @@ impl<To> Shard<To> {
             || self.settings.session_timeout_max < join.session_timeout
         {
             Some(ErrorCode::InvalidSessionTimeout)
-        } else if self.foreign.contains(&join.group) {
+        } else if self.foreign.contains(&join.group) || self.shares.contains_key(&join.group) {
             Some(ErrorCode::InconsistentGroupProtocol)
         } else if self.consumers.get(&join.group).is_some_and(|group| !group.is_empty()) {
             return self.emulate_join(now, &join, to);

@@ -25,7 +25,7 @@ impl<To> Shard<To> {
         let not_found = |message| Err(Refusal::new(ErrorCode::GroupIdNotFound, message));
         match self.groups.get(id) {
             _ if self.consumers.contains_key(id) => Ok(None),
-            _ if epoch < JOIN => Err(self.no_consumer_group(id)),
+            _ if epoch < JOIN || self.shares.contains_key(id) => Err(self.no_consumer_group(id)),
             _ if self.foreign.contains(id) || (epoch != JOIN && self.has_group(id)) => Err(self.no_consumer_group(id)),
             _ if epoch != JOIN => not_found(format!("Consumer group {id} not found.")),
             None => Ok(None),

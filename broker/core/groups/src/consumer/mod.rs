@@ -34,6 +34,7 @@ pub(crate) use embedded::read_subscription;
 pub(crate) use finish::Finish;
 pub(crate) use group::ConsumerGroup;
 pub use group::State;
+pub(crate) use pace::shortest_interval;
 pub(crate) use record::{read, write};
 pub(crate) use topics::Cluster;
 

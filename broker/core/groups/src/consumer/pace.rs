@@ -16,6 +16,11 @@ const INTERVAL_MIN: Duration = Duration::from_millis(250);
 /// Raises the shortest interval in large groups, so that a rebalance causes at most 1,000 heartbeats per second.
 const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(1);
 
+/// Returns the shortest interval in a group of this size.
+pub(crate) fn shortest_interval(members: usize) -> Duration {
+    INTERVAL_MIN.max(INTERVAL_PER_MEMBER.saturating_mul(u32::try_from(members).unwrap_or(u32::MAX)))
+}
+
 impl Draft<'_> {
     /// Returns half the time since the group last changed, within bounds. That costs each member about seven more heartbeats per change.
     pub(super) fn heartbeat_interval(&self, id: &MemberId) -> Duration {
@@ -32,8 +37,6 @@ impl Draft<'_> {
             true => self.wait_for_next_target().min(quiet_for / 2),
             false => quiet_for / 2,
         };
-        let members = u32::try_from(group.members().len()).unwrap_or(u32::MAX);
-        let shortest = INTERVAL_MIN.max(INTERVAL_PER_MEMBER.saturating_mul(members));
-        wanted.max(shortest).min(self.timing.heartbeat_interval)
+        wanted.max(shortest_interval(group.members().len())).min(self.timing.heartbeat_interval)
     }
 }

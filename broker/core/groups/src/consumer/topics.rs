@@ -47,7 +47,7 @@ impl Cluster {
         &self.image
     }
 
-    pub(super) fn topic(&self, name: &str) -> Option<&Topic> {
+    pub(crate) fn topic(&self, name: &str) -> Option<&Topic> {
         self.image.topics.by_text(name).map(|topic| &**topic)
     }
 
@@ -57,7 +57,7 @@ impl Cluster {
     }
 
     /// Returns whether [`Cluster::hash`] may differ from that of the image that ended at `end`.
-    pub(super) fn partitions_changed_since(&self, end: Offset) -> bool {
+    pub(crate) fn partitions_changed_since(&self, end: Offset) -> bool {
         end < self.partitions_changed
     }
 
@@ -71,7 +71,7 @@ impl Cluster {
 
     /// Hashes the existing topics exactly as Kafka does (KIP-1101), so that a group does not rebalance when it moves
     /// between Kafka and Ottla.
-    pub(super) fn hash(&self, names: &BTreeSet<&str>) -> i64 {
+    pub(crate) fn hash(&self, names: &BTreeSet<&str>) -> i64 {
         let topics = names.iter().filter_map(|name| self.topic(name));
         let hashes: Vec<u8> = topics.flat_map(|topic| self.hash_topic(topic).to_le_bytes()).collect();
         if hashes.is_empty() { 0 } else { XxHash3_64::oneshot(&hashes).cast_signed() }

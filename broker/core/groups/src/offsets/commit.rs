@@ -54,6 +54,9 @@ impl<To> Shard<To> {
 
     fn check_commit(&self, request: &OffsetCommit) -> Result<(), ErrorCode> {
         let who = &request.who;
+        if self.shares.contains_key(&who.group) {
+            return Err(ErrorCode::GroupIdNotFound);
+        }
         if self.foreign.contains(&who.group) {
             // We do not serve this group's protocol, so the sender cannot be one of its members.
             return Err(ErrorCode::UnknownMemberId);

@@ -48,7 +48,7 @@ impl<To> Shard<To> {
             return Err(ErrorCode::InvalidGroupId);
         }
         let group = self.groups.get(id);
-        if !self.has_group(id) {
+        if !self.has_group(id) || self.shares.contains_key(id) {
             return Err(ErrorCode::GroupIdNotFound);
         }
         let is_consumer = |kind: &Option<String>| kind.as_deref() == Some("consumer");
@@ -119,7 +119,7 @@ impl<To> Shard<To> {
             let is_obsolete = |place: &Place| topics.contains(&place.0) && !self.is_of_existing_topic(id, place);
             records.extend(self.forget_offsets(id, is_obsolete));
         }
-        self.tombstone_batches(records, || Purpose::Keep)
+        self.tombstone_batches(records, || Purpose::Keep).into_iter().chain(self.forget_share_topics(topics)).collect()
     }
 
     /// Returns the appends for tombstones that no request waits for.

@@ -34,7 +34,7 @@ impl Words<'_> {
         self.get(name).map(|text| text.parse().unwrap())
     }
 
-    fn names(&self, name: &str) -> Option<BTreeSet<String>> {
+    pub(crate) fn names(&self, name: &str) -> Option<BTreeSet<String>> {
         self.get(name).map(|text| text.split(',').filter(|one| !one.is_empty()).map(str::to_owned).collect())
     }
 
@@ -212,11 +212,11 @@ fn split(partition: &str) -> (&str, i32) {
     (topic, index.parse().unwrap())
 }
 
-fn show_partition((topic, index): &PartitionId) -> String {
+pub(crate) fn show_partition((topic, index): &PartitionId) -> String {
     format!("{}-{index}", String::from_utf8_lossy(&topic.0.0).trim_end())
 }
 
-fn show_partitions(partitions: &Partitions) -> String {
+pub(crate) fn show_partitions(partitions: &Partitions) -> String {
     partitions.iter().map(show_partition).collect::<Vec<_>>().join(",")
 }
 
@@ -234,7 +234,7 @@ pub(crate) fn show_assignment(bytes: &[u8]) -> Option<String> {
     Some(partitions.join("+"))
 }
 
-fn show_refusal(refusal: &Refusal) -> String {
+pub(crate) fn show_refusal(refusal: &Refusal) -> String {
     format!("{:?}{}", refusal.code, refusal.message.as_ref().map(|message| format!(": {message}")).unwrap_or_default())
 }
 

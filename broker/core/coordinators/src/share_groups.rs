@@ -1,0 +1,135 @@
+//! The requests to share groups, which need both the group's coordinator and the share coordinators.
+//!
+//! The group's shard decides, and hands out a [`Job`]. This module runs the job, and reports its outcome to the shard.
+
+mod progress;
+
+use std::sync::Arc;
+
+use futures_channel::oneshot;
+use ottla_commit_log::Files;
+use ottla_groups::Reply;
+use ottla_groups::consumer::change::PartitionId;
+use ottla_groups::consumer::request::Refusal;
+use ottla_groups::share::request::{Answer, Job, JobKind, Outcome, Request};
+use ottla_peers::{ClusterView, Peers};
+use ottla_replicas::Replicas;
+use ottla_share_state::{Request as StateRequest, ShareKey, ShareState};
+use ottla_vocabulary::{GroupId, Instant};
+use ottla_waiting::{BoxFuture, Disks, before};
+use ottla_wire::ErrorCode;
+
+pub use self::progress::ShareProgress;
+use crate::host::some_at_a_time;
+use crate::leadership::locate;
+use crate::{GroupCoordinators, OFFSETS_TOPIC, ShareStates};
+
+/// The part of a node that serves the members and administrators of share groups.
+#[derive(Debug)]
+pub struct ShareGroups<F: Files> {
+    pub(crate) groups: Arc<GroupCoordinators<F>>,
+    pub(crate) states: ShareStates<F>,
+    pub(crate) view: Arc<ClusterView>,
+    pub(crate) replicas: Arc<Replicas<F>>,
+    pub(crate) peers: Peers,
+    pub(crate) disks: Disks,
+}
+
+impl<F: Files> ShareGroups<F> {
+    /// Sends a request to a group's coordinator on this node, and runs its job. The answer has no job.
+    ///
+    /// # Errors
+    /// Kafka's code and message, if the group is not coordinated here or the request is refused.
+    pub async fn handle(self: Arc<Self>, group: GroupId, request: Request) -> Result<Answer, Refusal> {
+        let ((to, answer), runtime) = (oneshot::channel(), Arc::clone(self.disks.runtime()));
+        // A task of its own, because the group waits for the job even if the client disconnects.
+        runtime.spawn(Box::pin(async move {
+            match self.ask(&group, request).await {
+                Ok(Answer::Heartbeat(accepted, Some(job))) => {
+                    drop(to.send(Ok(Answer::Heartbeat(accepted, None))));
+                    let _repeated_by_a_heartbeat = self.run(&group, job).await;
+                }
+                Ok(Answer::Job(job)) => drop(to.send(self.run(&group, job).await)),
+                other => drop(to.send(other)),
+            }
+        }));
+        answer.await.unwrap_or(Err(ErrorCode::NotCoordinator.into()))
+    }
+
+    /// Completes DeleteGroups: deletes those of the groups that the replies show to be share groups, with their state.
+    pub async fn complete_deletions(
+        self: Arc<Self>,
+        groups: Vec<GroupId>,
+        replies: Vec<Result<Reply, ErrorCode>>,
+    ) -> Vec<Result<Reply, ErrorCode>> {
+        let complete = move |(group, reply)| {
+            let this = Arc::clone(&self);
+            Box::pin(async move {
+                let Ok(Reply::IsShareGroup) = reply else { return reply };
+                Ok(Reply::Delete(match this.handle(group, Request::Delete).await {
+                    Ok(Answer::Done(outcome)) => first_error(&outcome).unwrap_or(ErrorCode::None),
+                    Ok(_) => ErrorCode::UnknownServerError,
+                    Err(refusal) => refusal.code,
+                }))
+            }) as BoxFuture<Result<Reply, ErrorCode>>
+        };
+        some_at_a_time(groups.into_iter().zip(replies).map(complete)).await
+    }
+
+    async fn ask(&self, group: &GroupId, request: Request) -> Result<Answer, Refusal> {
+        let partition = locate(&self.view.image(), OFFSETS_TOPIC, group.as_str()).map(|(index, _)| index);
+        let request = ottla_groups::Request::Share { group: group.clone(), request: Box::new(request) };
+        match self.groups.handle(partition, request).await? {
+            Reply::Share(answer) => answer,
+            _ => Err(ErrorCode::UnknownServerError.into()),
+        }
+    }
+
+    async fn run(&self, group: &GroupId, job: Job) -> Result<Answer, Refusal> {
+        let request = |start_offset| match job.kind {
+            JobKind::Initialize | JobKind::Reset => {
+                StateRequest::Initialize { state_epoch: job.state_epoch, start_offset }
+            }
+            JobKind::DeleteTopics | JobKind::DeleteGroup => StateRequest::Delete,
+        };
+        let requests = job.partitions.iter().map(|(partition, start)| (*partition, request(*start))).collect();
+        // The next coordinator does not know of this job, so its retries must stop when the group moves.
+        let (view, id) = (Arc::clone(&self.view), group.clone());
+        let moved: BoxFuture<()> = Box::pin(async move {
+            let here = Some(view.identity.node_id);
+            view.image_satisfies(|image| locate(image, OFFSETS_TOPIC, id.as_str()).and_then(|at| at.1) != here).await;
+        });
+        let replies = before(moved, self.call_each(group, requests, job.deadline)).await;
+        let codes =
+            replies.ok_or(ErrorCode::NotCoordinator)?.into_iter().map(|one| one.err().unwrap_or(ErrorCode::None));
+        let outcome: Outcome = job.partitions.keys().copied().zip(codes).collect();
+        if let Some(code) = first_error(&outcome) {
+            tracing::warn!(%group, job = ?job.kind, "cannot change the group's state in __share_group_state: {}", code.name());
+        }
+        self.ask(group, Request::Finish(job, outcome)).await
+    }
+
+    async fn call_each(
+        &self,
+        group: &GroupId,
+        requests: Vec<(PartitionId, StateRequest)>,
+        deadline: Instant,
+    ) -> Vec<Result<ShareState, ErrorCode>> {
+        let call = |((topic_id, partition), request)| {
+            let (states, key) = (self.states.clone(), ShareKey { group: group.clone(), topic_id, partition });
+            let is_late = deadline <= self.disks.runtime().now().instant;
+            Box::pin(async move {
+                if is_late {
+                    Err(ErrorCode::CoordinatorNotAvailable)
+                } else {
+                    states.call(&key, request, deadline).await
+                }
+            }) as BoxFuture<Result<ShareState, ErrorCode>>
+        };
+        some_at_a_time(requests.into_iter().map(call)).await
+    }
+}
+
+fn first_error(outcome: &Outcome) -> Option<ErrorCode> {
+    outcome.values().copied().find(|code| *code != ErrorCode::None)
+}
