@@ -22,6 +22,7 @@ mod table;
 mod transactions;
 pub mod trouble;
 mod votes;
+mod workers;
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! Runs a cluster from a seed and checks the outcome.
 //!
 //! While processes die and the network fails, clients create topics, produce, consume and commit offsets, and an
-//! administrator moves partitions between brokers and disks. Some runs add transactions, a consumer group or a
-//! compacted topic.
+//! administrator moves partitions between brokers and disks. Some runs add transactions, a consumer group, a
+//! share group or a compacted topic.
 //!
 //! Then the faults stop. Within a time limit every node must serve again and know every acknowledged topic, every
 //! reassignment must complete, and every acknowledged batch must be at its offset.
@@ -21,6 +21,7 @@ use super::records::{Ledger, PARTITIONS};
 use super::scenario::{Scenario, Trouble};
 use super::table::Table;
 use super::transactions::Copiers;
+use super::workers::Workers;
 use super::{Cluster, Death, NetworkFaults, Voting};
 use crate::broken;
 use crate::model::{Kept, Violation};
@@ -43,6 +44,9 @@ const COMPACTED_FIRST: u64 = 15;
 const COPIERS_EVERY: u64 = 5;
 const COPIERS_STEPS: u32 = 80;
 
+/// One seed in this many has a share group.
+const WORKERS_EVERY: u64 = 10;
+
 /// Counters of a run. They show that it tested something.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
@@ -58,6 +62,8 @@ pub struct Tally {
     pub reassigned: u64,
     /// The activity of the consumer group.
     pub group: GroupTally,
+    /// Records whose acknowledgement by the share group was confirmed.
+    pub worked: u64,
     /// Topic creations that timed out.
     pub unanswered: u64,
     /// Processes that ended.
@@ -114,7 +120,16 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         let (broker, replicas) = (run.brokers().start, run.scenario.layout.brokers.min(3) as i16);
         run.table = Some(Table::begin(&mut run.cluster, broker, replicas)?);
     }
+    let mut workers = None;
+    if run.commits.is_some() && seed % WORKERS_EVERY == 9 {
+        let (broker, replicas) = (run.brokers().start, run.scenario.layout.brokers.min(3) as i16);
+        workers = Some(Workers::begin(&mut run.cluster, broker, replicas, run.random.fork())?);
+    }
     for step in 0..run.scenario.steps {
+        if let Some(workers) = &mut workers {
+            let (asked, partition) = (run.any_broker(), run.any_partition());
+            workers.step(&mut run.cluster, asked, partition)?;
+        }
         run.step(step)?;
         consumers.iter_mut().try_for_each(|consumers| consumers.step(&mut run.cluster))?;
         run.use_table()?;
@@ -123,6 +138,11 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         }
     }
     run.heal()?;
+    if let Some(mut workers) = workers {
+        let asked = run.brokers().start;
+        workers.audit(&mut run.cluster, asked)?;
+        run.tally.worked = workers.confirmed.len() as u64;
+    }
     if let Some(mut consumers) = consumers {
         consumers.settle(&mut run.cluster)?;
         run.tally.group = consumers.tally;

@@ -24,6 +24,7 @@ struct Sum {
     reassigned: u64,
     compacted: u64,
     transactions: u64,
+    worked: u64,
     broken: Vec<String>,
 }
 
@@ -35,6 +36,7 @@ impl Sum {
                 (self.leaders, self.reassigned) = (self.leaders + tally.leaders, self.reassigned + tally.reassigned);
                 self.compacted += tally.compacted;
                 self.transactions += tally.transactions;
+                self.worked += tally.worked;
             }
             Ok(Err(violation)) => self.broken.push(format!("seed {seed}: {}", violation.0)),
             Err(_) => self.broken.push(format!("seed {seed}: a node panicked")),
@@ -70,6 +72,8 @@ fn a_cluster_in_trouble_forgets_nothing_and_serves_again() {
     assert!(seeds() != SEEDS || 100 < transactions, "too few transactions were committed");
     println!("{} records removed by compaction", all(|sum| sum.compacted));
     assert!(seeds() != SEEDS || 100 < all(|sum| sum.compacted), "compaction did too little");
+    println!("{} records acknowledged by share groups", all(|sum| sum.worked));
+    assert!(seeds() != SEEDS || 100 < all(|sum| sum.worked), "share groups did too little");
 }
 
 #[test]

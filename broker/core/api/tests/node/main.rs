@@ -15,6 +15,7 @@ mod large;
 mod late;
 mod nearest;
 mod offsets;
+mod queues;
 mod quotas;
 mod reassignments;
 mod relocations;

@@ -12,6 +12,7 @@ use ottla_wire::{ErrorCode, Message};
 use crate::world::{Came, World, batch};
 
 mod policy;
+mod queues;
 mod requests;
 mod senders;
 mod transactions;
@@ -75,6 +76,7 @@ const ROWS: &[Row] = &[
     row("Produce", produce, &["Write Topic"], "NONE UNKNOWN_TOPIC_OR_PARTITION", &[TOPICS]),
     row("Fetch", fetch, &["Read Topic"], "NONE NONE UNKNOWN_TOPIC_OR_PARTITION", &["NONE TOPIC_AUTHORIZATION_FAILED TOPIC_AUTHORIZATION_FAILED"]),
     row("Fetch of a replica", copy, &["ClusterAction Cluster"], "NONE UNKNOWN_TOPIC_OR_PARTITION UNKNOWN_TOPIC_OR_PARTITION", &["NONE TOPIC_AUTHORIZATION_FAILED TOPIC_AUTHORIZATION_FAILED"]),
+    row("ShareFetch and ShareAcknowledge", queues::use_queue, &["Read Group", "Read Topic"], "UNKNOWN_TOPIC_OR_PARTITION UNKNOWN_TOPIC_OR_PARTITION", &["GROUP_AUTHORIZATION_FAILED GROUP_AUTHORIZATION_FAILED", TOPICS]),
     row("ListOffsets", list_offsets, &["Describe Topic"], "NONE UNKNOWN_TOPIC_OR_PARTITION", &[TOPICS]),
     row("Metadata", metadata, &["Describe Topic"], "NONE NONE NONE UNKNOWN_TOPIC_OR_PARTITION NONE", &["TOPIC_AUTHORIZATION_FAILED TOPIC_AUTHORIZATION_FAILED NONE"]),
     row("Metadata of all topics", metadata_of_all, &["Describe Topic"], "__consumer_offsets __transaction_state flights", &[""]),

@@ -94,6 +94,7 @@ impl Law {
     /// Sends the requests of all APIs.
     fn run(&mut self) {
         records::records(self);
+        queues::queues(self);
         groups::groups(self);
         transactions::transactions(self);
         cluster::cluster(self);
@@ -156,6 +157,7 @@ macro_rules! is {
 mod acls;
 mod cluster;
 mod groups;
+mod queues;
 mod records;
 mod topics;
 mod transactions;
@@ -210,6 +212,8 @@ fn a_client_without_rights_is_answered_and_changes_nothing() {
 const RIGHTS: &[(&str, &[&str])] = &[
     ("Produce", &["Write topic", "Write transactional id"]),
     ("Fetch", &["Read topic", "ClusterAction cluster"]),
+    ("ShareFetch", &["Read group", "Read topic"]),
+    ("ShareAcknowledge", &["Read group", "Read topic"]),
     ("ListOffsets", &["Describe topic"]),
     ("Metadata", &["Describe topic"]),
     ("OffsetCommit", &["Read group", "Read topic"]),
