@@ -16,6 +16,7 @@ mod nearest;
 mod quorum;
 mod quotas;
 mod scenarios;
+mod share_state;
 mod throttle;
 mod tombstones;
 mod trouble;

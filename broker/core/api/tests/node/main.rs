@@ -22,6 +22,7 @@ mod relocations;
 mod requests;
 mod rights;
 mod sasl;
+mod share_groups;
 mod start;
 mod telemetry;
 mod throttle;

@@ -13,8 +13,9 @@ use crate::world::{Came, World, batch};
 
 mod policy;
 mod queues;
-mod requests;
+pub(crate) mod requests;
 mod senders;
+mod share_groups;
 mod transactions;
 
 use requests::*;
@@ -192,6 +193,7 @@ fn hold_all(open: impl FnOnce(&std::path::Path, Exactly) -> World) {
     let mut world = open(folder.path(), rights.clone());
     let mut wrong = hold(&mut world, &rights, ROWS);
     wrong.extend(hold(&mut world, &rights, transactions::ROWS));
+    wrong.extend(hold(&mut world, &rights, share_groups::ROWS));
     let listener = Listener { name: "CONTROLLER".to_owned(), role: ListenerRole::Controller };
     world.peer.listener = Arc::new(listener);
     wrong.extend(hold(&mut world, &rights, AT_CONTROLLERS));
@@ -199,7 +201,7 @@ fn hold_all(open: impl FnOnce(&std::path::Path, Exactly) -> World) {
 }
 
 /// Sends a request, and returns its response, which must arrive within a minute.
-fn answer<'q, Q: Message<'q> + Debug>(world: &mut World, request: &Q, version: i16) -> Vec<u8> {
+pub(crate) fn answer<'q, Q: Message<'q> + Debug>(world: &mut World, request: &Q, version: i16) -> Vec<u8> {
     match world.send(request, version) {
         Came::Reply(bytes) => bytes,
         Came::Silent => panic!("no answer to {request:?}"),
@@ -218,7 +220,7 @@ fn answer<'q, Q: Message<'q> + Debug>(world: &mut World, request: &Q, version: i
 }
 
 /// Returns the error codes of a response, in order.
-fn codes(response: &impl Debug) -> String {
+pub(crate) fn codes(response: &impl Debug) -> String {
     let text = format!("{response:?}");
     let codes = text.split("error_code: ").skip(1);
     let codes = codes.map(|rest| rest.split([',', ' ']).next().unwrap().parse().unwrap());

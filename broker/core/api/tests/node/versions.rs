@@ -97,6 +97,7 @@ impl Law {
         queues::queues(self);
         groups::groups(self);
         transactions::transactions(self);
+        share_groups::share_groups(self);
         cluster::cluster(self);
         topics::topics(self);
         acls::acls(self);
@@ -159,6 +160,7 @@ mod cluster;
 mod groups;
 mod queues;
 mod records;
+mod share_groups;
 mod topics;
 mod transactions;
 mod users;
@@ -238,6 +240,16 @@ const RIGHTS: &[(&str, &[&str])] = &[
     ("TxnOffsetCommit", &["Write transactional id", "Read group", "Read topic"]),
     ("DescribeTransactions", &["Describe transactional id", "Describe topic"]),
     ("ListTransactions", &["Describe transactional id"]),
+    ("ShareGroupHeartbeat", &["Read group", "Describe topic"]),
+    ("ShareGroupDescribe", &["Describe group", "Describe topic"]),
+    ("DescribeShareGroupOffsets", &["Describe group", "Describe topic"]),
+    ("AlterShareGroupOffsets", &["Read group", "Read topic"]),
+    ("DeleteShareGroupOffsets", &["Delete group", "Read topic"]),
+    ("InitializeShareGroupState", &["ClusterAction cluster"]),
+    ("ReadShareGroupState", &["ClusterAction cluster"]),
+    ("WriteShareGroupState", &["ClusterAction cluster"]),
+    ("DeleteShareGroupState", &["ClusterAction cluster"]),
+    ("ReadShareGroupStateSummary", &["ClusterAction cluster"]),
     ("OffsetForLeaderEpoch", &["ClusterAction cluster"]),
     ("DescribeAcls", &["Describe cluster"]),
     ("CreateAcls", &["Alter cluster"]),

@@ -54,7 +54,8 @@ pub(crate) fn config(folder: &Path, more: &str) -> BrokerConfig {
     let text = format!(
         "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n\
          controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=127.0.0.1:9093\nlog.dirs={}\n\
-         offsets.topic.replication.factor=1\ntransaction.state.log.replication.factor=1\n{more}\n",
+         offsets.topic.replication.factor=1\ntransaction.state.log.replication.factor=1\n\
+         share.coordinator.state.topic.replication.factor=1\nshare.coordinator.state.topic.num.partitions=2\n{more}\n",
         folder.display()
     );
     BrokerConfig::load(&Properties::parse(&text).unwrap()).unwrap().0

@@ -1,14 +1,14 @@
 //! The commands and the output of scripts about share groups. A job waits until the script finishes it.
 
 use ottla_groups::Reply;
-use ottla_groups::consumer::change::PartitionId;
+use ottla_groups::consumer::change::{PartitionId, Partitions};
 use ottla_groups::consumer::request::{self as consumer, Refusal};
 use ottla_groups::share::change::Change;
 use ottla_groups::share::request::{Answer, Heartbeat, Request};
 use ottla_vocabulary::{GroupId, MemberId, Offset, PartitionIndex};
 use ottla_wire::ErrorCode;
 
-use crate::consumer::{self as consumers, Words, id_of, show_partition, show_partitions, show_refusal};
+use crate::consumer::{self as consumers, Words, id_of, show_partition, show_refusal};
 use crate::{World, list};
 
 impl World {
@@ -62,6 +62,10 @@ impl World {
             self.jobs.push(job);
         }
     }
+}
+
+fn show_partitions(partitions: &Partitions) -> String {
+    format!("[{}]", consumers::show_partitions(partitions))
 }
 
 fn partition(text: &str) -> PartitionId {

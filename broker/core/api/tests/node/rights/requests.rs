@@ -36,7 +36,7 @@ macro_rules! codes_of {
         codes(&read::<$response>(&answer($world, &$request, $version), $version))
     };
 }
-pub(super) use codes_of;
+pub(crate) use codes_of;
 
 pub(super) fn produce(world: &mut World) -> String {
     let records = batch(&["b"], None);
