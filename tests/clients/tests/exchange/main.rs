@@ -7,7 +7,7 @@
 mod idempotent;
 mod look;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -128,24 +128,38 @@ fn a_fault_is_found(tools: &mut Tools, data: &Path) {
 }
 
 /// The state beside topics that must survive our broker, as Apache Kafka describes it: quotas, SCRAM credentials, transactions, a group
-/// of the new protocol, a share group.
+/// of the new protocol.
 fn kept(tools: &mut Tools, place: &Place) -> String {
     let bootstrap = place.bootstrap();
-    let questions: [(&str, &[&str]); 5] = [
+    let questions: [(&str, &[&str]); 3] = [
         ("configs", &["--describe", "--entity-type", "users"]),
         ("transactions", &["list"]),
         ("consumer-groups", &["--describe", "--group", "modern", "--state"]),
-        ("share-groups", &["--describe", "--group", "sharers"]),
-        ("share-groups", &["--describe", "--group", "sharers", "--state"]),
     ];
     let mut told = String::new();
     for (tool, arguments) in questions {
         told += &tools.said(tool, &[&["--bootstrap-server", &bootstrap], arguments].concat()).unwrap();
     }
-    for word in ["alice", "producer_byte_rate=123456", "CompleteAbort", "modern", "sharers"] {
+    for word in ["alice", "producer_byte_rate=123456", "CompleteAbort", "modern"] {
         assert!(told.contains(word), "{word} is in {told}");
     }
     told
+}
+
+/// Has the share group accept some records of a topic.
+fn share(tools: &mut Tools, place: &Place, topic: &str) {
+    let bootstrap = place.bootstrap();
+    let arguments = ["--bootstrap-server", &bootstrap, "--topic", topic, "--group", "sharers", "--max-messages", "10"];
+    tools.said("console-share-consumer", &arguments).unwrap();
+}
+
+/// Returns the state of the share group, and its start offsets and lags, as sorted lines.
+fn shared(tools: &mut Tools, place: &Place) -> BTreeSet<String> {
+    let bootstrap = place.bootstrap();
+    let describe = |view| ["--bootstrap-server", &bootstrap, "--describe", "--group", "sharers", view];
+    let told = ["--offsets", "--state"].map(|view| tools.said("share-groups", &describe(view)).unwrap()).concat();
+    assert!(told.contains("of-snappy"), "{told}");
+    told.lines().map(str::to_owned).collect()
 }
 
 /// Several segments, written in small batches.
@@ -222,9 +236,7 @@ fn fill_by_kafka(tools: &mut Tools, place: &Place) -> BTreeMap<String, usize> {
     set(&["--entity-type", "groups", "--entity-name", "sharers"], "share.auto.offset.reset=earliest");
     set(&["--entity-type", "users", "--entity-name", "bob"], "producer_byte_rate=123456");
     set(&["--entity-type", "brokers", "--entity-default"], "log.retention.ms=777777777");
-    let share =
-        ["--bootstrap-server", &bootstrap, "--topic", "of-snappy", "--group", "sharers", "--max-messages", "10"];
-    tools.said("console-share-consumer", &share).unwrap();
+    share(tools, place, "of-snappy");
     counts
 }
 
@@ -274,15 +286,20 @@ fn from_kafka_to_ours_and_back(place: &Place, kraft_version_at_first: &str) {
     assert_eq!(by_kafka.configs["configured"].len(), CONFIGURED.len());
     assert!(groups.iter().all(|group| !by_kafka.committed[*group].is_empty()), "{:?}", by_kafka.committed);
     let kept_before = kept(&mut tools, place);
+    let shared_by_kafka = shared(&mut tools, place);
     assert_eq!(kraft_version(&mut tools, place), kraft_version_at_first);
     stop(kafka, &place.data());
 
     let ours = place.start_ottla().unwrap();
     same(&look(place, &groups, &counts), &by_kafka, "ours serves what Apache Kafka did");
+    assert_eq!(shared(&mut tools, place), shared_by_kafka);
+    share(&mut tools, place, "of-none");
     producer.go_on(place);
     go_on(place, "ours", &mut counts);
     assert_eq!(kraft_version(&mut tools, place), "1", "ours has written the voters into the log");
     let by_ours = look(place, &groups, &counts);
+    let shared_by_ours = shared(&mut tools, place);
+    assert_ne!(shared_by_ours, shared_by_kafka);
     assert_eq!(complaints(&ours), Vec::<String>::new());
     stop(ours, &place.data());
     no_fault_in(&mut tools, &place.data());
@@ -290,6 +307,7 @@ fn from_kafka_to_ours_and_back(place: &Place, kraft_version_at_first: &str) {
     let kafka = place.start_kafka().unwrap();
     same(&look(place, &groups, &counts), &by_ours, "Apache Kafka serves what ours did");
     assert_eq!(kept(&mut tools, place), kept_before, "what ours does not serve was kept");
+    assert_eq!(shared(&mut tools, place), shared_by_ours);
     assert_eq!(kraft_version(&mut tools, place), "1", "Apache Kafka goes on with these");
     go_on(place, "kafka", &mut counts);
     producer.go_on(place);
