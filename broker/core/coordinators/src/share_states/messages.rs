@@ -11,6 +11,7 @@ use ottla_wire::{
     read_share_group_state_summary_request as summary, write_share_group_state_request as write,
 };
 
+// A table of the five messages.
 /// Sends requests of one group and one kind, sorted by key, and returns the results that the response has.
 pub(super) async fn exchange(
     peers: &Peers,

@@ -261,8 +261,8 @@ mod tests {
     #[test]
     fn levels_finalized_by_apache_kafka_are_supported_and_no_higher_ones() {
         let mut features = Features { metadata_version: Some(MetadataVersion(33)), ..Features::default() };
-        assert!(!features.supported().contains_key("share.version"));
-        features.levels.insert("share.version".into(), 1);
-        assert_eq!(features.supported()["share.version"], LevelRange { min: 0, max: 1 });
+        assert!(!features.supported().contains_key("streams.version"));
+        features.levels.insert("streams.version".into(), 1);
+        assert_eq!(features.supported()["streams.version"], LevelRange { min: 0, max: 1 });
     }
 }

@@ -106,7 +106,7 @@ fn a_log_and_snapshots_of_apache_kafka_are_read_as_kafka_reads_them() {
     assert!(image.topics.by_text("gone").is_none());
     assert_eq!(image.configs.value(&Resource::topic("flights"), "cleanup.policy"), Some("compact,delete"));
     assert_eq!(image.features.level("transaction.version"), 2);
-    assert_ne!(image.features.level("share.version"), 0, "levels that we do not serve are kept");
+    assert_eq!(image.features.level("share.version"), 2);
     assert_eq!(image.features.level("eligible.leader.replicas.version"), 1);
     assert_eq!(image.access_rules.len(), 1);
     assert_eq!(image.quotas.iter().count(), 2);
@@ -195,6 +195,7 @@ fn apache_kafka_starts_on_a_directory_that_we_formatted() {
          feature group.version 1\n\
          feature kraft.version 1\n\
          feature metadata.version 33\n\
+         feature share.version 2\n\
          feature transaction.version 2\n\
          quorum leader=1 epoch=1 voters=[1@{directory_id}]\n"
     );
@@ -349,6 +350,7 @@ fn apache_kafka_goes_on_from_a_log_and_a_snapshot_of_ours() {
         "feature group.version 1".to_owned(),
         "feature kraft.version 1".to_owned(),
         "feature metadata.version 33".to_owned(),
+        "feature share.version 2".to_owned(),
         "feature transaction.version 2".to_owned(),
         format!("quorum leader=1 epoch=2 voters=[1@{directory_id}]"),
     ];
