@@ -22,6 +22,8 @@ pub struct Demand {
     pub is_strict: bool,
     /// The number of records after which a new batch starts a new [`Acquired`].
     pub batch_size: i64,
+    /// Whether the response already has records of another partition, which rules out suspects.
+    pub has_records: bool,
 }
 
 /// A batch of the log.
@@ -40,6 +42,13 @@ pub struct Acquired {
     pub offsets: Range<i64>,
     /// The number of their deliveries, including this one.
     pub deliveries: i16,
+}
+
+impl Acquired {
+    /// Returns whether these records have failed so often that no others may be delivered with them.
+    pub fn is_suspect(&self, rules: &DeliveryRules) -> bool {
+        suspects_max(&Delivery { count: self.deliveries - 1, ..Delivery::default() }, rules).is_some()
+    }
 }
 
 impl Window {
@@ -116,7 +125,7 @@ impl Window {
                 self.within(batch.offsets.clone()).filter(|(_, delivery)| delivery.state == State::Available);
             for (offsets, delivery) in available {
                 let limit = suspects_max(delivery, rules);
-                if let Some(limit) = limit.filter(|_| chosen.is_empty()) {
+                if let Some(limit) = limit.filter(|_| chosen.is_empty() && !demand.has_records) {
                     (suspects, left) = (Some(delivery.count), left.min(limit));
                 }
                 let allowed = left.min(self.room(offsets.start, rules));

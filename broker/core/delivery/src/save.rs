@@ -67,6 +67,12 @@ impl Window {
         self.on_saved(self.revision);
     }
 
+    /// Starts a revision without changes. Saving it shows whether the saved state still belongs to this window.
+    pub fn touch(&mut self) -> Revision {
+        self.revision.0 += 1;
+        self.revision
+    }
+
     /// Returns the changes that are not saved yet.
     pub fn changes(&self) -> Option<Changes> {
         let runs = self.runs.iter().filter(|run| run.delivery.unsaved.is_some()).map(|run| {

@@ -26,7 +26,7 @@ impl Queue {
         let Some(wanted) = self.window.wanted(records_max, &self.rules) else { return Vec::new() };
         let batches = (wanted.start / 10..=(wanted.end - 1) / 10)
             .map(|at| Batch { offsets: at * 10..at * 10 + 10, is_visible: true });
-        let demand = Demand { member: member.into(), records_max, is_strict, batch_size: 20 };
+        let demand = Demand { member: member.into(), records_max, is_strict, batch_size: 20, has_records: false };
         let acquired =
             self.window.acquire(Offset(wanted.start), &batches.collect::<Vec<_>>(), &demand, &self.rules, self.now);
         acquired.iter().map(|one| (one.offsets.start, one.offsets.end, one.deliveries)).collect()
@@ -85,7 +85,7 @@ fn gaps_are_skipped_and_a_huge_batch_is_split() {
     let Queue { mut window, rules, now } = Queue::new(DeliveryRules::default());
     let batches =
         [Batch { offsets: 5..1_000_000, is_visible: false }, Batch { offsets: 2_000_000..3_000_000, is_visible: true }];
-    let demand = Demand { member: "a".into(), records_max: 1, is_strict: false, batch_size: 1 };
+    let demand = Demand { member: "a".into(), records_max: 1, is_strict: false, batch_size: 1, has_records: false };
     assert_eq!(window.acquire(Offset::ZERO, &batches, &demand, &rules, now)[0].offsets, 2_000_000..2_020_000);
     assert_eq!(window.changes().unwrap().start, Offset(2_000_000));
 }

@@ -189,7 +189,11 @@ fn add_copies<F: Files>(queue: &Queue<F>, failed: &[DeadLetters], letters: &mut 
     let upper_bound = queue.partition.log_end();
     if letters.add_bare(failed, readable.start) && wanted.start < wanted.end.min(upper_bound.0) {
         let limits = ReadLimits { upper_bound, bytes_max: READ_BYTES_MAX, at_least_one: true };
-        if let Some(outline) = queue.partition.outline(wanted.clone(), Isolation::ReadUncommitted, limits)? {
+        let outline = match queue.partition.outline(wanted.clone(), Isolation::ReadUncommitted, limits) {
+            Err(ErrorCode::CorruptMessage) => None,
+            outline => outline?,
+        };
+        if let Some(outline) = outline {
             let bytes = outline.into_span(&wanted).read().map_err(|_| ErrorCode::KafkaStorageError)?;
             let mut decompressor = Decompressor::new();
             for batch in batches(&bytes).map_while(Result::ok) {

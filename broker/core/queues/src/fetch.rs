@@ -70,16 +70,15 @@ struct Fetching<'a, F: Files> {
     /// Receives the positions of the sources that may have changed.
     inbox: Arc<Inbox>,
     fetched: Fetched<F>,
-    has_records: bool,
 }
 
 impl<F: Files> Queues<F> {
     /// Acquires records. `is_allowed` is asked before each attempt, because rights can end while the fetch waits.
     pub async fn fetch(self: &Arc<Self>, fetch: Fetch, is_allowed: impl Fn() -> bool) -> Fetched<F> {
         let (mut sources, mut fetched) = (Vec::new(), Fetched::new());
-        let added: BTreeSet<&Place> = fetch.turn.added.iter().collect();
+        self.verify(&fetch.member.group, &fetch.turn.added).await;
         for place in &fetch.turn.places {
-            match self.open(&fetch.member.group, *place, added.contains(place)) {
+            match self.open(&fetch.member.group, *place) {
                 Ok(queue) => sources.push(Source { queue, tickets: None }),
                 Err(code) => drop(fetched.insert(*place, Err(code))),
             }
@@ -89,9 +88,7 @@ impl<F: Files> Queues<F> {
         }
         let (rules, read_deadline) = (self.rules(&fetch.member.group), fetch.deadline.max(self.now()) + READ_MAX);
         let inbox = Arc::default();
-        Fetching { queues: self, fetch, rules, read_deadline, sources, inbox, fetched, has_records: false }
-            .run(is_allowed)
-            .await
+        Fetching { queues: self, fetch, rules, read_deadline, sources, inbox, fetched }.run(is_allowed).await
     }
 }
 
@@ -117,7 +114,7 @@ impl<F: Files> Fetching<'_, F> {
                 }
             }
             let has_moved = self.fetched.values().any(|one| matches!(one, Err(ErrorCode::NotLeaderOrFollower)));
-            if self.has_records || has_moved || self.fetched.len() == self.fetch.turn.places.len() {
+            if self.fetch.demand.has_records || has_moved || self.fetched.len() == self.fetch.turn.places.len() {
                 break;
             }
             fruitless += 1;
@@ -154,9 +151,12 @@ impl<F: Files> Fetching<'_, F> {
         let span = outline.into_span(&(first.offsets.start..last.offsets.end));
         queue.partition.on_delivered(span.length);
         self.fetch.demand.records_max -= acquired.iter().map(|one| one.offsets.end - one.offsets.start).sum::<i64>();
+        if first.is_suspect(&self.rules) {
+            self.fetch.demand.records_max = 0;
+        }
         self.fetch.bytes_max = self.fetch.bytes_max.saturating_sub(span.length);
         self.fetched.insert(queue.place, Ok(Delivered { acquired, span: (queue.partition.disk(), span) }));
-        self.has_records = true;
+        self.fetch.demand.has_records = true;
         false
     }
 
@@ -182,7 +182,7 @@ impl<F: Files> Fetching<'_, F> {
         let queue = &source.queue;
         let isolation = if rules.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
         // Taken first, so that no later change is missed.
-        let (start, seen) = queue.state.read_and_mark(|state, _| (state.loads_due == 0).then(|| state.window.start()));
+        let (start, seen) = queue.state.read_and_mark(|state, _| state.is_loaded.then(|| state.window.start()));
         let readable = queue.readable(isolation)?;
         let (inbox, key) = (&self.inbox, index as u32);
         source.tickets =
@@ -197,12 +197,12 @@ impl<F: Files> Fetching<'_, F> {
         let limits = ReadLimits {
             upper_bound: readable.offsets.end,
             bytes_max: self.fetch.bytes_max,
-            at_least_one: !self.has_records,
+            at_least_one: !self.fetch.demand.has_records,
         };
         let outline = match queue.partition.soon(disks, move |partition| partition.outline(wanted, isolation, limits)) {
             MaybeReady::Now(outline) => outline?,
             // The locks of acquired records are running, so these do not wait for another disk.
-            MaybeReady::Later(_) if self.has_records => None,
+            MaybeReady::Later(_) if self.fetch.demand.has_records => None,
             MaybeReady::Later(later) => {
                 before(disks.runtime().sleep_until(self.read_deadline), later).await.unwrap_or(Ok(None))?
             }

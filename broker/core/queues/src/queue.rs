@@ -28,8 +28,8 @@ pub(crate) struct Queue<F: Files> {
 
 pub(crate) struct State {
     pub(crate) window: Window,
-    /// The number of requests to compare the window with the saved state. Nothing is delivered until all are met.
-    pub(crate) loads_due: u64,
+    /// Whether the window has the saved state. Nothing is delivered before.
+    pub(crate) is_loaded: bool,
     pub(crate) used_at: Instant,
     /// Whether a task is writing dead letters.
     pub(crate) is_archiving: bool,
@@ -44,7 +44,7 @@ impl<F: Files> Queue<F> {
     ) -> Result<Queue<F>, ErrorCode> {
         let Readable { epoch, led_since, .. } = partition.readable(Isolation::ReadUncommitted)?;
         let state =
-            State { window: Window::starting_at(Offset::ZERO), loads_due: 1, used_at: now, is_archiving: false };
+            State { window: Window::starting_at(Offset::ZERO), is_loaded: false, used_at: now, is_archiving: false };
         let state = Watched::new(ranks::PUBLISHED_STATE, state, Offset::ZERO);
         let saved = Watched::new(ranks::PUBLISHED_STATE, None, Offset::ZERO);
         Ok(Queue { group, place, partition, epoch, led_since, state, saved, work: Inbox::default() })
@@ -58,6 +58,11 @@ impl<F: Files> Queue<F> {
         let readable = self.partition.readable(isolation)?;
         // Another leader may have delivered records meanwhile.
         if readable.led_since == self.led_since { Ok(readable) } else { Err(ErrorCode::NotLeaderOrFollower) }
+    }
+
+    /// Estimates the memory of an empty queue and its task.
+    pub(crate) fn bytes(&self) -> usize {
+        4096 + 4 * self.group.len()
     }
 
     pub(crate) fn check(&self) -> Result<(), ErrorCode> {

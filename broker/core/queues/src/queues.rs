@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use ottla_commit_log::Files;
 use ottla_config::broker::delivery::DeliveryRules;
@@ -16,13 +17,19 @@ use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
 use ottla_replicas::partition::Isolation;
 use ottla_vocabulary::{Duration, Instant};
-use ottla_waiting::{BoxFuture, Disks, Lock, before, ranks};
+use ottla_waiting::{BoxFuture, Disks, Lock, all, before, ranks};
 use ottla_wire::ErrorCode;
 
 use crate::queue::Queue;
 
 /// How long an acknowledgement waits to be saved. This covers an election, and ends before clients time out.
 const SAVE_MAX: Duration = Duration::from_secs(20);
+
+/// How long a member's first fetch waits to learn whether a queue is outdated.
+const VERIFY_MAX: Duration = Duration::from_secs(3);
+
+/// The memory of the queues that wait for their state. Until then, nothing shows that their groups exist.
+const LOADING_BYTES_MAX: usize = 64 << 20;
 
 /// The level of `share.version` that brought dead letters (KIP-1191).
 const DEAD_LETTERS: i16 = 2;
@@ -42,6 +49,7 @@ pub struct Queues<F: Files> {
     pub sessions: Lock<Sessions>,
     groups: Lock<BTreeMap<Arc<str>, Group<F>>>,
     pub(crate) counts: Lock<QueueMetrics>,
+    pub(crate) loading_bytes: AtomicUsize,
 }
 
 /// The figures of a node's queues.
@@ -84,7 +92,18 @@ impl<F: Files> Queues<F> {
         let sessions = Lock::new(ranks::TABLE, Sessions::default());
         let groups = Lock::new(ranks::TABLE, BTreeMap::new());
         let counts = Lock::new(ranks::TABLE, QueueMetrics::default());
-        Queues { view, replicas, controller, states, peers, disks, sessions, groups, counts }
+        Queues {
+            view,
+            replicas,
+            controller,
+            states,
+            peers,
+            disks,
+            sessions,
+            groups,
+            counts,
+            loading_bytes: AtomicUsize::new(0),
+        }
     }
 
     /// Returns the current settings of a group.
@@ -106,7 +125,7 @@ impl<F: Files> Queues<F> {
         place: Place,
         acknowledgements: &Acknowledgements,
     ) -> Result<BoxFuture<Result<(), Refusal>>, Refusal> {
-        let Some(queue) = self.groups.with(|groups| groups.get(&member.group)?.get(&place).cloned()) else {
+        let Some(queue) = self.find(&member.group, place) else {
             let led = self.replicas.get(place.0, place.1).and_then(|found| found.readable(Isolation::ReadUncommitted));
             return Err(Refusal::of(led.err().unwrap_or(ErrorCode::UnknownTopicOrPartition)));
         };
@@ -157,15 +176,26 @@ impl<F: Files> Queues<F> {
         self.disks.runtime().now().instant
     }
 
+    fn find(&self, group: &str, place: Place) -> Option<Arc<Queue<F>>> {
+        self.groups.with(|groups| groups.get(group)?.get(&place).cloned())
+    }
+
+    /// Saves the queues of partitions that are new to a session, which closes those that are outdated. Nobody tells a
+    /// leader that an empty group was reset or deleted.
+    pub(crate) async fn verify(&self, group: &str, places: &[Place]) {
+        let touch = |queue: Arc<Queue<F>>| {
+            let revision = queue.state.update(|state| state.is_loaded.then(|| state.window.touch()))?;
+            queue.work.put(0);
+            Some(Box::pin(async move { queue.has_saved(revision).await }) as BoxFuture<_>)
+        };
+        let saves: Vec<_> = places.iter().filter_map(|place| touch(self.find(group, *place)?)).collect();
+        if !saves.is_empty() {
+            before(self.disks.sleep(VERIFY_MAX), all(saves)).await;
+        }
+    }
+
     /// Returns a queue, and starts loading it if there is no usable one.
-    ///
-    /// Nobody tells a leader that an empty group was reset or deleted, so the saved state is read again for each newcomer.
-    pub(crate) fn open(
-        self: &Arc<Self>,
-        group: &Arc<str>,
-        place: Place,
-        is_newcomer: bool,
-    ) -> Result<Arc<Queue<F>>, ErrorCode> {
+    pub(crate) fn open(self: &Arc<Self>, group: &Arc<str>, place: Place) -> Result<Arc<Queue<F>>, ErrorCode> {
         let (partition, now) = (self.replicas.get(place.0, place.1)?, self.now());
         let (queue, is_new) = self.groups.with(|groups| {
             if let Some(known) = groups.get(group).and_then(|queues| queues.get(&place)) {
@@ -175,14 +205,15 @@ impl<F: Files> Queues<F> {
                 }
             }
             let queue = Arc::new(Queue::new(Arc::clone(group), place, partition, now)?);
+            if LOADING_BYTES_MAX <= self.loading_bytes.load(Ordering::Relaxed) {
+                return Err(ErrorCode::UnknownTopicOrPartition); // clients retry it
+            }
+            self.loading_bytes.fetch_add(queue.bytes(), Ordering::Relaxed);
             groups.entry(Arc::clone(group)).or_default().insert(place, Arc::clone(&queue));
             Ok::<_, ErrorCode>((queue, true))
         })?;
         if is_new {
             self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep(Arc::clone(&queue))));
-        } else if is_newcomer {
-            queue.state.update(|state| state.loads_due += 1);
-            queue.work.put(0);
         }
         queue.state.update(|state| state.used_at = now);
         Ok(queue)

@@ -2,6 +2,7 @@
 //! and all that happen during one write share the next.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_commit_log::Files;
 use ottla_config::broker::delivery::{DeliveryRules, OffsetReset};
@@ -25,15 +26,23 @@ struct Upkeep<F: Files> {
     queues: Arc<Queues<F>>,
     queue: Arc<Queue<F>>,
     key: ShareKey,
-    /// The state epoch and the start offset that the coordinator has, unless an administrator has changed them.
-    stored: Option<(i32, Offset)>,
+    /// The epoch of the saved state, once that is loaded.
+    state_epoch: Option<i32>,
+}
+
+impl<F: Files> Drop for Upkeep<F> {
+    fn drop(&mut self) {
+        if self.state_epoch.is_none() {
+            self.queues.loading_bytes.fetch_sub(self.queue.bytes(), Ordering::Relaxed);
+        }
+    }
 }
 
 impl<F: Files> Queues<F> {
     /// Looks after a queue until it is idle, fenced, or no longer led here.
     pub(crate) async fn keep(self: Arc<Self>, queue: Arc<Queue<F>>) {
         let key = ShareKey { group: GroupId::new(&queue.group), topic_id: queue.place.0, partition: queue.place.1 };
-        let mut upkeep = Upkeep { queues: self, queue, key, stored: None };
+        let mut upkeep = Upkeep { queues: self, queue, key, state_epoch: None };
         while !upkeep.retire() {
             let code = match upkeep.step().await {
                 Ok(()) => continue,
@@ -42,8 +51,11 @@ impl<F: Files> Queues<F> {
                     continue;
                 }
                 Err(ErrorCode::FencedLeaderEpoch | ErrorCode::FencedStateEpoch) => ErrorCode::NotLeaderOrFollower,
-                // The group has no state for this partition. Clients retry this code.
-                Err(ErrorCode::InvalidRequest) => ErrorCode::UnknownTopicOrPartition,
+                // The group has no state for this partition. Clients retry this code without a pause.
+                Err(ErrorCode::InvalidRequest) => {
+                    upkeep.queues.disks.sleep(PAUSE).await;
+                    ErrorCode::UnknownTopicOrPartition
+                }
                 Err(
                     code @ (ErrorCode::NotLeaderOrFollower
                     | ErrorCode::UnknownTopicOrPartition
@@ -82,18 +94,18 @@ impl<F: Files> Upkeep<F> {
         if 0 < expired {
             queues.counts.with(|counts| counts.expired += expired);
         }
-        let (changes, loads_due, expiry, must_archive) = queue.state.update(|state| {
+        let (changes, expiry, must_archive) = queue.state.update(|state| {
             let must_archive = !state.is_archiving && !state.window.dead_letters().is_empty();
             state.is_archiving |= must_archive;
-            (state.window.changes(), state.loads_due, state.window.next_expiry(), must_archive)
+            (state.window.changes(), state.window.next_expiry(), must_archive)
         });
         if must_archive {
             queues.disks.runtime().spawn(Box::pin(Arc::clone(queues).archive(Arc::clone(queue))));
         }
-        match (changes, self.stored) {
-            (Some(changes), Some((state_epoch, _))) => self.save(state_epoch, changes).await,
-            _ if 0 < loads_due => self.load(loads_due, &rules).await,
-            _ => {
+        match (changes, self.state_epoch) {
+            (_, None) => self.load(&rules).await,
+            (Some(changes), Some(state_epoch)) => self.save(state_epoch, changes).await,
+            (None, Some(_)) => {
                 before(queues.disks.runtime().sleep_until(expiry.unwrap_or(now + IDLE_MAX)), queue.work.changed())
                     .await;
                 Ok(())
@@ -101,7 +113,7 @@ impl<F: Files> Upkeep<F> {
         }
     }
 
-    async fn save(&mut self, state_epoch: i32, changes: Changes) -> Result<(), ErrorCode> {
+    async fn save(&self, state_epoch: i32, changes: Changes) -> Result<(), ErrorCode> {
         let batches = changes.runs.iter().map(|run| StateBatch {
             first: Offset(run.offsets.start),
             last: Offset(run.offsets.end - 1),
@@ -116,35 +128,39 @@ impl<F: Files> Upkeep<F> {
             batches: batches.collect(),
         };
         self.queues.states.write(&self.key, change, self.queues.now() + REQUEST_MAX).await?;
-        self.stored = Some((state_epoch, changes.start));
         self.queue.state.update(|state| state.window.on_saved(changes.revision));
         drop(self.queue.saved.advance(Offset(changes.revision.0), |_| ()));
         Ok(())
     }
 
-    /// Reads the saved state, and adopts it unless this task wrote it.
-    async fn load(&mut self, loads: u64, rules: &DeliveryRules) -> Result<(), ErrorCode> {
+    async fn load(&mut self, rules: &DeliveryRules) -> Result<(), ErrorCode> {
         let (queues, queue) = (&self.queues, &self.queue);
         let mut saved = queues.states.read(&self.key, queue.epoch, queues.now() + REQUEST_MAX).await?;
-        if self.stored != Some((saved.state_epoch, saved.start_offset)) {
-            if saved.start_offset < Offset::ZERO {
-                // Saved before the first delivery. The next leader would otherwise choose a later start, and skip records.
-                (saved.start_offset, saved.delivery_complete_count) = (self.first_offset(rules).await?, 0);
-                queues.states.write(&self.key, saved.clone(), queues.now() + REQUEST_MAX).await?;
-            }
-            let runs = saved.batches.iter().map(|batch| SavedRun {
-                offsets: batch.first.0.max(0)..batch.last.0.saturating_add(1),
-                state: batch.state,
-                deliveries: batch.delivery_count,
-            });
-            let revision = queue.state.update(|state| {
-                state.window.restore(saved.start_offset, &runs.collect::<Vec<_>>(), rules);
-                state.window.revision()
-            });
-            drop(queue.saved.advance(Offset(revision.0), |_| ()));
-            self.stored = Some((saved.state_epoch, saved.start_offset));
+        if saved.start_offset < Offset::ZERO {
+            // Saved before the first delivery. The next leader would otherwise choose a later start, and skip records.
+            (saved.start_offset, saved.delivery_complete_count) = (self.first_offset(rules).await?, 0);
+            queues.states.write(&self.key, saved.clone(), queues.now() + REQUEST_MAX).await?;
         }
-        drop(queue.state.update_and_wake(|state| state.loads_due -= loads));
+        let runs = saved.batches.iter().map(|batch| SavedRun {
+            offsets: batch.first.0.max(0)..batch.last.0.saturating_add(1),
+            state: batch.state,
+            deliveries: batch.delivery_count,
+        });
+        let runs: Vec<SavedRun> = runs.collect();
+        queue.partition.opened().await;
+        let ((revision, end), woken) = queue.state.update_and_wake(|state| {
+            state.window.restore(saved.start_offset, &runs, rules);
+            state.is_loaded = true;
+            (state.window.revision(), state.window.end())
+        });
+        drop(woken.and(queue.saved.advance(Offset(revision.0), |_| ())));
+        queues.loading_bytes.fetch_sub(queue.bytes(), Ordering::Relaxed);
+        self.state_epoch = Some(saved.state_epoch);
+        let (group, partition, log_end) = (&*queue.group, &queue.partition.name, queue.partition.log_end());
+        if log_end < end {
+            let what = format!("the share group has reached offset {end}, but the log ends at {log_end}");
+            tracing::warn!(group, %partition, "{what}; reset the group's offsets, or it skips the records in between");
+        }
         Ok(())
     }
 

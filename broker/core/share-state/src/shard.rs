@@ -65,7 +65,9 @@ impl Shard {
             (Request::Initialize { state_epoch, start_offset }, _) => {
                 decide_initialize(now, entry, *state_epoch, *start_offset)
             }
-            (Request::Read(leader_epoch), Some(entry)) if entry.current.state.leader_epoch < *leader_epoch => {
+            (Request::Read(leader_epoch), Some(entry))
+                if entry.is_unread() || entry.current.state.leader_epoch < *leader_epoch =>
+            {
                 let fence = ShareState { leader_epoch: *leader_epoch, batches: Vec::new(), ..entry.current.state };
                 Some(self.decide_write(now, entry, &fence))
             }
@@ -124,7 +126,9 @@ impl Shard {
             (Some(stored), _) if is_below(leader_epoch, stored.leader_epoch.0) => ErrorCode::FencedLeaderEpoch.into(),
             (Some(stored), _) if is_below(state_epoch, stored.state_epoch) => ErrorCode::FencedStateEpoch.into(),
             // The writer has read the state of a deleted group with the same name. Kafka accepts such a write.
-            (Some(stored), Request::Write(written)) if stored.state_epoch < written.state_epoch => {
+            (Some(stored), Request::Write(written))
+                if stored.state_epoch < written.state_epoch || self.entries[key].is_unread() =>
+            {
                 ErrorCode::FencedStateEpoch.into()
             }
             _ if !exists => ErrorCode::UnknownTopicOrPartition.into(),
@@ -178,6 +182,11 @@ fn bytes_of(key: &ShareKey) -> usize {
 }
 
 impl Entry {
+    /// Returns whether it has only its first record. A leader's read always adds a second one.
+    fn is_unread(&self) -> bool {
+        self.current.epoch == 0 && self.updates == 0
+    }
+
     fn next_epoch(&self) -> i32 {
         self.current.epoch.wrapping_add(1)
     }

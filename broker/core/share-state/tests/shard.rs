@@ -77,6 +77,8 @@ fn stale_requests_do_not_change_the_state() {
         (read(0), Some(InvalidRequest), (-1, -1)),
         (write(2, 0, 5, 0), Some(InvalidRequest), (-1, -1)),
         (initialize(2, -1), None, (-1, -1)),
+        (write(2, 0, 5, 3), Some(FencedStateEpoch), (-1, -1)),
+        (read(0), None, (-1, -1)),
         (write(2, 0, 5, 3), None, (5, 3)),
         (initialize(2, -1), None, (5, 3)),
         (write(2, 0, 5, 2), None, (5, 3)),
@@ -90,6 +92,7 @@ fn stale_requests_do_not_change_the_state() {
         (write(2, 1, 9, 0), Some(FencedStateEpoch), (2, 0)),
         (Request::Delete, None, (-1, -1)),
         (initialize(2, 0), None, (0, 0)),
+        (read(0), None, (0, 0)),
         (write(3, 1, 9, 0), Some(FencedStateEpoch), (0, 0)),
     ] {
         assert_eq!(world.ask(0, &request).err(), error, "{request:?}");
@@ -114,7 +117,8 @@ fn snapshots_free_the_log_and_then_stop() {
     let mut world = World::new();
     world.ask(0, &initialize(1, 0)).unwrap();
     world.ask(1, &initialize(1, 0)).unwrap();
-    (0..5).for_each(|start| drop(world.ask(1, &write(1, 0, start, 0))));
+    world.ask(1, &Request::Read(LeaderEpoch(0))).unwrap();
+    (0..4).for_each(|start| drop(world.ask(1, &write(1, 0, start, 0))));
     let kinds = world.log.iter().map(|record| if let Change::Snapshot(_) = record.change { 'S' } else { 'u' });
     assert_eq!(String::from_iter(kinds), "SSuuuSu");
     for (cold_before, needed) in [(0, 0..7), (5, 5..8), (8, 8..10), (10, 8..10)] {
@@ -132,6 +136,7 @@ fn each_offset_keeps_its_highest_state_in_every_pruned_log() {
             let partition = random.i32(0..3);
             let (start, model) = models.entry(partition).or_insert_with(|| {
                 world.ask(partition, &initialize(0, 0)).unwrap();
+                world.ask(partition, &Request::Read(LeaderEpoch(0))).unwrap();
                 Default::default()
             });
             let batches = Vec::from_iter((0..3).map(|_| {

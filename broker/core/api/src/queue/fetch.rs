@@ -133,11 +133,13 @@ fn validate(request: &ShareFetchRequest<'_>, named: &Named) -> Result<(), Refusa
 fn parameters(context: &Context<'_>, request: &ShareFetchRequest<'_>, member: Member, turn: Turn) -> Fetch {
     let bytes_max = u32::try_from(request.max_bytes).unwrap_or(0).min(context.view.config.network.fetch_bytes_max);
     let bytes_max = context.quota(Kind::Fetch).map_or(bytes_max, |quota| bytes_max.min((quota.burst() as u32).max(1)));
+    let is_in_debt = context.quota(Kind::Fetch).is_some_and(|quota| 0 < quota.charge(0.0, context.now.instant));
     let demand = Demand {
         member: Arc::clone(&member.id),
-        records_max: request.max_records.into(),
+        records_max: if is_in_debt { 0 } else { request.max_records.into() },
         is_strict: request.share_acquire_mode == RECORD_LIMIT,
         batch_size: request.batch_size.into(),
+        has_records: false,
     };
     let bytes_min = u32::try_from(request.min_bytes).unwrap_or(0).min(bytes_max);
     Fetch { member, turn, demand, bytes_min, bytes_max, deadline: context.now.instant + millis(request.max_wait_ms) }
@@ -179,10 +181,10 @@ fn answer<F: Files>(
         data.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch };
         topics.entry(place.0).or_default().push(data);
     }
-    // The records are locked already, so a member over its quota gets them too, and pays afterwards.
+    // A muted member cannot acknowledge, so the mute ends long before its locks do. It gets no more records while in debt.
     let bytes = spans.iter().map(|(_, span)| f64::from(span.length)).sum();
-    let head =
-        context.head.throttled(context.quota(Kind::Fetch).map_or(0, |quota| quota.charge(bytes, context.now.instant)));
+    let throttle_ms = context.quota(Kind::Fetch).map_or(0, |quota| quota.charge(bytes, context.now.instant));
+    let head = context.head.throttled(throttle_ms.min(lock_millis as u32 / 10));
     let topics = topics
         .into_iter()
         .map(|(id, partitions)| ShareFetchableTopicResponse { topic_id: id.0, partitions: partitions.into() });

@@ -28,7 +28,7 @@ const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 /// Starts a node whose topic has these values in one batch. The group starts at the earliest, unless `settings` differ.
 fn begin(folder: &Path, values: &[&str], settings: &[(&str, &str)]) -> (World, [Worker; 2]) {
     let mut world = World::new(folder, CONFIG);
-    assert_eq!(world.create(TOPIC, 1), 0);
+    assert_eq!(world.create(TOPIC, 2), 0);
     assert_eq!(world.create_with("__share_group_state", 1, &[("flush.messages", "1")]), 0);
     produce(&mut world, values);
     for (name, value) in [("share.auto.offset.reset", "earliest")].iter().chain(settings) {
@@ -52,7 +52,7 @@ fn produce(world: &mut World, values: &[&str]) {
 }
 
 fn reset(world: &mut World, state_epoch: i32, start_offset: i64) {
-    let partitions = vec![PartitionData { partition: 0, state_epoch, start_offset }].into();
+    let partitions = (0..2).map(|partition| PartitionData { partition, state_epoch, start_offset }).collect();
     let topics = vec![InitializeStateData { topic_id: world.topic_id(TOPIC), partitions }].into();
     world.ask(&InitializeShareGroupStateRequest { group_id: GROUP.into(), topics }, 0);
 }
@@ -238,4 +238,59 @@ fn dead_letters_fit_their_topic_and_need_its_consent() {
     }
     let metrics = world.node.queues.metrics();
     assert_eq!((metrics.dead_letters, metrics.dead_letters_dropped), (3, 2));
+}
+
+#[test]
+fn a_recreated_group_does_not_inherit_the_window_of_its_predecessor() {
+    let folder = tempfile::tempdir().unwrap();
+    let (mut world, [mut ann, mut bob]) = begin(folder.path(), &["a", "b"], &[]);
+    ann.fetch(&mut world, 9);
+    assert_eq!(ann.acknowledge(&mut world, 0, &[RELEASE, ACCEPT]), ErrorCode::None);
+    let partitions = vec![delete_share_group_state_request::PartitionData::default()].into();
+    let topic = delete_share_group_state_request::DeleteStateData { topic_id: world.topic_id(TOPIC), partitions };
+    world.ask(&DeleteShareGroupStateRequest { group_id: GROUP.into(), topics: vec![topic].into() }, 0);
+    reset(&mut world, 1, 0);
+    assert_eq!(bob.fetch(&mut world, 9), "a1 b1");
+}
+
+#[test]
+fn a_last_attempt_has_no_company_from_another_partition() {
+    let folder = tempfile::tempdir().unwrap();
+    let (mut world, _) = begin(folder.path(), &["a"], &[("share.delivery.count.limit", "3")]);
+    let (topic_id, records) = (world.topic_id(TOPIC), batch(&["b"], None));
+    let partition_data =
+        vec![produce_request::PartitionProduceData { index: 1, records: Some(Records::Bytes(&records)) }].into();
+    let topic_data = vec![produce_request::TopicProduceData { topic_id, partition_data, ..Default::default() }].into();
+    world.ask(&ProduceRequest { acks: -1, timeout_ms: 1000, topic_data, ..Default::default() }, 13);
+    let partitions =
+        (0..2).map(|partition_index| share_fetch_request::FetchPartition { partition_index, ..Default::default() });
+    let topics: Array<'_, _> =
+        vec![share_fetch_request::FetchTopic { topic_id, partitions: partitions.collect() }].into();
+    // The first fetch only loads both queues.
+    for (wanted, locked) in [(0, 0), (9, 2), (9, 2), (9, 1), (9, 1)] {
+        world.ask(
+            &ShareFetchRequest { topics: topics.clone(), ..Worker::new("ann", topic_id).fetch_request(wanted) },
+            2,
+        );
+        assert_eq!(world.node.queues.metrics().locks, locked);
+        world.apis.on_closed(&world.peer);
+    }
+}
+
+#[test]
+fn a_member_over_its_quota_gets_nothing_but_can_acknowledge_in_time() {
+    let folder = tempfile::tempdir().unwrap();
+    let (mut world, [mut ann, _]) = begin(folder.path(), &[&"x".repeat(100_000), "b"], &[]);
+    let entity = vec![alter_client_quotas_request::EntityData { entity_type: "user".into(), entity_name: None }].into();
+    let ops =
+        vec![alter_client_quotas_request::OpData { key: "consumer_byte_rate".into(), value: 1000.0, remove: false }]
+            .into();
+    let entries = vec![alter_client_quotas_request::EntryData { entity, ops }].into();
+    world.ask(&AlterClientQuotasRequest { entries, validate_only: false }, 1);
+    assert_eq!((ann.fetch(&mut world, 1).len(), world.mute_ms), (100_001, 3000));
+    world.pass(3000);
+    assert_eq!(ann.acknowledge(&mut world, 0, &[ACCEPT]), ErrorCode::None);
+    assert_eq!(ann.fetch(&mut world, 1), "");
+    world.pass(100_000);
+    assert_eq!(ann.fetch(&mut world, 1), "b1");
 }

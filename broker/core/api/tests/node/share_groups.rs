@@ -48,6 +48,8 @@ fn offsets(world: &mut World) -> Vec<(i64, i64)> {
 
 /// Stores, as the partition's leader, that the first record and two others are finished.
 fn write(world: &mut World) -> String {
+    let request = read_state(GROUP, world.topic_id("flights"));
+    answer(world, &request, 0);
     let request = write_state(GROUP, world.topic_id("flights"));
     codes_of!(world, request, WriteShareGroupStateResponse, 1)
 }
@@ -69,7 +71,7 @@ fn members_and_state_survive_pruning_and_a_crash() {
     world.pass(10_000);
     let topic = TopicId(world.topic_id("__share_group_state"));
     let log = world.node.replicas.partition_metrics(topic, PartitionIndex(0)).unwrap();
-    assert_eq!((log.log_start.0, log.log_end.0), (3, 5), "only one new snapshot of each partition is left");
+    assert_eq!((log.log_start.0, log.log_end.0), (4, 6), "only one new snapshot of each partition is left");
     drop(world);
 
     let mut world = World::new(folder.path(), CONFIG);

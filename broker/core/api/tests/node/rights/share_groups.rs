@@ -44,8 +44,8 @@ pub(super) const ROWS: &[Row] = &[
     row("FindCoordinator of a share partition", |world| codes_of!(world, find_state(Default::default()), FindCoordinatorResponse, 6),
         &["ClusterAction Cluster"], "NONE NONE", &["NONE CLUSTER_AUTHORIZATION_FAILED"]),
     between_brokers!(initialize_state, InitializeShareGroupStateResponse, 0),
-    between_brokers!(write_state, WriteShareGroupStateResponse, 1),
     between_brokers!(read_state, ReadShareGroupStateResponse, 0),
+    between_brokers!(write_state, WriteShareGroupStateResponse, 1),
     between_brokers!(summarize_state, ReadShareGroupStateSummaryResponse, 1),
     between_brokers!(delete_state, DeleteShareGroupStateResponse, 0),
 ];
