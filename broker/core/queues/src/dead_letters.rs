@@ -91,8 +91,8 @@ impl<F: Files> Queues<F> {
         failed: &Arc<[DeadLetters]>,
         rules: &DeliveryRules,
     ) -> Result<Offset, Failure> {
-        let topic = self.dead_letter_topic(queue, rules).await?;
-        let (bytes_max, now) = (self.replicas.batch_bytes_max(&topic.name), self.disks.runtime().now().wall);
+        let (topic, bytes_max) = self.dead_letter_topic(queue, rules).await?;
+        let now = self.disks.runtime().now().wall;
         let (of, failed, copies) = (Arc::clone(queue), Arc::clone(failed), rules.copies_dead_letters);
         let built = self.disks.later(queue.partition.disk(), Work::Serve, move || {
             let mut letters = Letters::new(&of.partition.name, &of.group, now, bytes_max);
@@ -116,8 +116,8 @@ impl<F: Files> Queues<F> {
         }
     }
 
-    /// Checks the group's topic, after creating it if that is allowed.
-    async fn dead_letter_topic(&self, queue: &Queue<F>, rules: &DeliveryRules) -> Result<Arc<Topic>, Failure> {
+    /// Checks the group's topic, after creating it if that is allowed. Returns it with its `max.message.bytes`.
+    async fn dead_letter_topic(&self, queue: &Queue<F>, rules: &DeliveryRules) -> Result<(Arc<Topic>, usize), Failure> {
         let (config, name) = (self.view.config(), rules.dead_letter_topic.as_deref().unwrap_or_default());
         let refuse = |rule: &str| {
             Err(Failure::Permanent(ALL, format!("errors.deadletterqueue.topic.name {rule} (got {name:?})")))
@@ -140,14 +140,11 @@ impl<F: Files> Queues<F> {
         }
         let image = self.view.image();
         let topic = image.topics.by_text(name).ok_or_else(|| Failure::Transient(format!("{name} was not created")))?;
-        if !image
-            .configs
-            .value(&Resource::topic(name), CONSENT)
-            .is_some_and(|set| set.trim().eq_ignore_ascii_case("true"))
-        {
+        let (settings, _) = config.topic_defaults.with_overrides(&image.configs.properties(&Resource::topic(name)));
+        if !settings.takes_dead_letters {
             return refuse(&format!("must be a topic with {CONSENT}=true"));
         }
-        Ok(Arc::clone(topic))
+        Ok((Arc::clone(topic), settings.message_bytes_max as usize))
     }
 
     /// Appends a batch with acks=all. A local leader is called directly, because a broker may be unable to reach its own

@@ -368,12 +368,6 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Returns the `max.message.bytes` of a topic, which need not have a replica here.
-    pub fn batch_bytes_max(&self, topic: &TopicName) -> usize {
-        let settings = settings::of_topic(&self.view.config(), &self.view.image(), topic);
-        usize::try_from(settings.rules.max_message_bytes).unwrap_or(0)
-    }
-
     /// Applies the current settings to all partitions of a topic.
     pub fn reconfigure_topic(&self, config: &BrokerConfig, image: &Image, topic: &Topic) {
         let settings = settings::of_topic(config, image, &topic.name);

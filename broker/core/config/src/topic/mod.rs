@@ -14,6 +14,8 @@ use crate::values::Values;
 pub struct TopicConfig {
     /// `cleanup.policy` contains `compact`.
     pub cleanup_compacts: bool,
+    /// `errors.deadletterqueue.group.enable`.
+    pub takes_dead_letters: bool,
     /// `cleanup.policy` contains `delete`. With neither policy, records are kept forever.
     pub cleanup_deletes: bool,
     /// `compression.type`.
@@ -134,6 +136,7 @@ impl TopicConfig {
     fn table_defaults() -> TopicConfig {
         let mut config = TopicConfig {
             cleanup_compacts: false,
+            takes_dead_letters: false,
             cleanup_deletes: true,
             compression: CompressionType::Producer,
             compression_gzip_level: 0,
@@ -189,6 +192,7 @@ impl TopicConfig {
             ("follower.replication.throttled.replicas", Value::List(list)) => {
                 self.follower_throttled_replicas.clone_from(list);
             }
+            ("errors.deadletterqueue.group.enable", Value::Boolean(on)) => self.takes_dead_letters = *on,
             ("unclean.leader.election.enable", Value::Boolean(on)) => self.unclean_leader_election = *on,
             (name, Value::Integer(number)) => self.take_number(name, *number),
             _ => {}
