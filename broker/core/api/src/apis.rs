@@ -20,6 +20,7 @@ use crate::authorizer::{Authorizer, StandardAuthorizer};
 use crate::auto_create::InFlight;
 use crate::configs::{FixedLoggers, Loggers, Preflight, Reports};
 use crate::context::{Context, OwnedContext, View};
+use crate::group::streams::CreationFailures;
 use crate::gssapi::{Acceptor, NoKerberos};
 use crate::peer::{ListenerRole, Peer};
 use crate::request::{self, Body, receive};
@@ -33,6 +34,8 @@ pub struct Apis<F: Files> {
     pub(crate) undecided: Arc<Backlog>,
     /// The topics that are being created automatically.
     pub(crate) creating: Arc<InFlight>,
+    /// The internal topics of streams groups that could not be created.
+    pub(crate) creation_failures: CreationFailures,
 }
 
 /// The parts of request handling that the shell provides.
@@ -105,7 +108,13 @@ impl BrokerState {
 impl<F: Files> Apis<F> {
     /// Creates the APIs of a node.
     pub fn new(node: Arc<Node<F>>, hooks: Hooks) -> Arc<Apis<F>> {
-        Arc::new(Apis { node, hooks, undecided: Arc::default(), creating: Arc::default() })
+        Arc::new(Apis {
+            node,
+            hooks,
+            undecided: Arc::default(),
+            creating: Arc::default(),
+            creation_failures: CreationFailures::default(),
+        })
     }
 
     /// Returns the node.

@@ -15,7 +15,7 @@ use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::frame::request_frame;
 use ottla_wire::{CreateTopicsRequest, Message};
 
-use crate::answer::Failure;
+use crate::answer::{Answer, DescriptorOf, Failure};
 use crate::apis::Apis;
 use crate::context::Context;
 
@@ -127,19 +127,30 @@ pub(crate) fn topic(config: &BrokerConfig, name: &TopicName) -> CreatableTopic<'
 pub(crate) fn create_for_client<F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
-    mut topics: Vec<CreatableTopic<'static>>,
+    topics: Vec<CreatableTopic<'static>>,
 ) -> Result<(), Failure> {
     if topics.is_empty() || context.quota(Kind::Mutation).is_none() {
         create_in_background(apis, topics);
         return Ok(());
     }
+    create_as_client(apis, context, topics, drop)
+}
+
+/// Sends CreateTopics in the background with the client's permissions and quota, and passes the answer to `then`. The
+/// request has the latest version. Topics that are being created already are left out.
+pub(crate) fn create_as_client<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    mut topics: Vec<CreatableTopic<'static>>,
+    then: impl FnOnce(Answer<DescriptorOf<F>>) + Send + 'static,
+) -> Result<(), Failure> {
     let Some(reservation) = apis.creating.reserve(&mut topics) else { return Ok(()) };
     let request = CreateTopicsRequest { topics: topics.into(), timeout_ms: TIMEOUT_MS, validate_only: false };
     let frame = request_frame(&request, CreateTopicsRequest::VERSION_MAX, 0, context.client_id);
     let frame = frame.map_err(Failure::Unwritable)?.into_bytes();
     let answer = apis.handle(context.now, context.peer, &frame[4..]);
     apis.node.runtime().spawn(Box::pin(async move {
-        drop(answer.get().await);
+        then(answer.get().await);
         drop(reservation);
     }));
     Ok(())

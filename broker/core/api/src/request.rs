@@ -173,12 +173,12 @@ fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mu
         ApiKey::DescribeTransactions => transaction::describe::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::ListTransactions => transaction::list::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs => configs::preflight::handle(apis, context, body),
-        _ => dispatch_share_groups(apis, context, body),
+        _ => dispatch_newer_groups(apis, context, body),
     }
 }
 
-/// Continues [`dispatch_to_node`] with the APIs that coordinate share groups.
-fn dispatch_share_groups<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
+/// Continues [`dispatch_to_node`] with the APIs that coordinate share and streams groups.
+fn dispatch_newer_groups<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
     let Body { reader, budget, .. } = &mut body;
     match context.head.api {
         ApiKey::ShareGroupHeartbeat => group::share::heartbeat::handle(apis, context, &read(context, reader)?, budget),
@@ -191,6 +191,15 @@ fn dispatch_share_groups<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a
         }
         ApiKey::DeleteShareGroupOffsets => {
             group::share::delete_offsets::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::StreamsGroupHeartbeat => {
+            group::streams::heartbeat::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::StreamsGroupDescribe => {
+            group::streams::describe::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::StreamsGroupTopologyDescriptionUpdate => {
+            group::streams::refuse_description(context, &read(context, reader)?).map(now::<F>)
         }
         ApiKey::InitializeShareGroupState => share_state::initialize(apis, context, &read(context, reader)?, budget),
         ApiKey::ReadShareGroupState => share_state::read(apis, context, &read(context, reader)?, budget),

@@ -31,7 +31,7 @@ use crate::load::{Entry, Kind, Replayed};
 /// The topic in which the state of groups is kept.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// The size limit for a change of a consumer or share group, regardless of `max.message.bytes`. One heartbeat may change the
+/// The size limit for a change of a consumer, share or streams group, regardless of `max.message.bytes`. One heartbeat may change the
 /// target assignment of every member, and the group is stuck if that is rejected. Splitting the batch would let a crash
 /// leave half a change behind. The limit is enough for a million partitions, and fits into a segment of the default
 /// size.
@@ -182,7 +182,7 @@ impl<F: Files> Hosted<F> for GroupShard {
         match entry {
             Entry::Record { offset, producer, key, value, .. } => {
                 let record = Record::from_bytes(key, value)?;
-                let is_unknown = matches!(record, Record::Unserved { is_known: false, .. });
+                let is_unknown = matches!(record, Record::Unknown { .. });
                 match producer {
                     Some(producer) => self.replay_pending(producer, record),
                     None => self.replay(offset, &record)?,
@@ -222,6 +222,7 @@ fn observe<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard
     let shared = &journal.coordinator.context;
     shard.observe(&shared.view.image(), &shared.view.config().consumer_groups);
     shard.set_share_config(&shared.view.config().share_groups);
+    shard.set_streams_config(&shared.view.config().streams_groups);
     shard.set_record_bytes_max(journal.batch_bytes_max());
 }
 
@@ -247,7 +248,10 @@ fn execute<F: Files>(shard: &mut GroupShard, journal: &Journal<'_, F, GroupShard
 
 fn append<F: Files>(journal: &Journal<'_, F, GroupShard>, records: &[Record]) -> Result<Offset, ErrorCode> {
     let encoded = records.iter().map(encode);
-    if records.iter().any(|record| matches!(record, Record::Consumer { .. } | Record::Share { .. })) {
+    if records
+        .iter()
+        .any(|record| matches!(record, Record::Consumer { .. } | Record::Share { .. } | Record::Streams { .. }))
+    {
         journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
     } else {
         journal.append(encoded)
@@ -278,6 +282,7 @@ pub(crate) fn group_settings(config: &BrokerConfig) -> Settings {
         offsets_retention_check_interval: config.offsets.retention_check_interval,
         consumer: config.consumer_groups.clone(),
         share: config.share_groups.clone(),
+        streams: config.streams_groups.clone(),
     }
 }
 

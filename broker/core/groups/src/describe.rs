@@ -6,6 +6,7 @@ use ottla_wire::ErrorCode;
 use crate::consumer::PROTOCOL_TYPE;
 use crate::group::State;
 use crate::shard::Shard;
+use crate::streams::GROUP_TYPE;
 
 /// The description of a classic group.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,7 +51,7 @@ pub struct Listed {
     pub protocol_type: String,
     /// Kafka's name of the state.
     pub state: &'static str,
-    /// `classic`, `consumer` or `share`.
+    /// `classic`, `consumer`, `share` or `streams`.
     pub group_type: &'static str,
 }
 
@@ -58,8 +59,7 @@ impl<To> Shard<To> {
     pub(crate) fn describe(&self, id: &GroupId) -> Description {
         let Some(group) = self.groups.get(id) else {
             // A group that only has committed or pending offsets is an empty group without a protocol type.
-            let is_other_type =
-                self.foreign.contains(id) || self.consumers.contains_key(id) || self.shares.contains_key(id);
+            let is_other_type = self.has_typed_group(id);
             let is_simple = self.has_group(id) && !is_other_type;
             return Description {
                 error: if is_simple { ErrorCode::None } else { ErrorCode::GroupIdNotFound },
@@ -105,6 +105,7 @@ impl<To> Shard<To> {
         let consumers =
             self.consumers.iter().map(|(id, group)| listed(id, PROTOCOL_TYPE, group.state().as_str(), "consumer"));
         let shares = self.shares.iter().map(|(id, group)| listed(id, "share", group.stored.state(), "share"));
-        classic.chain(simple).chain(consumers).chain(shares).collect()
+        let streams = self.streams.iter().map(|(id, group)| listed(id, GROUP_TYPE, group.state().as_str(), GROUP_TYPE));
+        classic.chain(simple).chain(consumers).chain(shares).chain(streams).collect()
     }
 }

@@ -12,7 +12,8 @@
 //! group a member does. Classic groups support static members (KIP-345), required member ids (KIP-394) and cooperative
 //! rebalancing (KIP-429), which needs nothing from the coordinator.
 //!
-//! The members of a [`share`] group (KIP-932) read partitions together, as a queue.
+//! The members of a [`share`] group (KIP-932) read partitions together, as a queue. A [`streams`] group (KIP-1071)
+//! distributes the tasks of a Kafka Streams application.
 //!
 //! Reading order: [`request`], [`shard`], [`group`], `classic` (join, rebalance, sync, heartbeat, leave), [`consumer`],
 //! [`assignor`], [`pattern`], `offsets` (commit, fetch, delete, expire), [`describe`], [`record`], [`settings`],
@@ -33,6 +34,7 @@ pub mod request;
 pub mod settings;
 pub mod shard;
 pub mod share;
+pub mod streams;
 mod timers;
 
 pub use pattern::{Pattern, PatternError};

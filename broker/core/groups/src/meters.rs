@@ -8,7 +8,7 @@ use ottla_vocabulary::{Duration, Instant};
 use crate::consumer::change::Change;
 use crate::record::Record;
 use crate::shard::Shard;
-use crate::{consumer, group, share};
+use crate::{consumer, group, share, streams};
 
 /// How long the gauges may lag. Counting visits every member of the shard; Kafka does it once a minute.
 const COUNT_DELAY: Duration = Duration::from_secs(2);
@@ -18,11 +18,13 @@ const CLASSIC_STATES: [group::State; 4] =
 const CONSUMER_STATES: [consumer::State; 4] =
     [consumer::State::Empty, consumer::State::Assigning, consumer::State::Reconciling, consumer::State::Stable];
 
-/// The indexes of the gauges: classic groups by state, consumer groups by state, offsets, and share groups by state.
+/// The indexes of the gauges: classic groups, consumer groups, offsets, share groups and streams groups. Groups have
+/// one for each state.
 const CONSUMER: usize = CLASSIC_STATES.len();
 const OFFSETS: usize = CONSUMER + CONSUMER_STATES.len();
 const SHARE: usize = OFFSETS + 1;
-const GAUGES: usize = SHARE + 2;
+const STREAMS: usize = SHARE + 2;
+const GAUGES: usize = STREAMS + streams::State::ALL.len();
 
 /// An event that coordinators count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,6 +39,8 @@ pub enum Event {
     ClassicRebalance,
     /// A share group entered a new epoch.
     ShareRebalance,
+    /// A streams group entered a new epoch.
+    StreamsRebalance,
     /// A consumer group entered a new epoch.
     ConsumerRebalance,
 }
@@ -63,6 +67,11 @@ impl Meters {
     pub fn share_groups(&self) -> [(&'static str, u64); 2] {
         [("Stable", SHARE), ("Empty", SHARE + 1)]
             .map(|(state, gauge)| (state, self.gauges[gauge].load(Ordering::Relaxed)))
+    }
+
+    /// Returns the number of streams groups in each state.
+    pub fn streams_groups(&self) -> [(&'static str, u64); 5] {
+        streams::State::ALL.map(|state| (state.as_str(), self.gauges[STREAMS + state as usize].load(Ordering::Relaxed)))
     }
 
     /// Returns the number of committed offsets.
@@ -104,6 +113,9 @@ impl Reporter {
         let epochs =
             count(|record| matches!(record, Record::Share { change: share::change::Change::Epoch(Some(_)), .. }));
         self.add(Event::ShareRebalance, epochs);
+        let epochs =
+            count(|record| matches!(record, Record::Streams { change: streams::change::Change::Epoch(Some(_)), .. }));
+        self.add(Event::StreamsRebalance, epochs);
     }
 
     /// Notes that the groups may have changed.
@@ -140,6 +152,7 @@ impl<To> Shard<To> {
         counts[group::State::Empty as usize] += self.simple_groups().count() as u64;
         self.consumers.values().for_each(|group| counts[CONSUMER + group.state() as usize] += 1);
         self.shares.values().for_each(|group| counts[SHARE + usize::from(group.stored.is_empty())] += 1);
+        self.streams.values().for_each(|group| counts[STREAMS + group.state() as usize] += 1);
         counts[OFFSETS] = self.offsets.values().map(|offsets| offsets.len() as u64).sum();
         self.reporter.report(counts);
     }

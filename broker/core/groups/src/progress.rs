@@ -48,7 +48,11 @@ impl<To> Shard<To> {
             let assigned = group.members().flat_map(|(member, _)| group.current(member).held());
             self.progress_of(id, group.members().len(), &assigned.collect())
         });
-        classic.chain(simple).chain(consumers).collect()
+        let streams = self
+            .streams
+            .iter()
+            .map(|(id, group)| self.progress_of(id, group.members().len(), &group.assigned_partitions(&self.cluster)));
+        classic.chain(simple).chain(consumers).chain(streams).collect()
     }
 
     fn progress_of(&self, id: &GroupId, members: usize, assigned: &Partitions) -> GroupProgress {

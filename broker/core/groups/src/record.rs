@@ -1,7 +1,6 @@
 //! Serialization of the records of `__consumer_offsets`.
 //!
-//! Records of other types are preserved. We do not serve streams groups yet, but must neither lose them nor
-//! reuse their group ids.
+//! Records of types that Kafka 4.4 does not have are skipped.
 
 use ottla_vocabulary::{GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 use ottla_wire::group_metadata_value::{GroupMetadataValue, MemberMetadata};
@@ -10,6 +9,7 @@ use ottla_wire::{GroupMetadataKey, GroupRecordKey, GroupRecordValue, OffsetCommi
 use crate::consumer::{self, change::Change};
 use crate::request::Committed;
 use crate::share;
+use crate::streams;
 
 /// The version of a classic group's record that Kafka writes. All releases since 2.3 can read it.
 const GROUP_METADATA: i16 = 3;
@@ -55,12 +55,15 @@ pub enum Record {
         /// The change.
         change: share::change::Change,
     },
-    /// A record of a type that we do not serve.
-    Unserved {
-        /// The group id, if this is the main record of a streams group.
-        group: Option<GroupId>,
-        /// Whether Kafka 4.4 knows this type.
-        is_known: bool,
+    /// A change of a streams group.
+    Streams {
+        /// The group.
+        group: GroupId,
+        /// The change.
+        change: streams::change::Change,
+    },
+    /// A record of a type that a newer Kafka has added.
+    Unknown {
         /// The raw key.
         key: Vec<u8>,
         /// The raw value, or `None` for a tombstone.
@@ -129,7 +132,8 @@ impl Record {
             }
             Record::Consumer { group, change } => consumer::write(group, change),
             Record::Share { group, change } => share::write(group, change),
-            Record::Unserved { key, value, .. } => Ok((key.clone(), value.clone())),
+            Record::Streams { group, change } => streams::write(group, change),
+            Record::Unknown { key, value } => Ok((key.clone(), value.clone())),
         }
     }
 
@@ -141,16 +145,12 @@ impl Record {
     pub fn from_bytes(key: &[u8], value: Option<&[u8]>) -> Result<Record, RecordError> {
         use ottla_wire::Union;
 
-        let unserved = |group: Option<&str>, is_known| {
-            let group = group.map(GroupId::new);
-            Record::Unserved { group, is_known, key: key.to_vec(), value: value.map(<[u8]>::to_vec) }
-        };
-        let foreign = |group| unserved(Some(group), true);
+        let unknown = || Record::Unknown { key: key.to_vec(), value: value.map(<[u8]>::to_vec) };
         let key = match GroupRecordKey::from_bytes(key) {
-            Err(WireError::UnknownKey { .. }) => return Ok(unserved(None, false)),
+            Err(WireError::UnknownKey { .. }) => return Ok(unknown()),
             other => other?,
         };
-        if let Some(record) = share::read(&key, value)? {
+        if let Some(record) = share::read(&key, value)?.or(streams::read(&key, value)?) {
             return Ok(record);
         }
         Ok(match &key {
@@ -167,8 +167,7 @@ impl Record {
                 };
                 Record::Group { group: GroupId::new(&head.group), generation: value.map(read).transpose()? }
             }
-            GroupRecordKey::StreamsGroupMetadata(key) => foreign(&key.group_id),
-            other => consumer::read(other, value)?.unwrap_or_else(|| unserved(None, true)),
+            other => consumer::read(other, value)?.unwrap_or_else(unknown),
         })
     }
 }
@@ -329,23 +328,12 @@ mod tests {
     #[test]
     fn an_unknown_type_is_distinguished_from_a_corrupt_record() {
         let (key, value) = (vec![0, 99, 1], Some(vec![0, 0]));
-        let unknown = Record::Unserved { group: None, is_known: false, key: key.clone(), value: value.clone() };
+        let unknown = Record::Unknown { key: key.clone(), value: value.clone() };
         assert_eq!(Record::from_bytes(&key, value.as_deref()), Ok(unknown.clone()));
         assert_eq!(unknown.to_bytes(), Ok((key, value)));
         let broken = [0, 2, 0, 9, b'g'];
         assert!(matches!(Record::from_bytes(&broken, None), Err(RecordError::Wire(WireError::Truncated { .. }))));
         let newer_value = Record::from_bytes(&[0, 2, 0, 1, b'g'], Some(&[0, 99]));
         assert!(matches!(newer_value, Err(RecordError::Wire(_))), "{newer_value:?}");
-    }
-
-    #[test]
-    fn groups_of_newer_kinds_are_known_by_name() {
-        // Key type 17, StreamsGroupMetadata, of group "new".
-        let key = [0, 17, 0, 3, b'n', b'e', b'w'];
-        let value = [0, 0, 0, 0, 0, 1, 0];
-        let found = Record::from_bytes(&key, Some(&value)).unwrap();
-        let (group, value) = (Some(GroupId::new("new")), Some(value.to_vec()));
-        assert_eq!(found, Record::Unserved { group, is_known: true, key: key.to_vec(), value });
-        assert_eq!(round(&found), found);
     }
 }

@@ -7,7 +7,7 @@ use ottla_vocabulary::{
 use ottla_wire::ErrorCode;
 
 use crate::describe::{Description, Listed};
-use crate::{consumer, share};
+use crate::{consumer, share, streams};
 
 /// A request to a group's coordinator. The group id has been authorized, but may still be empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,6 +39,13 @@ pub enum Request {
         /// The group.
         group: GroupId,
     },
+    /// A heartbeat of the streams protocol.
+    StreamsHeartbeat(Box<streams::request::Heartbeat>),
+    /// Describes a streams group.
+    StreamsDescribe {
+        /// The group.
+        group: GroupId,
+    },
     /// OffsetCommit or TxnOffsetCommit.
     OffsetCommit(OffsetCommit),
     /// OffsetFetch.
@@ -49,7 +56,7 @@ pub enum Request {
         partitions: Option<Vec<Partition>>,
         /// Whether a partition is refused while an open transaction has committed an offset for it (KIP-447).
         require_stable: bool,
-        /// The requesting member, or `None` for an administrator. Only consumer groups check it.
+        /// The requesting member, or `None` for an administrator. Only consumer and streams groups check it.
         member: Option<MemberId>,
         /// Its member epoch; −1 for an administrator.
         epoch: i32,
@@ -229,6 +236,10 @@ pub enum Reply {
     ConsumerHeartbeat(consumer::request::Answer),
     /// The reply to ConsumerGroupDescribe.
     ConsumerDescribe(Result<consumer::describe::Description, consumer::request::Refusal>),
+    /// The reply to StreamsGroupHeartbeat.
+    StreamsHeartbeat(Result<streams::request::Accepted, consumer::request::Refusal>),
+    /// The reply to StreamsGroupDescribe.
+    StreamsDescribe(Result<streams::describe::Description, consumer::request::Refusal>),
     /// The reply to OffsetCommit, in the order of the request.
     OffsetCommit(Vec<(Partition, ErrorCode)>),
     /// The reply to OffsetFetch, with every requested partition.

@@ -3,6 +3,7 @@
 use ottla_config::broker::consumer_groups::Overridable;
 pub use ottla_config::broker::consumer_groups::{ConsumerGroupConfig, MigrationPolicy};
 pub use ottla_config::broker::share_groups::ShareGroupConfig;
+pub use ottla_config::broker::streams_groups::StreamsGroupConfig;
 use ottla_metadata::Image;
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_vocabulary::{Duration, GroupId};
@@ -33,6 +34,8 @@ pub struct Settings {
     pub consumer: ConsumerGroupConfig,
     /// The `group.share.` keys.
     pub share: ShareGroupConfig,
+    /// The `group.streams.` keys.
+    pub streams: StreamsGroupConfig,
 }
 
 impl Default for Settings {
@@ -50,6 +53,7 @@ impl Default for Settings {
             offsets_retention_check_interval: Duration::from_secs(10 * 60),
             consumer: ConsumerGroupConfig::default(),
             share: ShareGroupConfig::default(),
+            streams: StreamsGroupConfig::default(),
         }
     }
 }

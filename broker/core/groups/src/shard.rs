@@ -4,7 +4,7 @@
 //! reply must wait until the log is committed up to its end at the time of the reply, because the reply may depend on a
 //! record that was just appended.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_metadata::Image;
@@ -19,8 +19,9 @@ use crate::meters::{Event, Reporter};
 use crate::offsets::{Deletion, PendingOffsets};
 use crate::record::Record;
 use crate::request::{Committed, Join, Joined, Reply, Request};
-use crate::settings::{ConsumerGroupConfig, Settings, ShareGroupConfig};
+use crate::settings::{ConsumerGroupConfig, Settings, ShareGroupConfig, StreamsGroupConfig};
 use crate::share::{self, ShareGroup};
+use crate::streams::{self, StreamsGroup};
 use crate::timers::{Timer, Timers};
 
 /// Committed offsets of one group.
@@ -64,7 +65,9 @@ pub(crate) enum Purpose<To> {
     Rejoin(Box<StaticRejoin<To>>),
     /// A consumer group has changed.
     Consumer { finish: Box<Finish>, then: Box<Purpose<To>> },
-    /// An empty consumer group is deleted to make way for the classic group that this join creates.
+    /// A streams group has changed.
+    Streams { finish: Box<streams::Finish>, then: Box<Purpose<To>> },
+    /// An empty consumer or streams group is deleted to make way for the classic group that this join creates.
     Join { join: Box<Join>, to: To },
     /// A group or some of its offsets are deleted, and more batches may follow.
     Deletion(Deletion<To>),
@@ -99,10 +102,9 @@ pub struct Shard<To> {
     pub(crate) groups: BTreeMap<GroupId, Group<To>>,
     pub(crate) consumers: BTreeMap<GroupId, ConsumerGroup>,
     pub(crate) shares: BTreeMap<GroupId, ShareGroup>,
+    pub(crate) streams: BTreeMap<GroupId, StreamsGroup>,
     pub(crate) offsets: BTreeMap<GroupId, Offsets>,
     pub(crate) pending: PendingOffsets,
-    /// Streams groups, whose names are taken.
-    pub(crate) foreign: BTreeSet<GroupId>,
     pub(crate) timers: Timers,
     pub(crate) reporter: Reporter,
     pub(crate) actions: Vec<Action<To>>,
@@ -118,9 +120,9 @@ impl<To> Shard<To> {
             groups: BTreeMap::new(),
             consumers: BTreeMap::new(),
             shares: BTreeMap::new(),
+            streams: BTreeMap::new(),
             offsets: BTreeMap::new(),
             pending: PendingOffsets::default(),
-            foreign: BTreeSet::new(),
             timers: Timers::default(),
             reporter: Reporter::default(),
             actions: Vec::new(),
@@ -135,6 +137,7 @@ impl<To> Shard<To> {
             self.start_sessions(now, &id);
         }
         self.start_share_sessions(now);
+        self.start_streams_sessions(now);
         self.count_groups();
         self.timers.at(now.instant + self.settings.offsets_retention_check_interval, Timer::ExpireOffsets);
     }
@@ -149,6 +152,13 @@ impl<To> Shard<To> {
         self.settings.share.clone_from(config);
     }
 
+    /// Updates the broker's dynamic configuration of streams groups.
+    pub fn set_streams_config(&mut self, config: &StreamsGroupConfig) {
+        if self.settings.streams != *config {
+            self.settings.streams = config.clone();
+        }
+    }
+
     /// Sets whether the wall clock can be trusted. While it cannot, no offsets expire.
     pub fn set_wall_trusted(&mut self, is_trusted: bool) {
         self.is_wall_trusted = is_trusted;
@@ -156,7 +166,7 @@ impl<To> Shard<To> {
 
     /// Updates the cluster's metadata and the broker's dynamic configuration. Groups react at their next heartbeat.
     pub fn observe(&mut self, image: &Arc<Image>, config: &ConsumerGroupConfig) {
-        self.cluster.update(image, !self.consumers.is_empty() || !self.shares.is_empty());
+        self.cluster.update(image, !self.consumers.is_empty() || !self.shares.is_empty() || !self.streams.is_empty());
         if self.settings.consumer != *config {
             self.settings.consumer = config.clone();
         }
@@ -176,6 +186,11 @@ impl<To> Shard<To> {
                 let reply = Reply::ConsumerDescribe(self.describe_consumer_group(&group));
                 self.actions.push(Action::Reply { to, reply });
             }
+            Request::StreamsHeartbeat(heartbeat) => self.streams_heartbeat(now, *heartbeat, to),
+            Request::StreamsDescribe { group } => {
+                let reply = Reply::StreamsDescribe(self.describe_streams_group(&group));
+                self.actions.push(Action::Reply { to, reply });
+            }
             Request::Join(join) => self.join(now, join, to),
             Request::Sync(sync) => self.sync(now, sync, to),
             Request::Heartbeat(who) => self.heartbeat(now, &who, to),
@@ -183,6 +198,7 @@ impl<To> Shard<To> {
             Request::OffsetCommit(commit) => self.commit_offsets(now, commit, to),
             Request::OffsetFetch { group, partitions, require_stable, member, epoch } => {
                 let checked = self.consumers.get(&group).map_or(Ok(()), |one| one.check_fetch(member.as_ref(), epoch));
+                let checked = self.streams.get(&group).map_or(checked, |one| one.check_fetch(member.as_ref(), epoch));
                 let reply = checked.and_then(|()| self.fetch_offsets(&group, partitions, require_stable));
                 self.actions.push(Action::Reply { to, reply: Reply::OffsetFetch(reply) });
             }
@@ -212,7 +228,7 @@ impl<To> Shard<To> {
         records: &[Record],
         then: Continuation<To>,
     ) -> Vec<Action<To>> {
-        let mut finish = None;
+        let (mut finish, mut streams_finish) = (None, None);
         let purpose = match then.0 {
             Purpose::Rejoin(rejoin) => {
                 self.with_group(now, &rejoin.group.clone(), |group, out| group.finish_static_rejoin(*rejoin, out));
@@ -220,6 +236,10 @@ impl<To> Shard<To> {
             }
             Purpose::Consumer { finish: planned, then } => {
                 self.before_replay(now, finish.insert(*planned));
+                *then
+            }
+            Purpose::Streams { finish, then } => {
+                streams_finish = Some(*finish);
                 *then
             }
             other => other,
@@ -232,6 +252,9 @@ impl<To> Shard<To> {
         if let Some(finish) = finish {
             self.finish(now, finish, records);
         }
+        if let Some(finish) = streams_finish {
+            self.finish_streams(now, finish);
+        }
         self.reporter.add_records(records, matches!(purpose, Purpose::Expiry));
         self.reporter.touch(now.instant);
         match purpose {
@@ -243,7 +266,11 @@ impl<To> Shard<To> {
             Purpose::Join { join, to } => self.join(now, *join, to),
             Purpose::Share(pending) => self.conclude_share(now, *pending, Ok(())),
             Purpose::Deletion(deletion) => self.continue_deletion(now, deletion),
-            Purpose::Keep | Purpose::Expiry | Purpose::Rejoin(_) | Purpose::Consumer { .. } => {}
+            Purpose::Keep
+            | Purpose::Expiry
+            | Purpose::Rejoin(_)
+            | Purpose::Consumer { .. }
+            | Purpose::Streams { .. } => {}
         }
         std::mem::take(&mut self.actions)
     }
@@ -254,6 +281,10 @@ impl<To> Shard<To> {
             Purpose::Keep | Purpose::Expiry => {}
             Purpose::Consumer { finish, then } => {
                 self.abandon(now, &finish);
+                return self.on_append_failed(now, error, Continuation(*then));
+            }
+            Purpose::Streams { finish, then } => {
+                self.abandon_streams(now, &finish);
                 return self.on_append_failed(now, error, Continuation(*then));
             }
             Purpose::Join { join, to } => self.out(now).reply(to, Reply::Join(Joined::refused(join.member, error))),
@@ -286,6 +317,11 @@ impl<To> Shard<To> {
                 // The next removal must be decided on the result of this one, so the other timers wait for the next call.
                 Timer::Consumer(group, member) => {
                     if self.expire_consumer(now, &group, &member) {
+                        break;
+                    }
+                }
+                Timer::Streams(group, member) => {
+                    if self.expire_streams_member(now, &group, &member) {
                         break;
                     }
                 }
@@ -345,7 +381,11 @@ impl<To> Shard<To> {
         let shares = self.shares.iter().flat_map(|(id, group)| {
             group.stored.live_changes().map(|change| Record::Share { group: id.clone(), change })
         });
-        offsets.chain(groups).chain(consumers).chain(shares)
+        let streams = self
+            .streams
+            .iter()
+            .flat_map(|(id, group)| group.live_changes().map(|change| Record::Streams { group: id.clone(), change }));
+        offsets.chain(groups).chain(consumers).chain(shares).chain(streams)
     }
 
     /// Returns whether there is a group of any type with this name. Committed offsets alone count as a classic group.
@@ -359,11 +399,11 @@ impl<To> Shard<To> {
         self.offsets.keys().chain(pending).filter(|id| !self.has_typed_group(id))
     }
 
-    fn has_typed_group(&self, id: &GroupId) -> bool {
+    pub(crate) fn has_typed_group(&self, id: &GroupId) -> bool {
         self.groups.contains_key(id)
             || self.consumers.contains_key(id)
             || self.shares.contains_key(id)
-            || self.foreign.contains(id)
+            || self.streams.contains_key(id)
     }
 
     /// Removes a group that nobody ever joined, so that clients which only request a member id leave nothing behind.
@@ -424,8 +464,9 @@ impl<To> Machine for Shard<To> {
                 // The record describes the live generation, so update it in place and keep its waiting requests.
                 Some(live) if live.is_generation(stored) => live.keep(stored),
                 _ => {
-                    // Kafka may replace an empty consumer group without deleting its records.
+                    // Kafka may replace an empty consumer or streams group without deleting its records.
                     self.consumers.remove(group);
+                    self.streams.remove(group);
                     let former = self.groups.insert(group.clone(), Group::kept(group.clone(), stored));
                     self.end(former);
                 }
@@ -436,11 +477,8 @@ impl<To> Machine for Shard<To> {
             }
             Record::Consumer { group, change } => self.replay_consumer(group, change),
             Record::Share { group, change } => self.replay_share(group, change),
-            Record::Unserved { group, value, .. } => match (group, value) {
-                (Some(group), Some(_)) => drop(self.foreign.insert(group.clone())),
-                (Some(group), None) => drop(self.foreign.remove(group)),
-                (None, _) => {}
-            },
+            Record::Streams { group, change } => self.replay_streams(group, change),
+            Record::Unknown { .. } => {}
         }
         Ok(())
     }

@@ -20,6 +20,8 @@ pub(crate) enum Timer {
     Consumer(GroupId, MemberId),
     /// The session of a member of a share group has expired.
     Share(GroupId, MemberId),
+    /// A member of a streams group may have missed a deadline.
+    Streams(GroupId, MemberId),
     /// The periodic check for expired offsets.
     ExpireOffsets,
 }

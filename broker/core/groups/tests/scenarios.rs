@@ -10,6 +10,7 @@
 mod command;
 mod consumer;
 mod share;
+mod streams;
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -307,6 +308,8 @@ fn show(reply: &Reply) -> String {
         }),
         Reply::ConsumerHeartbeat(answer) => consumer::show_answer(answer),
         Reply::ConsumerDescribe(group) => consumer::show_description(group),
+        Reply::StreamsHeartbeat(answer) => answer.as_ref().map_or_else(consumer::show_refusal, streams::show_answer),
+        Reply::StreamsDescribe(group) => group.as_ref().map_or_else(consumer::show_refusal, streams::show_description),
         Reply::Share(answer) => share::show_answer(answer),
         Reply::IsShareGroup => "a share group".to_owned(),
         Reply::Describe(group) => {
@@ -336,7 +339,8 @@ fn show_record(record: &Record) -> String {
         }
         Record::Consumer { group, change } => format!("{group} {}", consumer::show_change(change)),
         Record::Share { group, change } => format!("{group} {}", share::show_change(change)),
-        Record::Unserved { .. } => "a record of another kind".to_owned(),
+        Record::Streams { group, change } => format!("{group} {}", streams::show_change(change)),
+        Record::Unknown { .. } => "a record of another kind".to_owned(),
     }
 }
 

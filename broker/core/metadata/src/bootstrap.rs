@@ -13,7 +13,7 @@ use ottla_wire::{FeatureLevelRecord, VotersRecord};
 use crate::decide::Record;
 use crate::image::credentials::credential_record;
 use crate::image::features::{
-    ELIGIBLE_LEADER_REPLICAS, FEATURES, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, SHARE_VERSION,
+    ELIGIBLE_LEADER_REPLICAS, FEATURES, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, SHARE_VERSION, STREAMS_VERSION,
     TRANSACTION_VERSION,
 };
 use crate::image::{Account, Features, Image, MetadataVersion};
@@ -82,6 +82,7 @@ pub fn bootstrap_records(asked: &[(String, i16)]) -> Result<Vec<Record>, LevelEr
             KRAFT_VERSION => 1,
             SHARE_VERSION => metadata_version.default_share_version(),
             GROUP_VERSION => i16::from(metadata_version.has_consumer_groups_by_default()),
+            STREAMS_VERSION => i16::from(metadata_version.has_streams_groups_by_default()),
             ELIGIBLE_LEADER_REPLICAS => i16::from(metadata_version.has_elr_by_default()),
             TRANSACTION_VERSION if metadata_version.has_epoch_bump_by_default() => 2,
             _ => 0,

@@ -11,6 +11,7 @@ pub(super) fn render(page: &mut Page, meters: &Meters) {
         ("classic", "kafka_server_group_coordinator_metrics_classic_group_count", classic.as_slice()),
         ("consumer", "kafka_server_group_coordinator_metrics_consumer_group_count", &consumer),
         ("share", "kafka_server_group_coordinator_metrics_share_group_count", &meters.share_groups()),
+        ("streams", "kafka_server_group_coordinator_metrics_streams_group_count", &meters.streams_groups()),
     ] {
         let groups: u64 = states.iter().map(|(_, count)| count).sum();
         page.add("kafka_server_group_coordinator_metrics_group_count", &[protocol], groups);
@@ -24,6 +25,7 @@ pub(super) fn render(page: &mut Page, meters: &Meters) {
         ("kafka_server_group_coordinator_metrics_group_completed_rebalance_count", Event::ClassicRebalance),
         ("kafka_server_group_coordinator_metrics_consumer_group_rebalance_count", Event::ConsumerRebalance),
         ("kafka_server_group_coordinator_metrics_share_group_rebalance_count", Event::ShareRebalance),
+        ("kafka_server_group_coordinator_metrics_streams_group_rebalance_count", Event::StreamsRebalance),
     ] {
         page.add(name, &[], meters.count(event));
     }

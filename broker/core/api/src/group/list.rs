@@ -30,7 +30,12 @@ pub(crate) fn handle<F: Files>(
 ) -> Answered<F> {
     budget.charge::<String>(request.states_filter.len() + request.types_filter.len())?;
     let filter = Filter {
-        states: request.states_filter.iter().map(|state| state.trim().to_lowercase()).collect(),
+        // Kafka lists one state of streams groups as "NotReady", but filters for it as "not_ready".
+        states: request
+            .states_filter
+            .iter()
+            .map(|state| state.trim().to_lowercase().replace("not_ready", "notready"))
+            .collect(),
         types: request.types_filter.iter().map(|kind| kind.to_lowercase()).collect(),
     };
     let groups = Arc::clone(&apis.node.groups);

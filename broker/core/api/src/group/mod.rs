@@ -16,6 +16,7 @@ pub(crate) mod offset_commit;
 pub(crate) mod offset_delete;
 pub(crate) mod offset_fetch;
 pub(crate) mod share;
+pub(crate) mod streams;
 pub(crate) mod sync;
 pub(crate) mod txn_offset_commit;
 

@@ -24,6 +24,7 @@ mod rights;
 mod sasl;
 mod share_groups;
 mod start;
+mod streams_groups;
 mod telemetry;
 mod throttle;
 mod transactions;

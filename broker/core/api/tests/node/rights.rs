@@ -108,6 +108,8 @@ const ROWS: &[Row] = &[
     row("DeleteGroups", delete_groups, &["Delete Group"], "GROUP_ID_NOT_FOUND", &[GROUP]),
     row("ConsumerGroupHeartbeat", consumer_heartbeat, &["Read Group", "Describe Topic"], "NONE", &[GROUP, "TOPIC_AUTHORIZATION_FAILED"]),
     row("ConsumerGroupDescribe", consumer_describe, &["Describe Group", "Describe Topic"], "NONE", &[GROUP, "TOPIC_AUTHORIZATION_FAILED"]),
+    row("StreamsGroupHeartbeat", streams_heartbeat, &["Read Group", "Describe Topic"], "NONE", &[GROUP, "TOPIC_AUTHORIZATION_FAILED"]),
+    row("StreamsGroupDescribe", streams_describe, &["Describe Group", "Describe Topic"], "NONE", &[GROUP, "TOPIC_AUTHORIZATION_FAILED"]),
     row("DescribeAcls", describe_acls, &["Describe Cluster"], "NONE", &[CLUSTER]),
     row("CreateAcls", create_acls, &["Alter Cluster"], "NONE", &[CLUSTER]),
     row("DeleteAcls", delete_acls, &["Alter Cluster"], "NONE", &[CLUSTER]),

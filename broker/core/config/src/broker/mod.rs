@@ -19,6 +19,7 @@ pub mod sasl;
 pub mod sections;
 pub mod service;
 pub mod share_groups;
+pub mod streams_groups;
 pub mod tls;
 pub mod tokens;
 
@@ -84,6 +85,8 @@ pub struct BrokerConfig {
     pub groups: GroupConfig,
     /// Consumer groups.
     pub consumer_groups: consumer_groups::ConsumerGroupConfig,
+    /// Streams groups.
+    pub streams_groups: streams_groups::StreamsGroupConfig,
     /// The offsets topic and its retention.
     pub offsets: OffsetsConfig,
     /// The membership of share groups.
@@ -196,6 +199,7 @@ impl BrokerConfig {
             replication: ReplicationConfig::read(&values),
             groups: GroupConfig::read(&values),
             consumer_groups: consumer_groups::ConsumerGroupConfig::read(&values),
+            streams_groups: streams_groups::StreamsGroupConfig::read(&values),
             offsets: OffsetsConfig::read(&values),
             share_groups: share_groups::ShareGroupConfig::read(&values),
             share_state: share_groups::ShareStateConfig::read(&values),

@@ -84,10 +84,7 @@ pub(super) const BROKER: &[Key] = &[
     list("group.coordinator.rebalance.protocols", "classic,consumer,streams")
         .bounds(Bounds::Distinct { entries: &["consumer", "classic", "share", "streams"], empty: false, null: false })
         .by("group coordinator")
-        .doc(
-            "The enabled group protocols. It must include classic; share and streams groups are not supported \
-             yet.",
-        ),
+        .doc("The enabled group protocols. It must include classic. Share groups do not depend on it."),
     int("group.coordinator.threads", "4")
         .at_least(1)
         .high()

@@ -57,11 +57,13 @@ impl<To> Shard<To> {
             || self.settings.session_timeout_max < join.session_timeout
         {
             Some(ErrorCode::InvalidSessionTimeout)
-        } else if self.foreign.contains(&join.group) || self.shares.contains_key(&join.group) {
+        } else if self.streams.get(&join.group).is_some_and(|group| !group.is_empty())
+            || self.shares.contains_key(&join.group)
+        {
             Some(ErrorCode::InconsistentGroupProtocol)
         } else if self.consumers.get(&join.group).is_some_and(|group| !group.is_empty()) {
             return self.emulate_join(now, &join, to);
-        } else if is_new && self.consumers.contains_key(&join.group) {
+        } else if is_new && (self.consumers.contains_key(&join.group) || self.streams.contains_key(&join.group)) {
             return self.replace_with_classic(now, join, to);
         } else if !is_new && !self.groups.contains_key(&join.group) {
             Some(ErrorCode::UnknownMemberId)

@@ -23,7 +23,7 @@ pub(super) struct Deadlines {
 
 /// The effect of a request on the member's rebalance timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(crate) enum Step {
     /// No step is pending.
     Done,
     /// A new step is pending, which restarts the timeout.

@@ -26,7 +26,9 @@ impl<To> Shard<To> {
         match self.groups.get(id) {
             _ if self.consumers.contains_key(id) => Ok(None),
             _ if epoch < JOIN || self.shares.contains_key(id) => Err(self.no_consumer_group(id)),
-            _ if self.foreign.contains(id) || (epoch != JOIN && self.has_group(id)) => Err(self.no_consumer_group(id)),
+            _ if self.streams.contains_key(id) || (epoch != JOIN && self.has_group(id)) => {
+                Err(self.no_consumer_group(id))
+            }
             _ if epoch != JOIN => not_found(format!("Consumer group {id} not found.")),
             None => Ok(None),
             Some(group) if group.members.is_empty() => Ok(Some(Vec::new())),

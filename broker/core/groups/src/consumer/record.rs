@@ -112,7 +112,7 @@ pub(crate) fn read(key: &GroupRecordKey<'_>, value: Option<&[u8]>) -> Result<Opt
 }
 
 /// Decodes a value, which starts with its version.
-fn decode<'a, M: Message<'a>>(value: Option<&'a [u8]>) -> Result<Option<M>, WireError> {
+pub(crate) fn decode<'a, M: Message<'a>>(value: Option<&'a [u8]>) -> Result<Option<M>, WireError> {
     let Some(bytes) = value else { return Ok(None) };
     let mut reader = Reader::new(bytes);
     let version = reader.int16()?;

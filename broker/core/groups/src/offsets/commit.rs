@@ -57,9 +57,8 @@ impl<To> Shard<To> {
         if self.shares.contains_key(&who.group) {
             return Err(ErrorCode::GroupIdNotFound);
         }
-        if self.foreign.contains(&who.group) {
-            // We do not serve this group's protocol, so the sender cannot be one of its members.
-            return Err(ErrorCode::UnknownMemberId);
+        if let Some(group) = self.streams.get(&who.group) {
+            return group.check_commit(request);
         }
         if let Some(group) = self.consumers.get(&who.group) {
             return group.check_commit(&self.cluster, request);

@@ -11,6 +11,7 @@ use crate::group::State;
 use crate::record::Record;
 use crate::request::{Partition, Reply};
 use crate::shard::{Action, Continuation, Purpose, Shard};
+use crate::streams::StreamsGroup;
 
 /// An upper bound of a tombstone's size in a batch, excluding its key.
 const TOMBSTONE_OVERHEAD_BYTES: usize = 20;
@@ -52,13 +53,11 @@ impl<To> Shard<To> {
             return Err(ErrorCode::GroupIdNotFound);
         }
         let is_consumer = |kind: &Option<String>| kind.as_deref() == Some("consumer");
-        if self.foreign.contains(id)
-            || group.is_some_and(|group| group.state != State::Empty && !is_consumer(&group.protocol_type))
-        {
+        if group.is_some_and(|group| group.state != State::Empty && !is_consumer(&group.protocol_type)) {
             return Err(ErrorCode::NonEmptyGroup);
         }
         let subscribed = group.filter(|group| group.state != State::Empty).map(|group| group.subscribed_topics());
-        let consumed = self.consumers.get(id).map(ConsumerGroup::subscribed_topics).unwrap_or_default();
+        let consumed = self.topics_in_use(id).unwrap_or_default();
         let mut records = Vec::new();
         // Each tombstone repeats the group id, so a partition that is named many times must get only one.
         let mut deleted = BTreeSet::new();
@@ -81,9 +80,15 @@ impl<To> Shard<To> {
         Ok((records, answers))
     }
 
+    /// Returns the topics that a consumer or streams group reads.
+    pub(super) fn topics_in_use(&self, id: &GroupId) -> Option<BTreeSet<&str>> {
+        let consumed = self.consumers.get(id).map(ConsumerGroup::subscribed_topics);
+        consumed.or_else(|| self.streams.get(id).map(StreamsGroup::subscribed_topics))
+    }
+
     pub(crate) fn delete_group(&mut self, now: Now, id: &GroupId, to: To) {
         let refusal = match self.groups.get(id) {
-            _ if self.foreign.contains(id) => Some(ErrorCode::NonEmptyGroup),
+            None if self.streams.get(id).is_some_and(|group| !group.is_empty()) => Some(ErrorCode::NonEmptyGroup),
             Some(group) if group.state != State::Empty => Some(ErrorCode::NonEmptyGroup),
             None if self.consumers.get(id).is_some_and(|group| !group.is_empty()) => Some(ErrorCode::NonEmptyGroup),
             None if !self.has_group(id) => Some(ErrorCode::GroupIdNotFound),
@@ -155,8 +160,11 @@ impl<To> Shard<To> {
         committed.into_iter().chain(self.pending.commits(id, place)).any(|one| one.topic_id == topic.id)
     }
 
-    /// Returns the records that delete a group of either type, without its offsets.
+    /// Returns the records that delete a classic, consumer or streams group, without its offsets.
     pub(crate) fn group_tombstones(&self, id: &GroupId) -> Vec<Record> {
+        if let Some(group) = self.streams.get(id) {
+            return group.tombstones().map(|change| Record::Streams { group: id.clone(), change }).collect();
+        }
         let Some(group) = self.consumers.get(id) else {
             return vec![Record::Group { group: id.clone(), generation: None }];
         };

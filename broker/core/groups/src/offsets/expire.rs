@@ -1,7 +1,7 @@
 //! Offset expiration (KIP-211). Offsets expire after `offsets.retention.minutes` if their group is empty or no longer
 //! subscribes to their topic. An empty group is deleted with its last offset.
 //!
-//! A consumer group does not record when it became empty, so its offsets age from their commit, as in Kafka.
+//! A consumer or streams group does not record when it became empty, so its offsets age from their commit, as in Kafka.
 
 use ottla_vocabulary::{GroupId, Now, Timestamp, TopicName};
 
@@ -10,13 +10,13 @@ use crate::group::{Group, State};
 use crate::record::Record;
 use crate::request::Committed;
 use crate::shard::{Purpose, Shard};
+use crate::streams::StreamsGroup;
 
 impl<To> Shard<To> {
     pub(crate) fn expire_offsets(&mut self, now: Now) {
         let mut ids: Vec<GroupId> = self.offsets.keys().cloned().collect();
-        ids.extend(
-            self.groups.keys().chain(self.consumers.keys()).filter(|id| !self.offsets.contains_key(*id)).cloned(),
-        );
+        let typed = self.groups.keys().chain(self.consumers.keys()).chain(self.streams.keys());
+        ids.extend(typed.filter(|id| !self.offsets.contains_key(*id)).cloned());
         let records: Vec<Record> = ids.iter().flat_map(|id| self.expired(now.wall, id)).collect();
         let appends = self.tombstone_batches(records, || Purpose::Expiry);
         self.actions.extend(appends);
@@ -24,9 +24,6 @@ impl<To> Shard<To> {
 
     /// Returns tombstones for a group's expired offsets, and for the group itself if nothing is left of it.
     fn expired(&self, now: Timestamp, id: &GroupId) -> Vec<Record> {
-        if self.foreign.contains(id) {
-            return Vec::new(); // we do not serve this group, so we do not expire it
-        }
         let (group, consumer) = (self.groups.get(id), self.consumers.get(id));
         let is_empty = group.is_none_or(|group| group.state == State::Empty);
         let emptied = group.filter(|group| group.protocol_type.is_some()).and_then(|group| group.since);
@@ -36,7 +33,7 @@ impl<To> Shard<To> {
                 // The subscriptions are unknown, so keep all offsets.
                 _ => return Vec::new(),
             },
-            _ => consumer.map(|group| group.subscribed_topics().into_iter().map(str::to_owned).collect()),
+            _ => self.topics_in_use(id).map(|topics| topics.into_iter().map(str::to_owned).collect()),
         };
         let is_read = |topic: &TopicName| read.as_ref().is_some_and(|topics| topics.contains(topic.as_str()));
         // An active group need not recommit its offsets, so they age from the time when the group became empty.
@@ -57,7 +54,9 @@ impl<To> Shard<To> {
         }
         let is_persisted = |group: &Group<To>| group.kept.is_some() || 0 < group.generation;
         let forgets_group = group.is_some_and(|group| is_empty && group.pending.is_empty() && is_persisted(group));
-        let is_abandoned = forgets_group || consumer.is_some_and(ConsumerGroup::is_empty);
+        let is_abandoned = forgets_group
+            || consumer.is_some_and(ConsumerGroup::is_empty)
+            || self.streams.get(id).is_some_and(StreamsGroup::is_empty);
         if is_abandoned && kept == 0 && !self.pending.has_group(id) {
             records.extend(self.group_tombstones(id));
         }

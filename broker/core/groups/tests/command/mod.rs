@@ -42,6 +42,8 @@ pub(crate) fn request(words: &Words<'_>, unique: usize) -> Request {
         "forget" => Request::OffsetDelete { group: who.group, partitions: partitions.unwrap() },
         "delete" => Request::Delete { group: who.group },
         "describe" => Request::Describe { group: who.group },
+        "streams" => crate::streams::request(words),
+        "describe-streams" => Request::StreamsDescribe { group: who.group },
         "list" => Request::List,
         other => panic!("no command {other}"),
     }

@@ -16,6 +16,8 @@ pub const KRAFT_VERSION: &str = "kraft.version";
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// The feature that enables share groups (1, KIP-932) and their dead letter topics (2, KIP-1191).
 pub const SHARE_VERSION: &str = "share.version";
+/// The feature that enables streams groups (KIP-1071).
+pub const STREAMS_VERSION: &str = "streams.version";
 /// The feature that enables consumer groups (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
 /// The feature that enables eligible leader replicas.
@@ -141,6 +143,11 @@ impl MetadataVersion {
         MetadataVersion(30) <= self
     }
 
+    /// Returns whether new clusters enable streams groups by default (4.2-IV1).
+    pub fn has_streams_groups_by_default(self) -> bool {
+        MetadataVersion(29) <= self
+    }
+
     /// Returns the `share.version` of new clusters: 1 from 4.2-IV0 on, and 2 from 4.4-IV0 on.
     pub fn default_share_version(self) -> i16 {
         i16::from(MetadataVersion(28) <= self) + i16::from(MetadataVersion(31) <= self)
@@ -188,7 +195,7 @@ pub const FEATURES: &[Feature] = &[
     Feature { name: KRAFT_VERSION, min: 0, max: 1, served: 1, needs: MetadataVersion::MINIMUM },
     Feature { name: METADATA_VERSION, min: 7, max: 33, served: 33, needs: MetadataVersion::MINIMUM },
     Feature { name: SHARE_VERSION, min: 0, max: 2, served: 2, needs: MetadataVersion::MINIMUM },
-    Feature { name: "streams.version", min: 0, max: 1, served: 0, needs: MetadataVersion::MINIMUM },
+    Feature { name: STREAMS_VERSION, min: 0, max: 1, served: 1, needs: MetadataVersion::MINIMUM },
     Feature { name: TRANSACTION_VERSION, min: 0, max: 2, served: 2, needs: MetadataVersion::MINIMUM },
 ];
 
@@ -256,13 +263,5 @@ mod tests {
         let loses = |from, to| MetadataVersion(from).loses_metadata_at(MetadataVersion(to));
         assert!(loses(33, 32) && loses(33, 7) && loses(23, 22));
         assert!(!loses(29, 23) && !loses(31, 30) && !loses(33, 33));
-    }
-
-    #[test]
-    fn levels_finalized_by_apache_kafka_are_supported_and_no_higher_ones() {
-        let mut features = Features { metadata_version: Some(MetadataVersion(33)), ..Features::default() };
-        assert!(!features.supported().contains_key("streams.version"));
-        features.levels.insert("streams.version".into(), 1);
-        assert_eq!(features.supported()["streams.version"], LevelRange { min: 0, max: 1 });
     }
 }

@@ -196,6 +196,7 @@ fn apache_kafka_starts_on_a_directory_that_we_formatted() {
          feature kraft.version 1\n\
          feature metadata.version 33\n\
          feature share.version 2\n\
+         feature streams.version 1\n\
          feature transaction.version 2\n\
          quorum leader=1 epoch=1 voters=[1@{directory_id}]\n"
     );
@@ -351,6 +352,7 @@ fn apache_kafka_goes_on_from_a_log_and_a_snapshot_of_ours() {
         "feature kraft.version 1".to_owned(),
         "feature metadata.version 33".to_owned(),
         "feature share.version 2".to_owned(),
+        "feature streams.version 1".to_owned(),
         "feature transaction.version 2".to_owned(),
         format!("quorum leader=1 epoch=2 voters=[1@{directory_id}]"),
     ];

@@ -242,6 +242,15 @@ pub(super) fn consumer_describe(world: &mut World) -> String {
     codes_of!(world, request, ConsumerGroupDescribeResponse, 1)
 }
 
+pub(super) fn streams_heartbeat(world: &mut World) -> String {
+    codes_of!(world, crate::streams_groups::join("m", Vec::new()), StreamsGroupHeartbeatResponse, 1)
+}
+
+pub(super) fn streams_describe(world: &mut World) -> String {
+    let request = StreamsGroupDescribeRequest { group_ids: vec!["app".into()].into(), ..Default::default() };
+    codes_of!(world, request, StreamsGroupDescribeResponse, 1)
+}
+
 pub(super) fn list_groups(world: &mut World) -> String {
     let bytes = answer(world, &ListGroupsRequest::default(), 4);
     let response = read::<ListGroupsResponse<'_>>(&bytes, 4);

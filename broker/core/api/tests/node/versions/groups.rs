@@ -12,6 +12,7 @@ use super::*;
 pub(super) fn groups(law: &mut Law) {
     membership(law);
     offsets(law);
+    streams(law);
     administration(law);
 }
 
@@ -124,6 +125,23 @@ fn offsets(law: &mut Law) {
             ask("none", Some(0)),
             ask("", Some(0)),
         ]
+    });
+}
+
+fn streams(law: &mut Law) {
+    law.holds(is!(StreamsGroupHeartbeatResponse), |_, _| {
+        ["m", ""].map(|member| crate::streams_groups::join(member, Vec::new())).to_vec()
+    });
+    law.holds(is!(StreamsGroupDescribeResponse), |_, version| {
+        let group_ids = ["app", "readers", "none", ""].map(Into::into).to_vec().into();
+        vec![StreamsGroupDescribeRequest {
+            group_ids,
+            include_authorized_operations: true,
+            include_topology_description: 1 <= version,
+        }]
+    });
+    law.holds(is!(StreamsGroupTopologyDescriptionUpdateResponse), |_, _| {
+        vec![StreamsGroupTopologyDescriptionUpdateRequest::default()]
     });
 }
 

@@ -1,0 +1,140 @@
+//! StreamsGroupHeartbeat: the steps from a member's request to the records and the answer.
+
+use std::sync::Arc;
+
+use ottla_vocabulary::{GroupId, Now};
+use ottla_wire::ErrorCode;
+
+use super::change::{Change, Tasks};
+use super::draft::Draft;
+use super::layout::Layout;
+use super::request::{Accepted, Heartbeat, JOIN, Refusal, TaskOffsets};
+use super::topology::Topology;
+use crate::record::Record;
+use crate::request::Reply;
+use crate::shard::{Purpose, Shard};
+
+impl<To> Shard<To> {
+    pub(crate) fn streams_heartbeat(&mut self, now: Now, heartbeat: Heartbeat, to: To) {
+        let (id, member) = (heartbeat.group.clone(), heartbeat.member.clone());
+        if !(self.streams.contains_key(&id) || (heartbeat.epoch == JOIN && self.is_vacant(&id))) {
+            let reply = Reply::StreamsHeartbeat(Err(self.no_streams_group(&id)));
+            return self.out(now).reply(to, reply);
+        }
+        let (answer, mut records, finish) = self.draft_streams(now, &id, &member, |draft| {
+            if heartbeat.requests_shutdown {
+                draft.finish.shutdown_by.get_or_insert_with(|| member.clone());
+            }
+            if heartbeat.epoch < JOIN { draft.leave(&heartbeat) } else { draft.heartbeat(heartbeat) }
+        });
+        if answer.is_err() {
+            return self.out(now).reply(to, Reply::StreamsHeartbeat(answer));
+        }
+        if self.groups.contains_key(&id) {
+            records.insert(0, Record::Group { group: id, generation: None });
+        }
+        let reply = Reply::StreamsHeartbeat(answer);
+        if records.is_empty() {
+            self.finish_streams(now, finish);
+            return self.out(now).reply(to, reply);
+        }
+        let then = Purpose::Answer { to, reply, failed: |_, code| Reply::StreamsHeartbeat(Err(code.into())) };
+        self.out(now).append(records, Purpose::Streams { finish: Box::new(finish), then: Box::new(then) });
+    }
+
+    /// Returns whether a new streams group can take this id. It replaces an empty classic group, and keeps its offsets.
+    fn is_vacant(&self, id: &GroupId) -> bool {
+        self.groups.get(id).map_or(!self.has_typed_group(id), |classic| classic.members.is_empty())
+    }
+
+    pub(super) fn no_streams_group(&self, id: &GroupId) -> Refusal {
+        let reason = if self.has_group(id) { "is not a streams group" } else { "not found" };
+        Refusal::new(ErrorCode::GroupIdNotFound, format!("Group {id} {reason}."))
+    }
+}
+
+impl Draft<'_> {
+    fn heartbeat(&mut self, mut heartbeat: Heartbeat) -> Result<Accepted, Refusal> {
+        if self.group().is_empty() && self.initial_delay_left().is_zero() {
+            self.finish.delayed_until = Some(self.now.instant + self.settings.initial_delay);
+        }
+        self.admit(&heartbeat)?;
+        let has_new_profile = self.update_profile(&heartbeat)?;
+        let topology = self.update_topology(heartbeat.topology.take())?;
+        let layout = self.update_layout(&topology)?;
+        heartbeat.owned.iter().try_for_each(|owned| check_tasks(owned, &layout))?;
+        self.update_report(&mut heartbeat, &layout);
+        self.update_epoch(&topology, &layout, has_new_profile);
+        self.update_target(&topology, &layout);
+        let has_new_tasks = self.reconcile(heartbeat.epoch == JOIN)?;
+        Ok(self.respond(&heartbeat, &layout, has_new_tasks))
+    }
+
+    /// Returns the group's topology, which is that of its first member.
+    fn update_topology(&mut self, offered: Option<Arc<Topology>>) -> Result<Arc<Topology>, Refusal> {
+        match (self.group().topology().cloned(), offered) {
+            (Some(known), Some(offered)) if known.epoch <= offered.epoch && known != offered => {
+                Err(Refusal::new(ErrorCode::InvalidRequest, "Topology updates are not supported yet."))
+            }
+            (Some(known), _) => Ok(known),
+            (None, Some(offered)) => {
+                self.check_size("Topology", offered.bytes())?;
+                self.write(Change::Topology(Some(Arc::clone(&offered))));
+                Ok(offered)
+            }
+            (None, None) => Err(Refusal::new(ErrorCode::FencedMemberEpoch, "The group has no topology; rejoin.")),
+        }
+    }
+
+    /// Limits a record to `max.message.bytes`, which does not apply to the batches of streams groups.
+    pub(super) fn check_size(&self, field: &str, bytes: usize) -> Result<(), Refusal> {
+        let max = self.broker.record_bytes_max;
+        if bytes <= max {
+            return Ok(());
+        }
+        let message = format!("{field} has {bytes} bytes, but max.message.bytes of __consumer_offsets allows {max}.");
+        Err(Refusal::new(ErrorCode::InvalidRequest, message))
+    }
+
+    fn update_layout(&mut self, topology: &Topology) -> Result<Arc<Layout>, Refusal> {
+        let layout = match self.finish.layout.take() {
+            Some((layout, end)) if !self.cluster.partitions_changed_since(end) => layout,
+            _ => Arc::new(Layout::of(topology, self.cluster)?),
+        };
+        self.finish.layout = Some((Arc::clone(&layout), self.cluster.image().end));
+        Ok(layout)
+    }
+
+    /// Notes the reported tasks and offsets. Unknown tasks are dropped, so that the topology bounds the memory.
+    fn update_report(&mut self, heartbeat: &mut Heartbeat, layout: &Layout) {
+        if let Some(mut owned) = heartbeat.owned.clone() {
+            let current = self.group().current(self.member);
+            owned.retain(|task, _| current.assigned.contains_key(task) || current.revoking.contains_key(task));
+            self.finish.report.owned = Some(Arc::new(owned));
+        }
+        let update = |known: &mut Arc<TaskOffsets>, sent: Option<TaskOffsets>| {
+            if let Some(mut sent) = sent {
+                sent.retain(|task, _| layout.has_task(task));
+                *known = Arc::new(sent);
+            }
+        };
+        let report = &mut self.finish.report;
+        update(&mut report.offsets, heartbeat.offsets.take());
+        update(&mut report.end_offsets, heartbeat.end_offsets.take());
+        report.lacks_offsets = heartbeat.is_first_version;
+        report.warming_since.get_or_insert(self.now.instant);
+    }
+}
+
+fn check_tasks(owned: &Tasks, layout: &Layout) -> Result<(), Refusal> {
+    let Some((id, index)) = owned.keys().find(|task| layout.is_ready() && !layout.has_task(task)) else {
+        return Ok(());
+    };
+    let message = match layout.task_counts.get(id) {
+        Some(count) => {
+            format!("Task {index} for subtopology {id} is invalid. Number of tasks for this subtopology: {count}")
+        }
+        None => format!("Subtopology {id} does not exist in the topology."),
+    };
+    Err(Refusal::new(ErrorCode::InvalidRequest, message))
+}

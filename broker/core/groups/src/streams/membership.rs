@@ -1,0 +1,146 @@
+//! Members of a streams group join, prove their epoch, change their profile, and leave.
+
+use ottla_vocabulary::{MemberId, Timestamp};
+use ottla_wire::ErrorCode;
+
+use super::change::{Change, Current, GroupEpoch, Profile, TargetEpoch, Tasks};
+use super::draft::Draft;
+use super::reconcile::active_since;
+use super::request::{Accepted, Heartbeat, JOIN, LEAVE_TEMPORARILY, Refusal};
+use super::session::Step;
+
+/// About the memory of a client tag besides its strings.
+const TAG_OVERHEAD_BYTES: usize = 64;
+
+impl Draft<'_> {
+    /// Checks the identity and the epoch of the sender. A static member that joins replaces its predecessor.
+    pub(super) fn admit(&mut self, heartbeat: &Heartbeat) -> Result<(), Refusal> {
+        let (group, id, instance) = (self.group(), self.member, heartbeat.instance.as_deref());
+        if heartbeat.epoch != JOIN {
+            self.check_member(instance)?;
+            return check_epoch(group.current(id), heartbeat);
+        }
+        let Some((instance, owner)) = instance.and_then(|one| Some((one, group.static_member(one)?.clone()))) else {
+            return self.check_room();
+        };
+        // The owner itself rejoins after it was fenced or missed the first response.
+        if owner == *id {
+            return Ok(());
+        }
+        if group.current(&owner).epoch != LEAVE_TEMPORARILY || group.member(id).is_some() {
+            let message = format!(
+                "Static member {id} with instance id {instance} cannot join the group because the instance id is owned by {owner} member."
+            );
+            return Err(Refusal::new(ErrorCode::UnreleasedInstanceId, message));
+        }
+        let (profile, target) = (group.member(&owner).cloned().map(Box::new), group.target(&owner).clone());
+        let current = Current { epoch: JOIN, previous_epoch: JOIN, ..group.current(&owner).clone() };
+        self.delete_member(&owner);
+        self.write(Change::Member(id.clone(), profile));
+        self.write(Change::Target(id.clone(), Some(target)));
+        self.write(Change::Current(id.clone(), Some(current)));
+        Ok(())
+    }
+
+    fn check_room(&self) -> Result<(), Refusal> {
+        let size_max = self.broker.streams.size_max;
+        if self.group().member(self.member).is_some() || self.group().members().len() < size_max {
+            return Ok(());
+        }
+        let message = format!("The streams group has reached its maximum capacity of {size_max} members.");
+        Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message))
+    }
+
+    /// Checks that the sender is a member, and that it is the owner of the instance id, if it names one.
+    fn check_member(&self, instance: Option<&str>) -> Result<(), Refusal> {
+        let (group, id) = (self.group(), self.member);
+        let unknown = |message| Err(Refusal::new(ErrorCode::UnknownMemberId, message));
+        match instance.map(|instance| (instance, group.static_member(instance))) {
+            None if group.member(id).is_some() => Ok(()),
+            None => unknown(format!("Member {id} is not a member of group {}.", self.id)),
+            Some((_, Some(owner))) if owner == id => Ok(()),
+            Some((instance, None)) => unknown(format!("Instance id {instance} is unknown.")),
+            Some((instance, Some(owner))) => Err(Refusal::new(
+                ErrorCode::FencedInstanceId,
+                format!("Static member {id} with instance id {instance} was fenced by member {owner}."),
+            )),
+        }
+    }
+
+    /// Writes the member's profile if it has changed. Returns whether that needs a new group epoch.
+    pub(super) fn update_profile(&mut self, heartbeat: &Heartbeat) -> Result<bool, Refusal> {
+        let tags = heartbeat.tags.iter().flatten();
+        self.check_size("ClientTags", tags.map(|(key, value)| TAG_OVERHEAD_BYTES + key.len() + value.len()).sum())?;
+        let known = self.group().member(self.member);
+        let old = known.cloned().unwrap_or_default();
+        let new = Profile {
+            instance: heartbeat.instance.clone().or(old.instance),
+            rack: heartbeat.rack.clone().or(old.rack),
+            client_id: heartbeat.client_id.clone(),
+            client_host: heartbeat.client_host.clone(),
+            rebalance_timeout_ms: heartbeat.rebalance_timeout_ms.unwrap_or(old.rebalance_timeout_ms),
+            topology_epoch: heartbeat.topology.as_ref().map_or(old.topology_epoch, |topology| topology.epoch),
+            process: heartbeat.process.clone().unwrap_or(old.process),
+            endpoint: heartbeat.endpoint.clone().or(old.endpoint.filter(|_| heartbeat.epoch != JOIN)),
+            tags: heartbeat.tags.clone().unwrap_or(old.tags),
+        };
+        if known == Some(&new) {
+            return Ok(false);
+        }
+        // A static member may come back at another address without a rebalance.
+        let is_in_place = known.filter(|_| heartbeat.instance.is_some()).is_some_and(|old| {
+            (old.topology_epoch, &old.rack, &old.tags, &old.process)
+                == (new.topology_epoch, &new.rack, &new.tags, &new.process)
+        });
+        self.write(Change::Member(self.member.clone(), Some(Box::new(new))));
+        Ok(!is_in_place)
+    }
+
+    /// Removes the member, or keeps the tasks of a static member for its successor until its session ends.
+    pub(super) fn leave(&mut self, heartbeat: &Heartbeat) -> Result<Accepted, Refusal> {
+        self.check_member(heartbeat.instance.as_deref())?;
+        if heartbeat.epoch == LEAVE_TEMPORARILY {
+            let current = self.group().current(self.member).clone();
+            let active_since = active_since(current.assigned.iter(), |_| JOIN);
+            let away = Current { epoch: LEAVE_TEMPORARILY, revoking: Tasks::new(), active_since, ..current };
+            self.write(Change::Current(self.member.clone(), Some(away)));
+            self.finish.step = Some(Step::Done);
+        } else {
+            self.remove_member();
+        }
+        Ok(Accepted { epoch: heartbeat.epoch, ..Accepted::default() })
+    }
+
+    pub(super) fn remove_member(&mut self) {
+        self.delete_member(self.member);
+        let known = self.group().epoch().clone();
+        let epoch = known.epoch.saturating_add(1);
+        self.write(Change::Epoch(Some(GroupEpoch { epoch, ..known })));
+        if self.group().is_empty() {
+            self.write(Change::TargetEpoch(Some(TargetEpoch { epoch, at: Timestamp(0) })));
+        }
+    }
+
+    /// Writes a member's tombstones, in the order that Kafka's replay requires.
+    fn delete_member(&mut self, id: &MemberId) {
+        self.write(Change::Current(id.clone(), None));
+        self.write(Change::Target(id.clone(), None));
+        self.write(Change::Member(id.clone(), None));
+    }
+}
+
+fn check_epoch(current: &Current, heartbeat: &Heartbeat) -> Result<(), Refusal> {
+    let (sent, known) = (heartbeat.epoch, current.epoch);
+    // The response with the new epoch may have been lost.
+    let is_assigned = |(task, role)| current.assigned.get(task) == Some(role);
+    let owns_subset = || heartbeat.owned.as_ref().is_some_and(|owned| owned.iter().all(is_assigned));
+    if sent == known || (sent < known && sent == current.previous_epoch && owns_subset()) {
+        return Ok(());
+    }
+    let relation = if known < sent { "greater" } else { "smaller" };
+    let message = format!(
+        "The streams group member has a {relation} member epoch ({sent}) than the one known by the group coordinator ({known}). \
+         The member must abandon all its partitions and rejoin."
+    );
+    Err(Refusal::new(ErrorCode::FencedMemberEpoch, message))
+}
