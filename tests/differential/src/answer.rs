@@ -45,6 +45,7 @@ const KEYS: &[&str] = &[
     "ProducerId",
     "ResourceName",
     "ResourceType",
+    "SubtopologyId",
     "TokenId",
     "Topic",
     "TopicId",

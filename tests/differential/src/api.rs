@@ -43,9 +43,9 @@ pub fn message(name: &str) -> Result<&'static Message> {
 }
 
 impl Api {
-    /// Returns every API of Kafka 4.4 except those of share and streams groups.
+    /// Returns every API of Kafka 4.4 except those of share groups.
     pub fn all() -> impl Iterator<Item = Api> {
-        let is_compared = |key: &ApiKey| !key.name().contains("Share") && !key.name().contains("Streams");
+        let is_compared = |key: &ApiKey| !key.name().contains("Share");
         ApiKey::ALL.into_iter().filter(is_compared).map(Api::of)
     }
 

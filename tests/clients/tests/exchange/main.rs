@@ -6,6 +6,7 @@
 
 mod idempotent;
 mod look;
+mod streams;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -23,8 +24,16 @@ use ottla_wire::*;
 
 const STOP_MAX: Duration = Duration::from_secs(60);
 /// Low thresholds make both brokers write snapshots and roll the metadata log during a short test.
-const PROPERTIES: [&str; 3] =
-    ["num.partitions=2", "metadata.log.max.record.bytes.between.snapshots=2000", "log.cleaner.backoff.ms=50"];
+const PROPERTIES: [&str; 7] = [
+    "num.partitions=2",
+    "metadata.log.max.record.bytes.between.snapshots=2000",
+    "log.cleaner.backoff.ms=50",
+    // Streams groups assign at once, and their sessions outlast the test.
+    "group.streams.initial.rebalance.delay.ms=0",
+    "group.streams.assignment.interval.ms=0",
+    "group.streams.session.timeout.ms=3600000",
+    "group.streams.max.session.timeout.ms=3600000",
+];
 /// A topic of several segments, whose indexes have many entries.
 const ROLLED: &str = "rolled";
 const ROLLED_COUNT: usize = 600;
@@ -282,6 +291,7 @@ fn from_kafka_to_ours_and_back(place: &Place, kraft_version_at_first: &str) {
     let mut counts = fill_by_kafka(&mut tools, place);
     let mut producer = Idempotent::new(place);
     producer.go_on(place);
+    streams::begin(place, "app-of-kafka", "of-none");
     let by_kafka = look(place, &groups, &counts);
     assert_eq!(by_kafka.configs["configured"].len(), CONFIGURED.len());
     assert!(groups.iter().all(|group| !by_kafka.committed[*group].is_empty()), "{:?}", by_kafka.committed);
@@ -294,6 +304,8 @@ fn from_kafka_to_ours_and_back(place: &Place, kraft_version_at_first: &str) {
     same(&look(place, &groups, &counts), &by_kafka, "ours serves what Apache Kafka did");
     assert_eq!(shared(&mut tools, place), shared_by_kafka);
     share(&mut tools, place, "of-none");
+    streams::finish(place, "app-of-kafka");
+    streams::begin(place, "app-of-ours", "of-none");
     producer.go_on(place);
     go_on(place, "ours", &mut counts);
     assert_eq!(kraft_version(&mut tools, place), "1", "ours has written the voters into the log");
@@ -308,6 +320,7 @@ fn from_kafka_to_ours_and_back(place: &Place, kraft_version_at_first: &str) {
     same(&look(place, &groups, &counts), &by_ours, "Apache Kafka serves what ours did");
     assert_eq!(kept(&mut tools, place), kept_before, "what ours does not serve was kept");
     assert_eq!(shared(&mut tools, place), shared_by_ours);
+    streams::finish(place, "app-of-ours");
     assert_eq!(kraft_version(&mut tools, place), "1", "Apache Kafka goes on with these");
     go_on(place, "kafka", &mut counts);
     producer.go_on(place);
