@@ -68,7 +68,7 @@ enum Run {
         #[arg(long)]
         seed: Option<u64>,
     },
-    /// Flink, Spark and rust-rdkafka copy a topic through three brokers while one is killed.
+    /// Flink, Spark and rust-rdkafka copy a topic through three brokers while one is killed; Kafka Streams runs its smoke test.
     Ecosystem,
     /// The scenarios of Kafka Connect and the mirrors in full size, with Apache Kafka's brokers and then with ours.
     Connect {
@@ -285,10 +285,10 @@ fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {
 fn ecosystem() -> Result<Finding> {
     packages::ensure(packages::CLIENTS)?;
     program::run(&mut cargo(&["test", "--quiet", "--no-run", "--package", "ottla-server"]))?;
-    let mut command = cargo(&["test", "--package", "ottla-test-cluster", "--test", "exactly_once", "--"]);
-    command.args(["--ignored", "--nocapture"]);
+    let mut command = cargo(&["test", "--package", "ottla-test-cluster", "--test", "exactly_once"]);
+    command.args(["--test", "streams_smoke", "--", "--ignored", "--nocapture"]);
     let (figures, failure) =
-        listen(&mut command, "ecosystem", "Flink, Spark and rust-rdkafka", |line| line.contains(" copied "))?;
+        listen(&mut command, "ecosystem", "Flink, Spark, Streams and rust-rdkafka", |line| line.contains(" copied "))?;
     Ok(Finding { name: "ecosystem", seeds: "one and three nodes".to_owned(), figures: figures.join("; "), failure })
 }
 

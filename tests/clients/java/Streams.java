@@ -26,8 +26,12 @@ public class Streams {
         settings.put("statestore.cache.max.bytes", 0);
         settings.put("default.key.serde", Serdes.StringSerde.class);
         settings.put("default.value.serde", Serdes.StringSerde.class);
-        settings.put("session.timeout.ms", System.getenv("CLIENT_SESSION_MS"));
-        settings.put("heartbeat.interval.ms", 500);
+        if ("streams".equals(System.getenv("CLIENT_GROUP_PROTOCOL"))) {
+            settings.put("group.protocol", "streams");
+        } else {
+            settings.put("session.timeout.ms", System.getenv("CLIENT_SESSION_MS"));
+            settings.put("heartbeat.interval.ms", 500);
+        }
 
         StreamPartitioner<String, String> byKey = (topic, key, value, count) -> Optional.of(Set.of(Integer.parseInt(key)));
         StreamsBuilder builder = new StreamsBuilder();

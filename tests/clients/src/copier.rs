@@ -16,6 +16,8 @@ pub enum Copier {
     Consumer(Client),
     /// Kafka Streams with `exactly_once_v2`.
     Streams,
+    /// The same in a streams group (KIP-1071).
+    StreamsGroup,
     /// rust-rdkafka in a group of KIP-848.
     RustRdkafka,
     /// Apache Flink.
@@ -40,6 +42,11 @@ impl Copier {
                 Ok(command)
             }
             Copier::Streams => java(Jars::Streams, "Streams"),
+            Copier::StreamsGroup => {
+                let mut command = Copier::Streams.command()?;
+                command.env("CLIENT_GROUP_PROTOCOL", "streams");
+                Ok(command)
+            }
             Copier::RustRdkafka => Ok(Command::new(install::rust()?)),
             Copier::Flink => java(Jars::Flink, "Flink"),
             Copier::Spark => {
@@ -62,7 +69,7 @@ impl Copier {
                 matches!(client, Client::Librdkafka | Client::KafkaPython)
             }
             Copier::RustRdkafka => true,
-            Copier::Streams | Copier::Flink | Copier::Spark => false,
+            Copier::Streams | Copier::StreamsGroup | Copier::Flink | Copier::Spark => false,
         }
     }
 

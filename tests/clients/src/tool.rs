@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::install;
 
 /// The tools by the names of Kafka's scripts (`kafka-topics.sh` is `topics`), and their main classes.
-const TOOLS: [(&str, &str); 27] = [
+const TOOLS: [(&str, &str); 28] = [
     ("topics", "org.apache.kafka.tools.TopicCommand"),
     ("acls", "org.apache.kafka.tools.AclCommand"),
     ("configs", "kafka.admin.ConfigCommand"),
@@ -20,6 +20,7 @@ const TOOLS: [(&str, &str); 27] = [
     ("consumer-groups", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"),
     ("share-groups", "org.apache.kafka.tools.consumer.group.ShareGroupCommand"),
     ("console-share-consumer", "org.apache.kafka.tools.consumer.ConsoleShareConsumer"),
+    ("streams-groups", "org.apache.kafka.tools.streams.StreamsGroupCommand"),
     ("get-offsets", "org.apache.kafka.tools.GetOffsetShell"),
     ("delete-records", "org.apache.kafka.tools.DeleteRecordsCommand"),
     ("log-dirs", "org.apache.kafka.tools.LogDirsCommand"),

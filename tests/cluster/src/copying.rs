@@ -109,6 +109,15 @@ impl Job {
         Ok(())
     }
 
+    /// Starts one more process.
+    ///
+    /// # Errors
+    /// When the program does not start.
+    pub fn scale_out(&mut self) -> Result<()> {
+        self.processes.push(self.spawn(self.processes.len())?);
+        Ok(())
+    }
+
     /// Kills a process and starts another one with the same transactional id.
     ///
     /// # Errors

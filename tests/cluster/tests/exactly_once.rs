@@ -10,8 +10,11 @@ use std::time::Duration;
 use ottla_test_clients::tool::Tools;
 use ottla_test_clients::{Client, Copier, Peer, client};
 use ottla_test_cluster::copying::{Job, PARTITIONS, topics, wait_until_copied};
-use ottla_test_cluster::{Cluster, Shape};
-use ottla_wire::{ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse};
+use ottla_test_cluster::{Cluster, Shape, until};
+use ottla_wire::{
+    ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, StreamsGroupDescribeRequest,
+    StreamsGroupDescribeResponse,
+};
 
 /// A killed member holds its partitions for this long.
 const SHORT_SESSION: Duration = Duration::from_secs(3);
@@ -20,7 +23,7 @@ const LONG_SESSION: Duration = Duration::from_secs(120);
 
 fn cluster(nodes: i32, session: Duration) -> Cluster {
     let session = session.as_millis();
-    let properties = [
+    let mut properties = vec![
         format!("default.replication.factor={nodes}"),
         format!("offsets.topic.replication.factor={nodes}"),
         format!("transaction.state.log.replication.factor={nodes}"),
@@ -30,18 +33,26 @@ fn cluster(nodes: i32, session: Duration) -> Cluster {
         "transaction.state.log.num.partitions=6".to_owned(),
         "group.initial.rebalance.delay.ms=0".to_owned(),
         "group.min.session.timeout.ms=1000".to_owned(),
-        format!("group.consumer.min.session.timeout.ms={session}"),
-        format!("group.consumer.session.timeout.ms={session}"),
-        format!("group.consumer.max.session.timeout.ms={session}"),
-        "group.consumer.min.heartbeat.interval.ms=500".to_owned(),
-        "group.consumer.heartbeat.interval.ms=500".to_owned(),
+        "group.streams.initial.rebalance.delay.ms=0".to_owned(),
+        "group.streams.acceptable.recovery.lag=100".to_owned(),
+        "group.streams.num.standby.replicas=1".to_owned(),
     ];
-    Cluster::start_with(Shape::Combined(nodes), |_| properties.to_vec()).unwrap()
+    for kind in ["consumer", "streams"] {
+        properties
+            .extend(["min.", "", "max."].map(|bound| format!("group.{kind}.{bound}session.timeout.ms={session}")));
+        properties.extend(["min.", ""].map(|bound| format!("group.{kind}.{bound}heartbeat.interval.ms=500")));
+    }
+    Cluster::start_with(Shape::Combined(nodes), |_| properties.clone()).unwrap()
 }
 
 fn libraries() -> Vec<Copier> {
     let with_new_protocol = [Client::Java, Client::Librdkafka, Client::Franz].map(Copier::Consumer);
-    client::ALL.map(Copier::Classic).into_iter().chain(with_new_protocol).chain([Copier::Streams]).collect()
+    client::ALL
+        .map(Copier::Classic)
+        .into_iter()
+        .chain(with_new_protocol)
+        .chain([Copier::Streams, Copier::StreamsGroup])
+        .collect()
 }
 
 fn start(cluster: &mut Cluster, copiers: &[Copier], session: Duration) -> Vec<Job> {
@@ -97,7 +108,8 @@ fn copy_on_one_node(copiers: &[Copier]) {
         // A library may silently fall back to the classic protocol.
         let is_new = matches!(job.copier(), Copier::Consumer(_) | Copier::RustRdkafka);
         assert_eq!(is_consumer_group(&cluster, &job.copier().name()), is_new, "{:?}", job.copier());
-        assert!(job.copier() == Copier::Streams || 0 < job.aborted(), "{:?} aborted nothing", job.copier());
+        let never_aborts = matches!(job.copier(), Copier::Streams | Copier::StreamsGroup);
+        assert!(never_aborts || 0 < job.aborted(), "{:?} aborted nothing", job.copier());
     }
     assert_eq!(cluster.complaints(), [""; 0]);
 }
@@ -141,6 +153,44 @@ fn copy_while_a_node_is_killed(copiers: &[Copier], while_down: fn(&Cluster)) {
         let (copier, total, aborted, crashes) = (job.copier(), job.total(), job.aborted(), job.crashes);
         println!("{copier:?} copied {total} records once ({aborted} aborted, {crashes} restarts)");
     }
+    assert_eq!(cluster.complaints(), [""; 0]);
+}
+
+/// Waits until the streams group is stable, and its members have these numbers of active and standby tasks. Returns its epoch.
+fn wait_for_tasks(cluster: &Cluster, expected: &[[usize; 2]]) -> i32 {
+    let mut peer = Peer::connect(&cluster.brokers()[&1]).unwrap();
+    let group_ids = vec![Copier::StreamsGroup.name().into()].into();
+    let request = StreamsGroupDescribeRequest { group_ids, ..Default::default() };
+    let settled = until("the streams group has settled", || {
+        let answer = peer.ask(&request, 1)?;
+        let response: StreamsGroupDescribeResponse<'_> = peer.read(&answer);
+        let group = response.groups.iter().next().unwrap();
+        let lists = group.members.iter().map(|one| [one.assignment.active_tasks, one.assignment.standby_tasks]);
+        let counts: Vec<[usize; 2]> =
+            lists.map(|both| both.map(|list| list.iter().map(|ids| ids.partitions.len()).sum())).collect();
+        anyhow::ensure!(group.group_state == "Stable" && counts == expected, "{group:?}");
+        Ok(Some(group.group_epoch))
+    });
+    settled.unwrap()
+}
+
+#[test]
+fn a_second_instance_of_kafka_streams_warms_up_and_takes_over_half_of_the_tasks() {
+    let mut cluster = cluster(1, LONG_SESSION);
+    let mut jobs = start(&mut cluster, &[Copier::StreamsGroup], LONG_SESSION);
+    copy(&mut jobs, 300);
+    copy(&mut jobs, 1); // now the offsets of the earlier transactions are visible, too
+    let alone = wait_for_tasks(&cluster, &[[8, 0]]);
+    jobs[0].scale_out().unwrap();
+    feed(&mut jobs, 300);
+    let together = wait_for_tasks(&cluster, &[[4, 2], [4, 2]]);
+    assert!(alone + 2 <= together, "the join and the end of a warm-up take an epoch each: {alone}, {together}");
+    copy(&mut jobs, 300);
+    assert_eq!(jobs[0].crashes, 0);
+    let (address, group) = (&cluster.brokers()[&1], Copier::StreamsGroup.name());
+    let arguments = ["--bootstrap-server", address, "--describe", "--members", "--group", &group];
+    let members = Tools::start().unwrap().said("streams-groups", &arguments).unwrap();
+    assert_eq!(members.matches("STANDBY").count(), 2, "{members}");
     assert_eq!(cluster.complaints(), [""; 0]);
 }
 

@@ -27,6 +27,8 @@ pub enum Jars {
     Keycloak,
     /// Kafka Streams 4.4.0.
     Streams,
+    /// Kafka Streams with the programs of its system tests.
+    StreamsSmoke,
     /// Apache Flink with its Kafka connector.
     Flink,
     /// The Kafka connector of Apache Spark.
@@ -55,6 +57,7 @@ impl Jars {
             Jars::OAuth => "oauth",
             Jars::Keycloak => "keycloak",
             Jars::Streams => "streams",
+            Jars::StreamsSmoke => "streams-smoke",
             Jars::Flink => "flink",
             Jars::Spark => "spark",
             Jars::ConnectTestPlugins => "connect-test-plugins",
