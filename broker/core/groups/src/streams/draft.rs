@@ -113,7 +113,8 @@ impl<To> Shard<To> {
         if let Some(session) = group.notes.sessions.get_mut(&finish.member) {
             session.report = finish.report;
         }
-        group.notes.shutdown_by = finish.shutdown_by.filter(|_| !group.is_empty());
+        let runs = |member| group.current(member).epoch != super::request::LEAVE_TEMPORARILY;
+        group.notes.shutdown_by = finish.shutdown_by.filter(|_| group.members().any(|(member, _)| runs(member)));
         group.notes.delayed_until = finish.delayed_until;
         group.notes.layout = finish.layout;
         group.notes.changed_at = finish.changed_at;

@@ -90,7 +90,7 @@ pub(super) struct Notes {
     pub(super) delayed_until: Option<Instant>,
     /// The layout, and the end of the metadata image for which it was computed.
     pub(super) layout: Option<(Arc<Layout>, Offset)>,
-    /// The member that asked the application to shut down. The request holds until the group is empty.
+    /// The member that asked the application to shut down. The request holds until all members have left.
     pub(super) shutdown_by: Option<MemberId>,
 }
 

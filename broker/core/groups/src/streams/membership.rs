@@ -3,7 +3,7 @@
 use ottla_vocabulary::{MemberId, Timestamp};
 use ottla_wire::ErrorCode;
 
-use super::change::{Change, Current, GroupEpoch, Profile, TargetEpoch, Tasks};
+use super::change::{Change, Current, GroupEpoch, Profile, Role, TargetEpoch, Tasks};
 use super::draft::Draft;
 use super::reconcile::active_since;
 use super::request::{Accepted, Heartbeat, JOIN, LEAVE_TEMPORARILY, Refusal};
@@ -131,8 +131,9 @@ impl Draft<'_> {
 
 fn check_epoch(current: &Current, heartbeat: &Heartbeat) -> Result<(), Refusal> {
     let (sent, known) = (heartbeat.epoch, current.epoch);
-    // The response with the new epoch may have been lost.
-    let is_assigned = |(task, role)| current.assigned.get(task) == Some(role);
+    // The response with the new epoch may have been lost, and with it the promotion of a copy.
+    let is_assigned =
+        |(task, role): (_, &Role)| current.assigned.get(task).is_some_and(|own| *role != Role::Active || own == role);
     let owns_subset = || heartbeat.owned.as_ref().is_some_and(|owned| owned.iter().all(is_assigned));
     if sent == known || (sent < known && sent == current.previous_epoch && owns_subset()) {
         return Ok(());

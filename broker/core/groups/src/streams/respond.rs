@@ -21,16 +21,19 @@ impl Draft<'_> {
         let is_warming = current.assigned.values().any(|role| *role == Role::Warmup);
         let report_by = if is_warming { settings.heartbeat_interval } else { Duration::MAX };
         let endpoints_epoch = self.group().endpoints_epoch();
+        let statuses = self.statuses(heartbeat, layout);
+        // The topics would be created with the rights of a member that has not asked for them.
+        let is_stale = statuses.iter().any(|(status, _)| *status == Status::StaleTopology);
         Accepted {
             epoch: current.epoch,
             interval: self.heartbeat_interval(layout),
             task_offset_interval: settings.task_offset_interval.min(report_by),
             acceptable_lag: Some(settings.acceptable_lag),
-            statuses: self.statuses(heartbeat, layout),
+            statuses,
             assignment: (heartbeat.epoch == JOIN || has_new_tasks || is_behind).then(|| current.assigned.clone()),
             endpoints_epoch,
             endpoints: (endpoints_epoch != heartbeat.endpoints_epoch).then(|| self.endpoints()),
-            missing_topics: layout.missing.clone(),
+            missing_topics: if is_stale { Vec::new() } else { layout.missing.clone() },
         }
     }
 

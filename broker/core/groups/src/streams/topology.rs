@@ -81,6 +81,15 @@ impl Topology {
                 return Err(invalid(format!("Topology may have at most {max} {what} (got {found}).")));
             }
         }
+        // Kafka Streams forbids this too. It would multiply the tasks that a small request can create.
+        let mut readers = BTreeMap::new();
+        for (id, topic) in self.subtopologies.iter().flat_map(|(id, one)| one.inputs().map(move |topic| (id, topic))) {
+            if let Some(other) = readers.insert(topic, id).filter(|other| *other != id) {
+                return Err(invalid(format!(
+                    "Topic {topic} must be read by only one subtopology (got {other} and {id})."
+                )));
+            }
+        }
         self.subtopologies.iter().try_for_each(|(id, one)| one.inspect(id).map_err(invalid))
     }
 

@@ -121,3 +121,9 @@ pub(crate) fn show_change(change: &Change) -> String {
     };
     format!("{key} {}", value.as_deref().unwrap_or("forgotten"))
 }
+
+#[test]
+fn a_topic_has_one_reader() {
+    let inspect = |topology| heartbeat(&Words(&["member=a", "epoch=0", topology])).topology.unwrap().inspect();
+    assert!(inspect("topology=t;u").is_ok() && inspect("topology=t;u,t").is_err());
+}
