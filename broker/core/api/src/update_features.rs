@@ -36,8 +36,10 @@ pub(crate) fn handle<F: Files>(
     });
     let updates: Vec<FeatureUpdate> = updates.collect();
 
-    let decision = controller
-        .decide(context.view.config, |cluster, _| decide_update_features(cluster, &updates, request.validate_only));
+    let voters = controller.voter_ids();
+    let decision = controller.decide(context.view.config, |cluster, _| {
+        decide_update_features(cluster, &voters, &updates, request.validate_only)
+    });
     let decision = decision.ok_or(Failure::NoController)?;
 
     let head = context.head;

@@ -223,6 +223,11 @@ impl<F: Files> Controller<F> {
         self.quorum.leader()
     }
 
+    /// Returns the ids of the current voters.
+    pub fn voter_ids(&self) -> Vec<NodeId> {
+        self.voters.latest().voters.iter().map(|voter| voter.key.id).collect()
+    }
+
     pub(crate) fn quorum(&self) -> &Quorum {
         &self.quorum
     }

@@ -186,3 +186,19 @@ fn a_last_known_leader_with_an_empty_disk_gives_way_to_a_replica_that_has_its_lo
         assert_eq!(controller.partition("t").leader_id().0, leader, "{minimum} {order:?} {emptied:?}");
     }
 }
+
+#[test]
+fn features_do_not_change_while_a_voter_has_not_registered() {
+    let mut controller = Controller::new();
+    let mut perform = |command| controller.perform(command).concat();
+    // Controllers cannot register before level 15.
+    perform("activate features=metadata.version:14");
+    assert!(!perform("feature metadata.version to=15 voters=1,2").contains("INVALID_UPDATE_VERSION"));
+    let refusal = perform("feature metadata.version to=33 voters=1,2");
+    assert!(
+        refusal.contains("INVALID_UPDATE_VERSION") && refusal.contains("controller 2 has not registered"),
+        "{refusal}"
+    );
+    perform("register-controller 2");
+    assert!(!perform("feature metadata.version to=33 voters=1,2").contains("INVALID_UPDATE_VERSION"));
+}

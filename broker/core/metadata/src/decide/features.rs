@@ -1,5 +1,6 @@
 //! UpdateFeatures: upgrades and downgrades feature levels, provided that every node of the cluster supports them.
 
+use ottla_vocabulary::NodeId;
 use ottla_wire::{ClearElrRecord, ConfigRecord, ErrorCode, FeatureLevelRecord, NoOpRecord};
 
 use super::effective::effective;
@@ -43,10 +44,15 @@ pub struct FeatureUpdate {
     pub upgrade: UpgradeType,
 }
 
-/// Changes feature levels atomically, or only validates the request.
-pub fn decide_update_features(context: Context<'_>, updates: &[FeatureUpdate], validate_only: bool) -> Outcome<()> {
+/// Changes feature levels atomically, or only validates the request. `voters` are those of the metadata quorum.
+pub fn decide_update_features(
+    context: Context<'_>,
+    voters: &[NodeId],
+    updates: &[FeatureUpdate],
+    validate_only: bool,
+) -> Outcome<()> {
     let made: Result<Vec<Option<Record>>, Refusal> =
-        updates.iter().map(|update| update_feature(context, updates, update)).collect();
+        updates.iter().map(|update| update_feature(context, voters, updates, update)).collect();
     outcome(made.map(|made| {
         let mut records = Vec::new();
         if !validate_only {
@@ -68,6 +74,7 @@ pub fn decide_update_features(context: Context<'_>, updates: &[FeatureUpdate], v
 
 fn update_feature(
     context: Context<'_>,
+    voters: &[NodeId],
     updates: &[FeatureUpdate],
     update: &FeatureUpdate,
 ) -> Result<Option<Record>, Refusal> {
@@ -82,7 +89,7 @@ fn update_feature(
     if *level < 0 {
         return refuse("A feature version cannot be less than 0.");
     }
-    if let Some(why) = why_not_supported(context, name, *level) {
+    if let Some(why) = why_not_supported(context, name, *level).or_else(|| why_unknown(context, voters)) {
         return refuse(&why);
     }
     if feature(name).is_none() {
@@ -104,8 +111,7 @@ fn update_feature(
     let record = FeatureLevelRecord { name: name.clone().into(), feature_level: *level };
     match name.as_str() {
         METADATA_VERSION => {
-            check_metadata_downgrade(context, MetadataVersion(*level), *upgrade)?;
-            Ok(Some(record.into()))
+            check_metadata_downgrade(context, MetadataVersion(*level), *upgrade).map(|()| Some(record.into()))
         }
         // The quorum owns this level. Our clusters start at 1; a log that began with static voters keeps them.
         KRAFT_VERSION if current < *level => refuse("This controller cannot turn static voters into dynamic ones."),
@@ -175,6 +181,14 @@ fn why_not_supported(context: Context<'_>, name: &str, level: i16) -> Option<Str
     let controllers = controllers.map(|controller| (format!("Controller {}", controller.id), &controller.features));
     let nodes = [(format!("Local controller {own_id}"), &own)].into_iter().chain(brokers).chain(controllers);
     nodes.into_iter().find_map(|(what, features)| why(what, features.get(name).copied()))
+}
+
+/// Returns why the supported levels of some voter are unknown. It would stop at a level that it does not support.
+fn why_unknown(context: Context<'_>, voters: &[NodeId]) -> Option<String> {
+    let is_known = |id: &NodeId| *id == context.config.node_id || context.image.cluster.controllers.contains_key(id);
+    let unknown = voters.iter().find(|id| !is_known(id))?;
+    let can_register = context.metadata_version().has_controller_registration();
+    can_register.then(|| format!("controller {unknown} has not registered, and may not support this feature"))
 }
 
 /// Returns the records that make `min.insync.replicas` a cluster-wide setting and remove per-broker values. With

@@ -9,6 +9,18 @@ use ottla_wire::{AssignReplicasToDirsRequest, BrokerHeartbeatRequest, BrokerRegi
 use super::{Command, Controller, id};
 
 impl Controller {
+    pub(super) fn register_controller(&mut self, command: &Command<'_>) -> Vec<String> {
+        let features =
+            self.features.iter().map(|(name, (min, max))| ottla_wire::controller_registration_request::Feature {
+                name: name.clone().into(),
+                min_supported_version: *min,
+                max_supported_version: *max,
+            });
+        let (controller_id, features) = (command.about_node().0, features.collect());
+        let request = ottla_wire::ControllerRegistrationRequest { controller_id, features, ..Default::default() };
+        self.act(|context, _, _| register::decide_register_controller(context, &request), |()| vec![])
+    }
+
     /// Closes a broker's heartbeat connection.
     pub(super) fn disconnected(&mut self, command: &Command<'_>) -> Vec<String> {
         self.sessions.expire_early(command.about_node(), Duration::from_millis(500), self.now);

@@ -144,6 +144,7 @@ impl Controller {
             "file" => self.file(&command),
             "after" => self.after(&command),
             "register" => self.register(&command),
+            "register-controller" => self.register_controller(&command),
             "heartbeat" => self.heartbeat(&command),
             "assign" => self.assign(&command),
             "fence-stale" => self.fence_stale(),
@@ -435,7 +436,9 @@ impl Controller {
         };
         let update = FeatureUpdate { name: command.about.to_owned(), level: command.number("to", 0), upgrade };
         let validate = command.has("validate");
-        self.act(|context, _, _| features::decide_update_features(context, &[update], validate), |()| vec![])
+        let voters = command.option("voters").unwrap_or("1").split(',');
+        let voters: Vec<NodeId> = voters.map(|id| NodeId(id.parse().expect("the number of a node"))).collect();
+        self.act(|context, _, _| features::decide_update_features(context, &voters, &[update], validate), |()| vec![])
     }
 
     /// Checks that the image survives a round trip through a snapshot.
