@@ -273,6 +273,9 @@ impl<F: Files> Session<F> {
 
     /// Discards the read results instead of sending them. The next read finds the same data.
     pub(crate) fn withhold(&mut self) {
+        // These partitions moved to the back when they were read, but have not had their turn.
+        let has_span = |key: &u32| matches!(self.positions.get(key), Some(Position { found: Some((_, Some(_))), .. }));
+        self.to_read.make_contiguous().sort_by_key(|key| !has_span(key));
         for (key, position) in &mut self.positions {
             if position.found.take().is_some() && !std::mem::replace(&mut position.is_queued, true) {
                 self.to_read.push_back(*key);

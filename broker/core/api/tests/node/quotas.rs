@@ -179,6 +179,38 @@ fn a_throttled_fetch_is_empty_and_its_session_loses_nothing() {
 }
 
 #[test]
+fn a_throttled_fetch_does_not_use_up_the_turn_of_a_partition() {
+    let (_folder, mut world) = world_with("user consumer_byte_rate=1000");
+    assert_eq!(world.create("hotels", 1), 0);
+    let topics = ["flights", "hotels"].map(|name| {
+        world.produce(name, &batch(&[&name.repeat(1000)], None), -1).unwrap();
+        let partition = fetch_request::FetchPartition { partition_max_bytes: 1 << 20, ..Default::default() };
+        fetch_request::FetchTopic {
+            topic_id: world.topic_id(name),
+            partitions: vec![partition].into(),
+            ..Default::default()
+        }
+    });
+    let mut request =
+        FetchRequest { max_bytes: 1 << 20, session_epoch: 0, topics: topics.to_vec().into(), ..Default::default() };
+    let mut served = Vec::new();
+    // The burst has room for one batch, so every second fetch is throttled.
+    for epoch in 1..=6 {
+        let bytes = world.ask(&request, 17);
+        let response = read::<FetchResponse<'_>>(&bytes, 17);
+        for topic in &response.responses {
+            let records = topic.partitions.iter().next().unwrap().records;
+            served.extend(matches!(records, Some(Records::Bytes([_, ..]))).then_some(topic.topic_id));
+        }
+        (request.session_id, request.session_epoch) = (response.session_id, epoch);
+        if response.responses.is_empty() {
+            world.pass(11_000);
+        }
+    }
+    assert_eq!(served, [0, 1, 0].map(|index| topics[index].topic_id));
+}
+
+#[test]
 fn a_batch_larger_than_the_burst_is_delivered_and_paid_for_afterwards() {
     let (_folder, mut world) = world_with("user consumer_byte_rate=1000");
     let text = "x".repeat(50_000);
