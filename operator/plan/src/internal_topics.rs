@@ -1,4 +1,4 @@
-//! Adjusts the replicas of `__consumer_offsets` and `__transaction_state` after the cluster has changed size. Brokers
+//! Adjusts the replicas of the coordinators' three internal topics after the cluster has changed size. Brokers
 //! create these topics for the size at which they were started, and no resource describes them.
 //!
 //! After a scale-up the topics get more replicas; otherwise all groups and transactions of a cluster that began with
@@ -49,7 +49,7 @@ struct Internal {
     records: &'static [&'static str],
 }
 
-const TOPICS: [Internal; 2] = [
+const TOPICS: [Internal; 3] = [
     Internal {
         name: "__consumer_offsets",
         factor: "offsets.topic.replication.factor",
@@ -73,6 +73,22 @@ const TOPICS: [Internal; 2] = [
         ],
         records: &[names::TRANSACTIONS_COPIES, names::OFFSETS_COPIES],
     },
+    Internal {
+        name: "__share_group_state",
+        factor: "share.coordinator.state.topic.replication.factor",
+        partitions: "share.coordinator.state.topic.num.partitions",
+        fixed: &[
+            ("cleanup.policy", "delete"),
+            ("compression.type", "producer"),
+            ("retention.bytes", "-1"),
+            ("retention.ms", "-1"),
+        ],
+        configured: &[
+            ("segment.bytes", "share.coordinator.state.topic.segment.bytes"),
+            (IN_SYNC_MIN, "share.coordinator.state.topic.min.isr"),
+        ],
+        records: &[names::SHARE_COPIES, names::OFFSETS_COPIES],
+    },
 ];
 
 /// The replica count of an internal topic, and the next step towards the wanted count.
@@ -86,8 +102,8 @@ pub(crate) struct ReplicaCount {
     pub(crate) again_at: Option<Timestamp>,
 }
 
-/// Decides the next step for `__consumer_offsets` and for `__transaction_state`.
-pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> [ReplicaCount; 2] {
+/// Decides the next step for `__consumer_offsets`, `__transaction_state` and `__share_group_state`.
+pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> [ReplicaCount; 3] {
     TOPICS.map(|topic| decide_for(&topic, cluster, inquiry, now))
 }
 

@@ -157,8 +157,8 @@ fn decide(
     let replacement = lost_disks::decide(cluster, inquiry, now, findings);
     let has_rejected_listener = validate::listener_count(kafka) != cluster.listeners.len();
     let exposure = addresses::decide(cluster, inquiry, now, findings);
-    let [offsets, transactions] = internal_topics::decide(cluster, inquiry, now);
-    (cluster.offsets_copies, cluster.transactions_copies) = (offsets.count, transactions.count);
+    let topics = internal_topics::decide(cluster, inquiry, now);
+    [cluster.offsets_copies, cluster.transactions_copies, cluster.share_copies] = topics.each_ref().map(|it| it.count);
     let quotas = quotas::decide(cluster, inquiry, now, findings);
     cluster.may_have_default_quotas = quotas.may_be_set;
     let volume_removal = remove_volume::decide(cluster, inquiry, now, findings);
@@ -179,7 +179,7 @@ fn decide(
     let (mut actions, mut waits) = (removal.actions, removal.waits);
     actions.extend(founding::withdraw(&removal.held, world));
     actions.extend(orphans::decide(cluster, world));
-    actions.extend(offsets.action.into_iter().chain(transactions.action));
+    actions.extend(topics.iter().filter_map(|topic| topic.action.clone()));
     actions.extend(volume_removal.claims);
     waits.extend(volume_removal.waits.into_iter().chain(exposure.waits));
     waits.extend(certificates.waits.iter().cloned());
@@ -200,7 +200,7 @@ fn decide(
     actions.extend(roll::propagate_requests(cluster, world));
     let services_at = services::inspect(cluster, inquiry, now, findings);
     let times = [certificates.due_at, services_at, removal.again_at, volume_removal.again_at, exposure.again_at];
-    let times = times.into_iter().chain([offsets.again_at, transactions.again_at, quotas.again_at, console.again_at]);
+    let times = times.into_iter().chain(topics.map(|topic| topic.again_at)).chain([quotas.again_at, console.again_at]);
     let nodes = cluster.platform.machine().map(|_| render::nodes(cluster, &objects, world));
     let mut plan = Plan { objects, nodes, actions, waits, again_at: times.flatten().min(), ..Plan::default() };
     let of_volumes = (volume_removal.moves, volume_removal.occupied);

@@ -67,6 +67,8 @@ pub struct Cluster {
     pub offsets_copies: usize,
     /// The number of replicas that every partition of `__transaction_state` is known to have.
     pub transactions_copies: usize,
+    /// The number of replicas that every partition of `__share_group_state` is known to have.
+    pub share_copies: usize,
     /// The quotas of users that have none of their own.
     pub default_quotas: crate::quotas::Quotas,
     /// Whether brokers may have default quotas that the operator has set.

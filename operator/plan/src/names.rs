@@ -97,6 +97,8 @@ pub const REMOVED_VOLUMES: &str = "ottla.io/removed-volumes";
 pub const OFFSETS_COPIES: &str = "ottla.io/offsets-copies";
 /// Annotation of a pool's ConfigMap: the replica count of `__transaction_state`, if it differs from [`OFFSETS_COPIES`].
 pub const TRANSACTIONS_COPIES: &str = "ottla.io/transactions-copies";
+/// Annotation of a pool's ConfigMap: the replica count of `__share_group_state`, if it differs from [`OFFSETS_COPIES`].
+pub const SHARE_COPIES: &str = "ottla.io/share-copies";
 /// Annotation of a pool's ConfigMap: brokers may have default quotas that the operator has set.
 pub const DEFAULT_QUOTAS: &str = "ottla.io/default-quotas";
 /// Annotation of a pool's ConfigMap: the inputs from which its pod template was rendered.

@@ -28,7 +28,8 @@ pub const STATUS_KEY: &str = "autoRebalance.json";
 pub const WARNINGS_KEY: &str = "warnings.json";
 
 /// The topics that brokers and the console create. No resource describes them, so they lose replicas when the cluster shrinks.
-pub const INTERNAL_TOPICS: [&str; 3] = ["__consumer_offsets", "__transaction_state", crate::console::JOURNAL];
+pub const INTERNAL_TOPICS: [&str; 4] =
+    ["__consumer_offsets", "__transaction_state", "__share_group_state", crate::console::JOURNAL];
 
 const MINUTE_MS: i64 = 60_000;
 

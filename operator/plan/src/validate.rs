@@ -185,6 +185,7 @@ fn read(
         derived: config::derived(&part.field("config")),
         offsets_copies: 0,
         transactions_copies: 0,
+        share_copies: 0,
         default_quotas: crate::quotas::read_defaults(&part.field("quotas"), findings),
         may_have_default_quotas: false,
         console: None,

@@ -34,8 +34,10 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
     }
     if pool.is_broker {
         annotations.insert(names::OFFSETS_COPIES.to_owned(), cluster.offsets_copies.to_string());
-        if cluster.transactions_copies != cluster.offsets_copies {
-            annotations.insert(names::TRANSACTIONS_COPIES.to_owned(), cluster.transactions_copies.to_string());
+        let others =
+            [(names::TRANSACTIONS_COPIES, cluster.transactions_copies), (names::SHARE_COPIES, cluster.share_copies)];
+        for (name, copies) in others.into_iter().filter(|(_, copies)| *copies != cluster.offsets_copies) {
+            annotations.insert(name.to_owned(), copies.to_string());
         }
     }
     if cluster.may_have_default_quotas {

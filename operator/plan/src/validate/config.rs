@@ -87,6 +87,10 @@ const COPIES: &[&str] = &[
     "transaction.state.log.min.isr",
 ];
 
+/// Like [`COPIES`], but only share groups depend on them. A higher value is a warning, so that existing manifests stay valid.
+const SHARE_COPIES: &[&str] =
+    &["share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr"];
+
 /// The defaults for internal topics, which are capped by the number of brokers. With Kafka's fixed three replicas, no
 /// group of a smaller cluster could ever commit. Each factor must precede the minimum that is derived from it.
 const DEFAULTS: &[(&str, usize)] = &[
@@ -271,12 +275,20 @@ fn warn_of_few_copies(
 }
 
 fn check_copies(key: &str, text: &str, broker_count: usize, place: &Place<'_>, findings: &mut Findings) {
-    if COPIES.contains(&key)
+    if (COPIES.contains(&key) || SHARE_COPIES.contains(&key))
         && let Ok(copies) = text.trim().parse::<usize>()
         && broker_count < copies
         && 0 < broker_count
     {
         let why = format!("is {copies}, and the cluster has {broker_count} broker(s): lower it, or add brokers");
-        findings.refuse(&Subject::Kafka, place.path(), why);
+        if COPIES.contains(&key) {
+            findings.refuse(&Subject::Kafka, place.path(), why);
+        } else {
+            findings.warn(
+                &Subject::Kafka,
+                Reason::Configuration,
+                format!("{} {why}, before you use share groups", place.path()),
+            );
+        }
     }
 }

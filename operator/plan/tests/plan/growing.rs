@@ -231,7 +231,19 @@ fn internal_topics_that_are_missing_after_a_scale_down_are_created_without_a_res
         "segment.bytes": "104857600",
         "unclean.leader.election.enable": "false",
     });
-    let expected = [json!(["__consumer_offsets", 50, 1, offsets]), json!(["__transaction_state", 7, 1, transactions])];
+    let share = json!({
+        "cleanup.policy": "delete",
+        "compression.type": "producer",
+        "min.insync.replicas": "1",
+        "retention.bytes": "-1",
+        "retention.ms": "-1",
+        "segment.bytes": "104857600",
+    });
+    let expected = [
+        json!(["__consumer_offsets", 50, 1, offsets]),
+        json!(["__transaction_state", 7, 1, transactions]),
+        json!(["__share_group_state", 50, 1, share]),
+    ];
     assert_eq!(created.collect::<Vec<_>>(), expected);
 }
 
@@ -241,13 +253,25 @@ fn a_cluster_that_has_grown_without_transactions_stops_asking_for_their_topic() 
     scale(&mut namespace, &mut kafka, 3);
     let plan = plan_kafka(&kafka, &[], &namespace.world, &namespace.settings, namespace.now());
     assert_eq!(plan.questions, []);
-    assert_eq!(namespace.partitions.iter().map(|partition| partition.replicas.len()).collect::<Vec<_>>(), [3, 3]);
+    assert_eq!(namespace.partitions.iter().map(|partition| partition.replicas.len()).collect::<Vec<_>>(), [3, 3, 3]);
 }
 
 #[test]
-fn the_state_of_transactions_needs_two_replicas_in_sync_whenever_it_can_spare_one() {
+fn too_many_replicas_for_share_groups_are_a_warning() {
+    let config = json!({"share.coordinator.state.topic.replication.factor": 3});
+    let (_, kafka) = built(&with(&smallest(), "/kafka/config", config));
+    assert_eq!(state(&kafka.status), "Ready");
+    assert!(json!(kafka.status).to_string().contains("is 3, and the cluster has 1 broker(s)"));
+}
+
+#[test]
+fn the_states_of_transactions_and_share_groups_need_two_replicas_in_sync_whenever_they_can_spare_one() {
+    ["__transaction_state-0", "__share_group_state-0"].into_iter().for_each(assert_follows_the_brokers);
+}
+
+fn assert_follows_the_brokers(partition: &str) {
     let (mut namespace, mut kafka) = built(&smallest());
-    let (name, replicas) = ("__transaction_state-0".to_owned(), vec![NodeId(0)]);
+    let (name, replicas) = (partition.to_owned(), vec![NodeId(0)]);
     namespace.partitions.push(ObservedPartition { name, in_sync: replicas.clone(), replicas, in_sync_min: 1 });
     for (brokers, minimum) in [(3, 2), (2, 1), (3, 2), (1, 1), (2, 1)] {
         scale(&mut namespace, &mut kafka, brokers);
