@@ -6,7 +6,8 @@ use std::path::Path;
 use ottla_records::{BatchView, ControlRecordType, EndTransactionMarker, Record};
 use ottla_vocabulary::Offset;
 use ottla_wire::{
-    GroupRecordKey, GroupRecordValue, MetadataRecord, TransactionRecordKey, TransactionRecordValue, Union, WireError,
+    GroupRecordKey, GroupRecordValue, MetadataRecord, ShareRecordKey, ShareRecordValue, TransactionRecordKey,
+    TransactionRecordValue, Union, WireError,
 };
 use serde_json::{Value, json};
 
@@ -126,6 +127,11 @@ fn decoded(topic: &str, record: &Record<'_>) -> Result<Option<(Value, Value)>, W
         "__transaction_state" => {
             let key = TransactionRecordKey::from_bytes(key)?;
             let value = record.value.map(|value| TransactionRecordValue::from_bytes(key.kind(), value)).transpose()?;
+            Some((text(Some(key)), text(value)))
+        }
+        "__share_group_state" => {
+            let key = ShareRecordKey::from_bytes(key)?;
+            let value = record.value.map(|value| ShareRecordValue::from_bytes(key.kind(), value)).transpose()?;
             Some((text(Some(key)), text(value)))
         }
         _ => None,

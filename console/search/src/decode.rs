@@ -8,7 +8,10 @@ use std::fmt::Write;
 
 use ottla_formats::Value;
 use ottla_records::Record;
-use ottla_wire::{GroupRecordKey, GroupRecordValue, TransactionRecordKey, TransactionRecordValue, Union, WireError};
+use ottla_wire::{
+    GroupRecordKey, GroupRecordValue, ShareRecordKey, ShareRecordValue, TransactionRecordKey, TransactionRecordValue,
+    Union, WireError,
+};
 
 use crate::mask::{HIDDEN, Masks, Side};
 use crate::message_pack;
@@ -18,6 +21,7 @@ use crate::schemas::{SchemaId, Schemas};
 const JSON_BYTES_MAX: usize = 2 << 20;
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
+const SHARE_TOPIC: &str = "__share_group_state";
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 /// How bytes are read.
@@ -161,19 +165,23 @@ impl Decoder {
     }
 
     fn is_internal(&self) -> bool {
-        self.topic == OFFSETS_TOPIC || self.topic == TRANSACTIONS_TOPIC
+        self.topic == OFFSETS_TOPIC || self.topic == SHARE_TOPIC || self.topic == TRANSACTIONS_TOPIC
     }
 
     fn as_internal<'b>(&self, record: &Record<'b>, side: Side, bytes: &'b [u8]) -> Part<'b> {
         let describe = || -> Result<String, WireError> {
             let key = record.key.unwrap_or_default();
-            Ok(match (self.topic == OFFSETS_TOPIC, side) {
-                (true, Side::Key) => format!("{:?}", GroupRecordKey::from_bytes(key)?),
-                (false, Side::Key) => format!("{:?}", TransactionRecordKey::from_bytes(key)?),
-                (true, Side::Value) => {
+            Ok(match (&self.topic[..], side) {
+                (SHARE_TOPIC, Side::Key) => format!("{:?}", ShareRecordKey::from_bytes(key)?),
+                (SHARE_TOPIC, Side::Value) => {
+                    format!("{:?}", ShareRecordValue::from_bytes(ShareRecordKey::from_bytes(key)?.kind(), bytes)?)
+                }
+                (OFFSETS_TOPIC, Side::Key) => format!("{:?}", GroupRecordKey::from_bytes(key)?),
+                (_, Side::Key) => format!("{:?}", TransactionRecordKey::from_bytes(key)?),
+                (OFFSETS_TOPIC, Side::Value) => {
                     format!("{:?}", GroupRecordValue::from_bytes(GroupRecordKey::from_bytes(key)?.kind(), bytes)?)
                 }
-                (false, Side::Value) => {
+                (_, Side::Value) => {
                     let kind = TransactionRecordKey::from_bytes(key)?.kind();
                     format!("{:?}", TransactionRecordValue::from_bytes(kind, bytes)?)
                 }

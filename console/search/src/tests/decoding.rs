@@ -54,6 +54,13 @@ fn a_committed_offset_is_readable() {
 }
 
 #[test]
+fn the_state_of_a_share_group_is_readable() {
+    let log = single(Some(b"\0\0\0\x07workers0123456789abcdef\0\0\0\x03"), None, &[]);
+    let text = shown(&log, Side::Key, Decoder::new("__share_group_state", Masks::of_topic(&[], "", b""), None));
+    assert!(text.starts_with("Kafka ") && text.contains(r#""workers""#) && text.contains("partition: 3"), "{text}");
+}
+
+#[test]
 fn message_pack_is_written_as_it_is_read() {
     let numbers = "0,127,128,255,256,65536,4294967296,-1,-32,-33,-128,-129,-32769,-9223372036854775808,1.5,true,null";
     let text = format!(r#"{{"n":[{numbers}],"s":"{}"}}"#, "x".repeat(300));
