@@ -18,7 +18,7 @@ pub struct Arguments {
     /// Use a tenth of the load and write no page. This only checks that everything runs.
     #[arg(long)]
     brief: bool,
-    /// Run only this scenario (load, idle, waiting, coordinators, stalled, replicated, moving, tls, acls, acl-changes, planner), and
+    /// Run only this scenario (load, idle, waiting, coordinators, queues, stalled, replicated, moving, tls, acls, acl-changes, planner), and
     /// write no page. May be given several times. These slow ones run only when named: partitions, lag, scrape, recovery, kills,
     /// restarts, compaction, connect, bridge, registry, console. One round of connect takes about four minutes.
     #[arg(long = "scenario")]

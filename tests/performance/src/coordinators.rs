@@ -82,7 +82,7 @@ fn repeat(
 }
 
 /// Repeats a request until its coordinator has loaded.
-fn when_loaded<T>(mut attempt: impl FnMut() -> Result<(i16, T)>) -> Result<T> {
+pub(crate) fn when_loaded<T>(mut attempt: impl FnMut() -> Result<(i16, T)>) -> Result<T> {
     let deadline = Instant::now() + TIMEOUT;
     loop {
         match attempt()? {
@@ -94,7 +94,7 @@ fn when_loaded<T>(mut attempt: impl FnMut() -> Result<(i16, T)>) -> Result<T> {
 }
 
 /// Connects to the coordinator of a key, which makes the server create its internal topic.
-fn coordinator(server: &Server, key_type: i8, key: &str) -> Result<Connection> {
+pub(crate) fn coordinator(server: &Server, key_type: i8, key: &str) -> Result<Connection> {
     let mut connection = server.connect()?;
     let request = frame(&FindCoordinatorRequest { key: key.into(), key_type, ..Default::default() }, 3)?;
     when_loaded(|| {

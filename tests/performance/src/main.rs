@@ -26,6 +26,7 @@ mod moving;
 mod operator;
 mod planner;
 mod profile;
+mod queues;
 mod replicated;
 mod report;
 mod scenario;

@@ -21,6 +21,7 @@ use crate::large;
 use crate::load;
 use crate::moving;
 use crate::planner;
+use crate::queues;
 use crate::replicated;
 use crate::report::{Figure, Report};
 use crate::scrape;
@@ -82,6 +83,8 @@ pub enum Scenario {
     Waiting,
     /// Small transactions, offset commits, and a group that settles.
     Coordinators,
+    /// Share consumers that acknowledge a backlog.
+    Queues,
     /// A log directory that does not answer.
     Stalled,
     /// Three nodes and three replicas.
@@ -127,6 +130,7 @@ impl Scenario {
         Scenario::Idle,
         Scenario::Waiting,
         Scenario::Coordinators,
+        Scenario::Queues,
         Scenario::Stalled,
         Scenario::Replicated,
         Scenario::Moving,
@@ -150,6 +154,7 @@ impl Scenario {
             Scenario::Idle => crowd::idle(whose, folder, report),
             Scenario::Waiting => crowd::waiting(whose, folder, extent, report),
             Scenario::Coordinators => coordinators::measure(whose, folder, extent, report),
+            Scenario::Queues => queues::measure(whose, folder, extent, report),
             Scenario::Stalled => stalled::measure(whose, folder, extent, report),
             Scenario::Replicated => replicated::measure(whose, extent, report),
             Scenario::Moving => moving::measure(whose, extent, report),
