@@ -43,10 +43,9 @@ pub fn message(name: &str) -> Result<&'static Message> {
 }
 
 impl Api {
-    /// Returns every API of Kafka 4.4 except those of share groups.
+    /// Returns every API of Kafka 4.4.
     pub fn all() -> impl Iterator<Item = Api> {
-        let is_compared = |key: &ApiKey| !key.name().contains("Share");
-        ApiKey::ALL.into_iter().filter(is_compared).map(Api::of)
+        ApiKey::ALL.into_iter().map(Api::of)
     }
 
     /// Returns the API with this name.

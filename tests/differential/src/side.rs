@@ -98,6 +98,11 @@ impl Side {
         self.ask_until_accepted(ApiKey::Metadata, 12, &format!("Name={BARRIER}"))?;
         self.ask_until_accepted(ApiKey::FindCoordinator, 3, "Key=any KeyType=0")?;
         self.ask_until_accepted(ApiKey::FindCoordinator, 3, "Key=any KeyType=1")?;
+        self.ask_until_accepted(
+            ApiKey::FindCoordinator,
+            6,
+            "CoordinatorKeys=\"any:AAAAAAAAAAAAAAAAAAAAAg:0\" KeyType=2",
+        )?;
         self.settle_metadata()?;
         self.ask_until_accepted(ApiKey::ListGroups, 0, "")?;
         self.ask_until_accepted(ApiKey::ListTransactions, 0, "")?;
