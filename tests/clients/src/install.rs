@@ -84,6 +84,7 @@ pub fn go() -> Result<PathBuf> {
         "go.sum",
         "record/record.go",
         "franz/main.go",
+        "franz/share.go",
         "sarama/main.go",
         "sarama/copy.go",
         "follow/main.go",

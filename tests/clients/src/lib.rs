@@ -2,7 +2,7 @@
 //! library has a program beside this crate; README.md describes their arguments.
 //!
 //! Reading order: [`client`], [`follow`], [`copier`], [`install`], [`record`], [`broker`], [`place`], [`tool`], [`dump`], [`peer`],
-//! [`serializer`], [`schemathesis`].
+//! [`share`], [`serializer`], [`schemathesis`].
 
 pub mod broker;
 pub mod client;
@@ -15,6 +15,7 @@ pub mod place;
 pub mod record;
 pub mod schemathesis;
 pub mod serializer;
+pub mod share;
 pub mod tool;
 
 pub use broker::Broker;

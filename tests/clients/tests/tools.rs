@@ -283,6 +283,11 @@ fn members_of_both_protocols_share_a_group() {
 }
 
 #[test]
+fn share_groups_are_enabled_described_reset_and_removed() {
+    check_with("queues", &ottla_test_clients::share::PROPERTIES);
+}
+
+#[test]
 fn an_open_transaction_is_found_and_aborted() {
     check("transactions");
 }

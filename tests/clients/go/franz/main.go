@@ -195,4 +195,10 @@ func copyTopic(job record.Copy) error {
 	}
 }
 
-func main() { record.Main(produce, consume, copyTopic) }
+func main() {
+	if os.Args[1] == "share" {
+		share(os.Args[2])
+		return
+	}
+	record.Main(produce, consume, copyTopic)
+}
