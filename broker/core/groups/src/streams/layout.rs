@@ -8,8 +8,8 @@ use super::request::{Refusal, Status};
 use super::topology::{Copartition, InternalTopic, Subtopology, Topology, invalid};
 use crate::consumer::Cluster;
 
-/// The limit on the tasks of one group, each counted once for every topic that it reads. Subtopologies can share a
-/// topic, so the cluster's partitions are no bound.
+/// The limit on the tasks of one group, each counted once for every topic that it reads. A repartition topic can
+/// ask for any size, so the cluster's partitions are no bound.
 const TASK_INPUTS_MAX: i64 = 100_000;
 
 /// The number of topics that a status names.
