@@ -16,6 +16,7 @@ spec:
       min.insync.replicas: 1
       offsets.topic.num.partitions: 3
       transaction.state.log.num.partitions: 3
+      share.coordinator.state.topic.num.partitions: 3
   entityOperator:
     topicOperator: {}
   cruiseControl:
