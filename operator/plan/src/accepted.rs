@@ -18,7 +18,7 @@ pub(crate) const ENTRY: &str = "accepted.json";
 /// A larger record is not kept: a Secret holds 1 MiB, and the certificates have to fit.
 const BYTES_MAX: usize = 512 * 1024;
 /// The annotations that certificates depend on.
-const ANNOTATIONS: [&str; 2] = [names::KEY_ALGORITHM, names::ADOPT_CLAIMS];
+const ANNOTATIONS: [&str; 3] = [names::KEY_ALGORITHM, names::ADOPT_CLAIMS, names::CONSOLE];
 
 /// Later releases read this, so a new field needs a default.
 #[derive(Serialize, Deserialize)]
