@@ -104,6 +104,9 @@ rules:
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkausers, kafkaconnectors]
     verbs: [get, patch]
+  - apiGroups: [ottla.io]
+    resources: [schemas]
+    verbs: [get, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

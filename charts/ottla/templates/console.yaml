@@ -175,6 +175,9 @@ rules:
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkausers, kafkaconnectors]
     verbs: [get, patch]
+  - apiGroups: [ottla.io]
+    resources: [schemas]
+    verbs: [get, patch]
   {{- if $values.allowRestarts }}
   # For the annotation strimzi.io/manual-rolling-update.
   - apiGroups: [""]
