@@ -16,6 +16,7 @@ pub(crate) struct Contents {
     pub(crate) segments: Vec<Offset>,
     /// Offsets of the producer snapshots, in ascending order.
     pub(crate) snapshots: Vec<Offset>,
+    pub(crate) has_offloaded: bool,
 }
 
 /// Cleans up a folder and returns its contents.
@@ -40,6 +41,7 @@ pub(crate) fn tidy<F: Files>(files: &F, folder: &Path) -> Result<Contents, FileE
             | PartitionFile::TransactionIndex(base) => {
                 indexes.push((base, name));
             }
+            PartitionFile::Other if name == crate::offload::FILE => contents.has_offloaded = true,
             PartitionFile::Leftover | PartitionFile::Swap | PartitionFile::Other => {}
         }
     }

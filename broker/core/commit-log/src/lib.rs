@@ -5,7 +5,7 @@
 //! `records`, real files are in `disk`, and `replicas` decides what each reader may see and when each log is compacted.
 //!
 //! Reading order: [`files`] (the seam to a disk), [`layout`] (names on disk), [`log`] and its operations [`append`],
-//! [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`compaction`], [`truncate`] and [`recover`]; then
+//! [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`offload`], [`compaction`], [`truncate`] and [`recover`]; then
 //! [`log_directory`] with [`positions`], [`deletion`] and [`relocation`]. Underneath are [`offset_index`],
 //! [`time_index`], [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`],
 //! [`partition_metadata`], [`meta_properties`], [`clean_shutdown`] and [`past_incarnations`].
@@ -25,6 +25,7 @@ mod leftovers;
 pub mod log;
 pub mod log_directory;
 pub mod meta_properties;
+pub mod offload;
 pub mod offset_index;
 pub mod partition_metadata;
 pub mod past_incarnations;

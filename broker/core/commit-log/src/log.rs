@@ -19,6 +19,7 @@ use crate::epoch_history::EpochHistory;
 use crate::failure::Failure;
 use crate::files::{Durability, FileError, FileFault, FileOperation, Files};
 use crate::layout::{LEADER_EPOCHS, PRODUCER_SNAPSHOT, segment_path};
+use crate::offload::Offloaded;
 use crate::producer_state::ProducerState;
 use crate::segment::{Place, Segment};
 use crate::settings::LogSettings;
@@ -38,6 +39,8 @@ pub struct Log<F: Files> {
     /// reports the size.
     pub(crate) sealed_bytes: u64,
     pub(crate) log_start: Offset,
+    /// The part of the partition before `log_start` that is only in tiered storage.
+    pub(crate) offloaded: Option<Box<Offloaded>>,
     pub(crate) log_end: Offset,
     pub(crate) high_watermark: Offset,
     pub(crate) recovery_point: Offset,
@@ -105,7 +108,7 @@ impl<F: Files> Log<F> {
         &self.folder
     }
 
-    /// Returns the first offset that can be read.
+    /// Returns the first offset that can be read from this disk. See also [`Log::partition_start`].
     pub fn log_start(&self) -> Offset {
         self.log_start
     }
@@ -182,6 +185,9 @@ impl<F: Files> Log<F> {
 
     /// Returns where an epoch ended; see [`EpochHistory::end_of`].
     pub fn epoch_end_offset(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
+        if self.offloaded.is_some() && self.epochs.entries().first().is_none_or(|first| epoch < first.epoch) {
+            return self.all_epochs().end_of(epoch, self.log_end);
+        }
         self.epochs.end_of(epoch, self.log_end)
     }
 

@@ -87,8 +87,9 @@ impl<F: Files> Log<F> {
         LogPositions {
             recovery_point: self.recovery_point,
             high_watermark: self.high_watermark,
-            log_start: self.log_start,
-            is_start_on_disk: self.log_start <= self.segments[0].base() && !self.is_folder_unsynced,
+            log_start: self.partition_start(),
+            is_start_on_disk: self.offloaded.is_some()
+                || (self.log_start <= self.segments[0].base() && !self.is_folder_unsynced),
             cleaned: self.cleaned,
         }
     }
@@ -152,6 +153,10 @@ impl<F: Files> RecoveryPoints<F> {
         offset: Offset,
         now: Now,
     ) -> Result<(), FileError> {
+        if log.has_offloaded() && offset < log.log_start {
+            // The producer state at that offset is unknown, and restarting there would give up the records before it.
+            return self.reset_to(partition, log, offset.min(log.partition_start()), now);
+        }
         log.lower_recovery_point(offset)?;
         self.lower(partition, log)?;
         log.truncate_to(offset, now).map(drop).map_err(TruncateError::of_disk)

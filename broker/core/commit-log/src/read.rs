@@ -30,6 +30,11 @@ pub struct Span<D> {
 }
 
 impl<D: Descriptor> Span<D> {
+    /// Creates a span of a file that belongs to no log.
+    pub fn detached(file: D, position: u64, length: u32, has_more: bool) -> Span<D> {
+        Span { file, segment: Offset::NONE, position, length, has_more }
+    }
+
     /// Reads the bytes into memory, for callers that cannot send from the file. Returns fewer bytes if the file was
     /// truncated in the meantime.
     ///

@@ -18,6 +18,7 @@ use crate::files::{FileError, FileFault, FileOperation, Files, LogFile, read_who
 use crate::layout::{LEADER_EPOCHS, LOG, PARTITION_METADATA, SYNC_FAILED, TRANSACTION_INDEX, segment_path};
 use crate::leftovers::{self, Contents};
 use crate::log::{Log, Reached};
+use crate::offload::Offloaded;
 use crate::producer_snapshot;
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
@@ -66,13 +67,15 @@ impl<F: Files> Log<F> {
     ) -> Result<(Log<F>, Recovery), FileError> {
         let contents = leftovers::tidy(&files, &folder)?;
         let segments = find_segments(&files, &folder, &contents, now)?;
+        let offloaded = contents.has_offloaded.then(|| Offloaded::read(&files, &folder)).transpose()?;
         let mut log = Log {
             files,
             folder,
             settings,
             segments,
             sealed_bytes: 0,
-            log_start: checkpointed.log_start.max(Offset::ZERO),
+            log_start: checkpointed.log_start.max(offloaded.as_ref().map_or(Offset::ZERO, |part| part.end)),
+            offloaded,
             log_end: Offset::ZERO,
             high_watermark: Offset::ZERO,
             recovery_point: checkpointed.recovery_point.max(Offset::ZERO),
@@ -149,6 +152,9 @@ impl<F: Files> Log<F> {
             self.find_epochs()?;
         }
         let (end, start) = (self.log_end, self.log_start);
+        if self.has_offloaded() && start == end {
+            self.epochs.clear(); // the file may be from before the log skipped ahead
+        }
         let epochs_changed =
             self.epochs.truncate_from_end(end) | self.epochs.truncate_from_start(start) | self.find_first_epochs()?;
         if epochs_changed || epochs_are_lost || recovery.segments_scanned > 0 {
@@ -293,7 +299,9 @@ impl<F: Files> Log<F> {
     pub(crate) fn reload_producers(&mut self, now: Now) -> Result<(), FileError> {
         let end = self.log_end;
         let start = self.log_start.max(self.segments[0].base()).min(end);
-        self.producers = self.load_snapshot(end)?.unwrap_or(ProducerState::starting_at(start));
+        let offloaded = self.offloaded.as_ref().and_then(|part| part.producers_before(end));
+        let snapshot = offloaded.into_iter().chain(self.load_snapshot(end)?).max_by_key(ProducerState::end);
+        self.producers = snapshot.unwrap_or(ProducerState::starting_at(start));
         self.producers.expire(now.wall, self.settings.producer_expiration_ms);
         let first = self.segment_of(self.producers.end());
         for index in first..self.segments.len() {

@@ -87,6 +87,9 @@ impl<F: Files> LogCopy<F> {
         // The batches of a compacted log do not show where each epoch started.
         copy.epochs = log.epochs.clone();
         copy.write_epochs()?;
+        if let Some(offloaded) = &log.offloaded {
+            offloaded.write(&files, &growing)?;
+        }
         // The copy may have records that compaction has removed from the log since.
         let (recovery_point, cleaned) = (copy.close(now)?, Offset::ZERO);
         let positions = LogPositions { recovery_point, cleaned, is_start_on_disk: false, ..log.positions() };

@@ -86,6 +86,8 @@ impl<F: Files> Log<F> {
     pub fn decide_retention(&mut self, wall: Option<Timestamp>) -> Result<RetentionChoice, FileError> {
         let mut choice = RetentionChoice::default();
         let settings = self.settings.clone();
+        // The oldest records go first, and those are in tiered storage.
+        let deletes = settings.cleanup_deletes && !self.has_offloaded();
         let (mut left, log_start) = (self.bytes(), self.log_start);
         for index in 0..self.segments.len() {
             let end = self.segments.get(index + 1).map_or(self.log_end, |next| next.base());
@@ -97,7 +99,7 @@ impl<F: Files> Log<F> {
             if segment.size() == 0 && log_start < end {
                 continue; // compaction emptied it: it has no age, and is removed with the next one
             }
-            let age = match wall.filter(|_| settings.cleanup_deletes && settings.retention_ms >= 0) {
+            let age = match wall.filter(|_| deletes && settings.retention_ms >= 0) {
                 Some(wall) => Some(wall.0.saturating_sub(segment.latest_time(place)?.0)),
                 None => None,
             };
@@ -109,7 +111,7 @@ impl<F: Files> Log<F> {
                 RetentionReason::Start
             } else if age.is_some_and(|age| age > settings.retention_ms) {
                 RetentionReason::Time
-            } else if settings.cleanup_deletes && exceeds(left, bytes, settings.retention_bytes) {
+            } else if deletes && exceeds(left, bytes, settings.retention_bytes) {
                 RetentionReason::Size
             } else {
                 break;
@@ -134,7 +136,7 @@ impl<F: Files> Log<F> {
         if choice.segments == self.segments.len() {
             self.roll_to_remove(now)?;
         }
-        self.start_at(self.segments[choice.segments].base())?;
+        self.start_locally_at(self.segments[choice.segments].base())?;
         self.retire_segments(choice.segments, now).map_err(|error| self.noted(error))?;
         Ok(choice.segments)
     }
@@ -179,7 +181,7 @@ impl<F: Files> Log<F> {
         }
         self.check_writable()?;
         self.start_at(before)?;
-        Ok(self.log_start)
+        Ok(self.partition_start())
     }
 
     /// Advances a follower's log start to that of its leader, but not beyond the log end: that requires
@@ -193,6 +195,11 @@ impl<F: Files> Log<F> {
     }
 
     fn start_at(&mut self, offset: Offset) -> Result<(), FileError> {
+        self.trim_offloaded(offset).map_err(|error| self.noted(error))?;
+        self.start_locally_at(offset)
+    }
+
+    pub(crate) fn start_locally_at(&mut self, offset: Offset) -> Result<(), FileError> {
         if offset <= self.log_start {
             return Ok(());
         }
@@ -210,7 +217,7 @@ impl<F: Files> Log<F> {
     /// Renames the oldest segments for removal. Their transaction indexes are renamed only after the removal of the
     /// records is durable: nothing would rebuild such an index, and consumers would see aborted records as committed.
     /// The next start removes an orphaned index.
-    fn retire_segments(&mut self, count: usize, now: Now) -> Result<(), FileError> {
+    pub(crate) fn retire_segments(&mut self, count: usize, now: Now) -> Result<(), FileError> {
         let mut transaction_indexes = Vec::new();
         for _ in 0..count {
             let path = segment_path(&self.folder, self.segments[0].base(), TRANSACTION_INDEX);

@@ -134,7 +134,11 @@ fn rank(record: &TimestampOffset) -> (Reverse<Timestamp>, Offset) {
     (Reverse(record.timestamp), record.offset)
 }
 
-fn first_in(
+/// Finds the first record of a batch that satisfies `wanted`.
+///
+/// # Errors
+/// If the batch is corrupt, or a record is too large.
+pub fn first_in(
     bytes: &[u8],
     record_bytes_max: i32,
     mut wanted: impl FnMut(&TimestampOffset) -> bool,
@@ -148,6 +152,6 @@ fn first_in(
 impl<F: Files> Log<F> {
     /// Returns the leader epoch of a record, which ListOffsets reports with its offset.
     pub fn epoch_of(&self, offset: Offset) -> Option<ottla_vocabulary::LeaderEpoch> {
-        self.epochs.epoch_of(offset)
+        self.epochs.epoch_of(offset).or_else(|| self.offloaded.as_ref()?.epochs.epoch_of(offset))
     }
 }

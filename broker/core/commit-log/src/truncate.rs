@@ -81,7 +81,7 @@ impl<F: Files> Log<F> {
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset, now: Now) -> Result<Offset, TruncateError> {
         self.check_writable()?;
         self.check_trusted(offset)?;
-        self.try_reset_to(offset, now).inspect_err(|error| self.fail(error))?;
+        self.try_reset_to(offset, now).and_then(|()| self.forget_offloaded()).inspect_err(|error| self.fail(error))?;
         Ok(self.log_end)
     }
 

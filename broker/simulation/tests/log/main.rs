@@ -9,6 +9,7 @@
 mod check;
 mod compaction;
 mod model;
+mod offload;
 mod retention;
 mod script;
 mod segments;

@@ -1,0 +1,113 @@
+//! A log never forgets its offloaded records, and has no hole, whenever the power fails.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use ottla_commit_log::{FileError, Log, LogDirectory, LogSettings, ReadLimits};
+use ottla_records::{BatchBuilder, BatchOptions, batches};
+use ottla_simulation::SimulatedDisk;
+use ottla_simulation::disk::Fault;
+use ottla_vocabulary::*;
+
+type Opened = (LogDirectory<SimulatedDisk>, Log<SimulatedDisk>);
+
+fn name() -> TopicPartition {
+    TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(0))
+}
+
+fn settings() -> Arc<LogSettings> {
+    Arc::new(LogSettings { segment_bytes: 150, ..LogSettings::default() })
+}
+
+/// Creates a synced log with two records for each segment and five for each epoch. Each has its own producer.
+fn filled(disk: &SimulatedDisk, end: i64) -> Opened {
+    let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
+    let mut log = directory.create_log(&name(), TopicId(Uuid::ONE), settings(), Now::default()).unwrap();
+    for offset in 0..end {
+        let mut builder = BatchBuilder::new(BatchOptions {
+            base_offset: Offset(offset),
+            partition_leader_epoch: LeaderEpoch(offset as i32 / 5),
+            producer_id: ProducerId(offset),
+            producer_epoch: ProducerEpoch(0),
+            base_sequence: Sequence(0),
+            ..BatchOptions::default()
+        });
+        builder.push(Timestamp(1), None, None, &[]);
+        log.append_replicated(&builder.finish().unwrap(), Now::default()).unwrap();
+    }
+    log.advance_high_watermark(Offset(end));
+    log.flush().unwrap();
+    directory.checkpoint([(&name(), log.positions())]).unwrap();
+    (directory, log)
+}
+
+/// Recovers a log, checks it, and returns the start of the partition and the bounds of the log.
+fn recovered(disk: SimulatedDisk) -> [i64; 3] {
+    let mut directory = LogDirectory::open(disk, Path::new("/data")).unwrap();
+    let (mut log, _) = directory.open_log(&name(), settings(), Now::default()).unwrap();
+    let [start, local, end] = [log.partition_start().0, log.log_start().0, log.log_end().0];
+    for offset in start..end {
+        assert_eq!(log.epoch_of(Offset(offset)), Some(LeaderEpoch(offset as i32 / 5)), "{:?}", [start, local, end]);
+        assert!(log.producers().get(ProducerId(offset)).is_some(), "{offset} of {:?}", [start, local, end]);
+    }
+    for offset in (local..end).map(Offset) {
+        let span = log.read(offset, ReadLimits { upper_bound: Offset(end), bytes_max: 1, at_least_one: true });
+        let bytes = span.unwrap().unwrap().read().unwrap();
+        assert_eq!(batches(&bytes).next().unwrap().unwrap().header().base_offset, offset);
+    }
+    [start, local, end]
+}
+
+/// Fails the power at each operation of a change to a log with the bounds 0, 2 and 12, and after the last.
+fn check(
+    change: impl Fn(&mut Opened) -> Result<(), FileError>,
+    after: [i64; 3],
+    is_between: impl Fn([i64; 3]) -> bool,
+) {
+    for operation in 0.. {
+        let disk = SimulatedDisk::new(operation);
+        let mut opened = filled(&disk, 12);
+        assert_eq!(opened.1.offload(Offset(2), Now::default()), Ok(1));
+        disk.plan(disk.operations() + operation, Fault::PowerLoss);
+        let is_done = change(&mut opened).is_ok() && disk.has_power();
+        for seed in 0..40 {
+            let found = recovered(disk.after_power_loss(seed));
+            assert!(found == after || (!is_done && is_between(found)), "{found:?} at operation {operation}");
+        }
+        if is_done {
+            return;
+        }
+    }
+}
+
+#[test]
+fn offloading_and_deleting_are_atomic() {
+    check(|(_, log)| log.offload(Offset(9), Now::default()).map(drop), [0, 8, 12], |found| found == [0, 2, 12]);
+    check(|(_, log)| log.advance_log_start(Offset(1)), [1, 2, 12], |found| found == [0, 2, 12]);
+    check(|(_, log)| log.advance_log_start(Offset(2)), [2, 2, 12], |found| found == [0, 2, 12]);
+}
+
+#[test]
+fn continuing_after_a_remote_segment_is_atomic() {
+    let state = filled(&SimulatedDisk::new(0), 20).1.state_at(Offset(18)).unwrap();
+    check(|(_, log)| log.continue_after(state.clone(), Now::default()), [0, 18, 18], |found| found == [0, 2, 12]);
+}
+
+#[test]
+fn truncating_into_offloaded_records_keeps_the_start() {
+    let truncate =
+        |(directory, log): &mut Opened| directory.recovery_points().truncate(&name(), log, Offset(1), Now::default());
+    check(truncate, [0, 0, 0], |[start, ..]| start == 0);
+}
+
+#[test]
+fn a_full_disk_can_offload() {
+    let disk = SimulatedDisk::new(0);
+    let (_directory, mut log) = filled(&disk, 12);
+    log.offload(Offset(2), Now::default()).unwrap();
+    disk.set_capacity(Some(disk.used()));
+    let _may_lack_space = log.offload(Offset(8), Now::default());
+    assert_eq!((log.segment_count(), log.failure()), (4, None));
+    disk.set_capacity(None);
+    assert_eq!(recovered(disk.after_kill(0)), [0, 4, 12]);
+}
