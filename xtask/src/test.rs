@@ -164,6 +164,7 @@ fn check_and_install(report: &Report) -> Result<Running> {
         install::python().map(drop),
         install::javascript().map(drop),
         install::go().map(drop),
+        ottla_harness::s3::install().map(drop),
         java::archive_classes(Jars::Kafka),
         java::archive_classes(Jars::Tools),
         Jars::OAuth.class_path().map(drop),

@@ -276,7 +276,9 @@ async fn open(
         tracing::info!(%cluster_id, "formatted the log directories of a new cluster");
     }
     let (seed, volumes) = (seed.rotate_left(32), Some(Arc::new(volume) as Volumes));
-    Ok(Node::open(Setup { files: disk, config, seed, volumes, runtime, network }).await?)
+    let store = config.tiered.as_ref().map(|tiered| ottla_objects::open(&tiered.store)).transpose();
+    let store = store.context("set up tiered storage")?;
+    Ok(Node::open(Setup { files: disk, config, seed, volumes, store, runtime, network }).await?)
 }
 
 /// Returns the total size of a directory's volume, and the bytes available to an unprivileged process.

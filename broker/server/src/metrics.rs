@@ -143,6 +143,10 @@ impl Open {
         page.add("kafka_server_kafkaserver_brokerstate", &[], measures.stage as u8);
         partitions::render(page, &measures);
         self.render_volumes(page);
+        let tiered = self.shell.node.replicas.tiered_metrics();
+        page.add("ottla_tiered_copied_bytes_total", &[], tiered.copied_bytes);
+        page.add("ottla_tiered_fetched_bytes_total", &[], tiered.fetched_bytes);
+        page.add("ottla_tiered_failures_total", &[], tiered.failures);
         cleaner::render(page, &measures.cleaner);
         moves::render(page, &node.replicas.move_metrics());
         transactions::render(page, &measures);

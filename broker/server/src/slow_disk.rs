@@ -216,7 +216,7 @@ impl Broker {
         format_if_new(&disk, &config, 7, threads.now()).unwrap();
         let runtime = Arc::clone(&threads) as Arc<dyn Runtime>;
         let network = Arc::new(Alone);
-        let setup = Setup { files: disk.clone(), config, seed: 9, volumes: None, runtime, network };
+        let setup = Setup { files: disk.clone(), config, seed: 9, volumes: None, store: None, runtime, network };
         let node = Node::start(setup).await.unwrap();
         let listener = Arc::new(Listener { name: "PLAINTEXT".to_owned(), role: ListenerRole::Broker });
         let peer = Peer::new(Principal::anonymous(), ([127, 0, 0, 1], 40_000).into(), listener);

@@ -47,6 +47,7 @@ use crate::asking;
 use crate::disk::{Refusal, SimulatedDisk};
 use crate::model::Kept;
 use crate::random::Random;
+use crate::store::SimulatedStore;
 
 /// A cluster and the network between its nodes.
 pub struct Cluster {
@@ -134,6 +135,11 @@ impl Cluster {
     /// Adds lines to the properties of a node, for its next start.
     pub fn configure(&mut self, place: usize, lines: &str) {
         self.members[place].configure(lines);
+    }
+
+    /// Gives all nodes an object store, from their next start on.
+    pub fn attach(&mut self, store: &SimulatedStore) {
+        self.members.iter_mut().for_each(|member| member.store = Some(store.clone()));
     }
 
     /// Begins a controlled shutdown (SIGTERM). The process ends by itself.

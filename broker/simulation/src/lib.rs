@@ -23,6 +23,7 @@ pub mod random;
 mod restart;
 pub mod run;
 pub mod scenario;
+pub mod store;
 pub mod trace;
 pub mod workload;
 pub mod world;

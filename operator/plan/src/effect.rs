@@ -29,10 +29,11 @@ mod tests {
             why_no_effect(key, &key.parse(text).unwrap())
         };
         assert_eq!(of_topic("retention.ms", "5"), None);
-        assert_eq!(of_topic("remote.log.copy.disable", "FALSE"), None, "what holds anyway needs no word");
+        assert_eq!(of_topic("preallocate", "FALSE"), None, "what holds anyway needs no word");
+        let key = catalogue::broker_key("transaction.two.phase.commit.enable").unwrap();
         assert_eq!(
-            of_topic("remote.log.copy.disable", "true").unwrap(),
-            "has no effect yet: tiered storage is not built"
+            why_no_effect(key, &key.parse("true").unwrap()).unwrap(),
+            "has no effect yet: two-phase commit is not built"
         );
         let key = catalogue::broker_key("num.network.threads").unwrap();
         assert!(why_no_effect(key, &key.parse("9").unwrap()).unwrap().starts_with("has no effect: "));

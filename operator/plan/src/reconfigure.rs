@@ -39,9 +39,10 @@ pub(crate) struct Changes {
 
 /// Returns whether a change of this key needs no restart, because brokers apply it dynamically or ignore it.
 pub(crate) fn is_without_restart(key: &str) -> bool {
-    // The authorizer reads its keys at startup. They are not in the key table.
+    // The authorizer and tiered storage read their keys at startup. They are not in the key table.
     !ottla_config::broker::authorization::is_known(key)
         && !providers::is_declaration(key)
+        && !key.starts_with(ottla_config::broker::tiered::PREFIX)
         && row(key).is_none_or(|row| row.update != Update::ReadOnly || !matches!(row.support, Support::By(_)))
 }
 

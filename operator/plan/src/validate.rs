@@ -20,6 +20,7 @@ pub mod rack;
 mod services;
 mod storage;
 pub mod template;
+mod tiered;
 pub mod unread;
 mod upkeep;
 mod users;
@@ -168,6 +169,7 @@ fn read(
     let mut config = config::read(&part.field("config"), broker_count, &listeners, findings);
     config::move_to_listeners(&part.field("config"), &mut config, &mut listeners, findings);
     exporter::read(&spec.field("kafkaExporter"), kafka.name(), world, &mut config, findings);
+    tiered::read(&part.field("tieredStorage"), &mut config, findings);
     check_versions(&part, findings);
     Some(Cluster {
         namespace: kafka.namespace().to_owned(),

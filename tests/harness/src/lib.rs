@@ -19,6 +19,7 @@ pub mod ottla_broker;
 pub mod pages;
 pub mod ports;
 pub mod process;
+pub mod s3;
 pub mod small_disk;
 
 pub use apache_kafka::ApacheKafka;

@@ -77,6 +77,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "waiting",
             "peers",
             "controller",
+            "tiering",
         ],
     ),
     (
@@ -136,6 +137,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "replicas",
             "coordinators",
             "queues",
+            "tiering",
         ],
     ),
     (
@@ -194,6 +196,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "external",
             "logging",
             "keystores",
+            "objects",
         ],
     ),
     (
@@ -212,8 +215,11 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "peers",
             "controller",
             "node",
+            "tiering",
         ],
     ),
+    ("tiering", &["vocabulary", "commit-log", "waiting"]),
+    ("objects", &["config", "keystores", "tiering"]),
     ("external", &["vocabulary", "config", "authorization"]),
     ("client", &["vocabulary", "wire", "records", "authorization", "sasl"]),
     ("plugins", &[]),

@@ -104,7 +104,9 @@ fn is_secret(name: &str) -> bool {
     match synonyms(name, true).into_iter().chain([base]).find_map(catalogue::broker_key) {
         Some(key) => key.is_sensitive(),
         // The key is unknown, so go by its name.
-        None => ["password", "secret", "credential", "token", "jaas"].iter().any(|word| name.contains(word)),
+        None => ["password", "secret", "credential", "token", "jaas", "account.key", "connection.string"]
+            .iter()
+            .any(|word| name.contains(word)),
     }
 }
 

@@ -113,7 +113,7 @@ fn all_errors_are_reported_at_once() {
 #[test]
 fn a_key_without_effect_warns() {
     let (_, warnings) = load(
-        "zookeeper.connect=h:2181\nno.such.key=1\nnum.io.threads=4\nremote.log.reader.threads=1\nbroker.rack=r\nnum.partitions=3\n\
+        "zookeeper.connect=h:2181\nno.such.key=1\nnum.io.threads=4\ntransaction.two.phase.commit.enable=true\nbroker.rack=r\nnum.partitions=3\n\
          log.message.format.version=2.5\nlistener.name.plaintext.ssl.client.auth=none\nnum.network.threads=3",
     )
     .expect("nothing is wrong");
@@ -124,7 +124,7 @@ fn a_key_without_effect_warns() {
             "log.message.format.version: removed in Kafka 4.0; remove it, the cluster's metadata.version decides",
             "no.such.key: is unknown and has no effect",
             "num.io.threads: has no effect: requests are served by one thread per core, at most eight",
-            "remote.log.reader.threads: has no effect yet: tiered storage is not built",
+            "transaction.two.phase.commit.enable: has no effect yet: two-phase commit is not built",
             "zookeeper.connect: there is no ZooKeeper since Kafka 4.0; remove it, the cluster keeps its own metadata",
         ]
     );
@@ -312,4 +312,42 @@ fn keys_of_schema_validation_are_described_only_when_set_and_must_agree() {
     assert!(plain.iter().all(|entry| catalogue::SCHEMA_VALIDATION.iter().all(|key| key.name != entry.name)));
     let refusal = validate_topic_configs(&Properties::new(), &both, &config.values).expect_err("they disagree");
     assert!(refusal.to_string().contains("are the same setting; got true and false"), "{refusal}");
+}
+
+const TIERED: &str = "remote.log.storage.system.enable=true\nrsm.config.storage.backend.class=AzureBlobStorage\n\
+                      rsm.config.storage.azure.container.name=old\nrsm.config.storage.azure.account.key=hunter2\n";
+
+#[test]
+fn tiered_storage_names_what_it_cannot_do_and_hides_its_credentials() {
+    let (config, warnings) = load(&format!("{TIERED}rsm.config.compression.enabled=true")).expect("a good file");
+    assert_eq!(warnings.iter().map(|warning| &warning.key).collect::<Vec<_>>(), ["rsm.config.compression.enabled"]);
+    assert!(!format!("{:?}{config:?}", describe_broker(&config)).contains("hunter2"));
+    for line in [
+        "rsm.config.encryption.enabled=true",
+        "rsm.config.chunk.size=0",
+        "rsm.config.storage.azure.container.name=",
+        "rsm.config.storage.backend.class=Tape",
+        "remote.log.storage.manager.class.name=com.example.Tiered",
+    ] {
+        let refused = load(&format!("{TIERED}{line}")).expect_err(line);
+        assert!(line.starts_with(&refused.0[0].key), "{refused}");
+    }
+}
+
+#[test]
+fn the_limits_of_a_tiered_topic_must_agree() {
+    let (config, _) = load(TIERED).expect("a good file");
+    for (lines, refused) in [
+        ("retention.ms=-1\nlocal.retention.ms=5\nremote.copy.lag.ms=5", None),
+        ("cleanup.policy=\nremote.log.copy.disable=true", None),
+        ("cleanup.policy=compact,delete", Some("cleanup.policy")),
+        ("local.retention.ms=-1", Some("local.retention.ms")),
+        ("retention.bytes=5\nlocal.retention.bytes=6", Some("local.retention.bytes")),
+        ("retention.ms=5\nremote.copy.lag.ms=6", Some("remote.copy.lag.ms")),
+        ("local.retention.ms=5\nremote.log.copy.disable=true", Some("local.retention.ms")),
+    ] {
+        let after = Properties::parse(&format!("remote.storage.enable=true\n{lines}")).expect("no escapes");
+        let problem = validate_topic_configs(&Properties::new(), &after, &config.values).err();
+        assert_eq!(problem.map(|problem| problem.key).as_deref(), refused, "{lines}");
+    }
 }

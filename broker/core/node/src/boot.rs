@@ -13,6 +13,7 @@ use ottla_peers::{ClusterView, Identity, Peers};
 use ottla_replicas::directory::FoundDirectory;
 use ottla_replicas::fetch_sessions::FetchSessions;
 use ottla_replicas::{Replicas, Volumes};
+use ottla_tiering::ObjectStore;
 use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset};
 use ottla_waiting::{Disks, Entropy, Lock, Runtime, Work, before, ranks};
 
@@ -89,6 +90,8 @@ pub struct Setup<F: Files> {
     pub seed: u64,
     /// Measures the size of volumes, if the shell supports that.
     pub volumes: Option<Volumes>,
+    /// The object store, if the configuration enables tiered storage.
+    pub store: Option<Arc<dyn ObjectStore>>,
     /// The clock, the task executor and the disk threads.
     pub runtime: Arc<dyn Runtime>,
     /// Connects to other nodes.
@@ -131,6 +134,7 @@ impl<F: Files> Node<F> {
 
             disks.runtime().spawn(Box::pin(Arc::clone(&node.replicas).maintain(place)));
         }
+        node.replicas.start_tiering();
         // Runs the work that the controller queued while it was opened: syncing its appends and sending its requests.
         controller.submit(|_, _, _| ()).await;
         Ok(node)
@@ -242,7 +246,7 @@ fn assemble<F: Files>(
     mut directories: Vec<FoundDirectory<F>>,
     identity: Identity,
 ) -> Result<Arc<Node<F>>, BootError> {
-    let Setup { files, config, seed, volumes, network, .. } = setup;
+    let Setup { files, config, seed, volumes, store, network, .. } = setup;
 
     // If a directory could not be opened, it is unknown how the previous process ended.
     let entropy = Arc::new(Entropy::new(seed));
@@ -271,15 +275,18 @@ fn assemble<F: Files>(
         disks.clone(),
     )?;
     let (first_session, slots) = ((entropy.draw() >> 33) as i32, config.network.fetch_session_slots as usize);
-    let replicas = Arc::new(Replicas::new(
-        files,
-        volumes,
-        disks.clone(),
-        Arc::clone(&view),
-        Arc::clone(&peers),
-        Arc::clone(&entropy),
-        directories,
-    ));
+    let replicas = Arc::new(
+        Replicas::new(
+            files,
+            volumes,
+            disks.clone(),
+            Arc::clone(&view),
+            Arc::clone(&peers),
+            Arc::clone(&entropy),
+            directories,
+        )
+        .with_store(store),
+    );
     let coordinators = Coordinators::new(
         Arc::clone(&view),
         Arc::clone(&replicas),

@@ -186,7 +186,12 @@ fn add_copies<F: Files>(queue: &Queue<F>, failed: &[DeadLetters], letters: &mut 
     let upper_bound = queue.partition.log_end();
     if letters.add_bare(failed, readable.start) && wanted.start < wanted.end.min(upper_bound.0) {
         let limits = ReadLimits { upper_bound, bytes_max: READ_BYTES_MAX, at_least_one: true };
-        let outline = match queue.partition.outline(wanted.clone(), Isolation::ReadUncommitted, limits) {
+        let (partition, isolation) = (&queue.partition, Isolation::ReadUncommitted);
+        let outline = match partition.outline(wanted.clone(), isolation, limits) {
+            // The records were just delivered, so they are usually cached. Otherwise they are at the next attempt.
+            Err(moved @ ErrorCode::OffsetMovedToTieredStorage) => Some(
+                partition.outline_offloaded(wanted.clone(), isolation, limits, (&Arc::default(), 0))?.ok_or(moved)?,
+            ),
             Err(ErrorCode::CorruptMessage) => None,
             outline => outline?,
         };

@@ -169,6 +169,8 @@ impl<F: Files> Fetching<'_, F> {
             Ok(found) => found,
             // The start of the log has just moved, or its end was lost in an unclean election.
             Err(ErrorCode::OffsetOutOfRange) => None,
+            // The records have just been offloaded. The next attempt finds them.
+            Err(ErrorCode::OffsetMovedToTieredStorage) => None,
             Err(code) => {
                 self.fetched.insert(self.sources[index].queue.place, Err(code));
                 None
@@ -199,6 +201,10 @@ impl<F: Files> Fetching<'_, F> {
             bytes_max: self.fetch.bytes_max,
             at_least_one: !self.fetch.demand.has_records,
         };
+        if queue.partition.is_offloaded(from) {
+            let outline = queue.partition.outline_offloaded(wanted, isolation, limits, (inbox, key))?;
+            return Ok(outline.map(|outline| (from, outline)));
+        }
         let outline = match queue.partition.soon(disks, move |partition| partition.outline(wanted, isolation, limits)) {
             MaybeReady::Now(outline) => outline?,
             // The locks of acquired records are running, so these do not wait for another disk.

@@ -14,7 +14,7 @@ use ottla_waiting::{Disk, Disks, Inbox};
 use ottla_wire::ErrorCode;
 
 use crate::partition::{
-    Fetched, Follower, Partition, PartitionRequest, Place, QueuedRead, Read, Scope, TopicKey, Watch,
+    Fetched, Follower, Isolation, Partition, PartitionRequest, Place, QueuedRead, Read, Scope, TopicKey, Watch,
 };
 use crate::replicas::Replicas;
 
@@ -428,8 +428,27 @@ impl<F: Files> Position<F> {
         last_sent < read.high_watermark
     }
 
-    /// Reads the partition, or returns `None` while the read runs on a disk thread.
+    /// Reads the partition, or returns `None` while the read waits for a disk or for tiered storage.
     fn fetch(
+        &mut self,
+        disks: &Disks,
+        partition: &Arc<Partition<F>>,
+        scope: Scope,
+        bytes_max: u32,
+        at_least_one: bool,
+        notify: (&Arc<Inbox>, u32),
+    ) -> Option<Fetched<F>> {
+        if !partition.reads_offloaded(&self.asked, scope) {
+            let fetched = self.fetch_local(disks, partition, scope, bytes_max, at_least_one, notify)?;
+            if fetched.read.code != ErrorCode::OffsetMovedToTieredStorage || scope.isolation == Isolation::Replicate {
+                return Some(fetched);
+            }
+        }
+        self.reading = None;
+        partition.fetch_offloaded(&self.asked, scope.isolation, bytes_max, at_least_one, notify)
+    }
+
+    fn fetch_local(
         &mut self,
         disks: &Disks,
         partition: &Arc<Partition<F>>,

@@ -247,9 +247,17 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Passes the leader's response to a partition. Returns false if its replication must pause.
-    fn take(&self, partition: &Arc<Partition<F>>, asked: Wanted, received: &PartitionData<'_>) -> MaybeReady<bool> {
+    fn take(
+        self: &Arc<Self>,
+        partition: &Arc<Partition<F>>,
+        asked: Wanted,
+        received: &PartitionData<'_>,
+    ) -> MaybeReady<bool> {
         let is_out_of_range =
             received.error_code == ErrorCode::OffsetOutOfRange.code() && 0 <= received.log_start_offset;
+        if received.error_code == ErrorCode::OffsetMovedToTieredStorage.code() {
+            self.skip_offloaded(partition, asked, Offset(received.log_start_offset));
+        }
         if received.error_code != 0 && !is_out_of_range {
             let code = ErrorCode::from_code(received.error_code);
             tracing::debug!(partition = %partition.name, "the leader returned an error: {}", code.name());

@@ -9,6 +9,7 @@
 //! - Data path: [`Replicas`], [`partition`], [`produce`], `schema_log`, [`fetch_sessions`].
 //! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
 //! - Disks: [`directory`], `directory_health`, `maintenance`, [`cleaner`], `relocations`, `assign`.
+//! - Tiered storage: `tiered`.
 //! - Accounting: [`counts`], [`load`], [`metrics`].
 
 mod assign;
@@ -35,6 +36,7 @@ mod schema_log;
 mod settings;
 pub mod testing;
 mod throttle;
+mod tiered;
 mod wall_clock;
 
 pub use replicas::{Replicas, Volumes};

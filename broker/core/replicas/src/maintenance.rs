@@ -198,6 +198,9 @@ fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
 /// Applies retention to a log. Without `expires`, only the size limit applies.
 fn retain<F: Files>(partition: &Partition<F>, expires: bool, now: Now) {
     let Some((retained, work)) = partition.trim(|log| {
+        if partition.remote.is_none() && (log.has_offloaded() || partition.settings.load().tiering.is_enabled) {
+            tracing::error!(partition = %partition.name, "remote.log.storage.system.enable: must be true while a topic uses tiered storage (got false)");
+        }
         let retained = log.retain(expires, now);
         log.rest();
         (retained, log.begin_removal(now))

@@ -55,6 +55,17 @@ pub struct PartitionMetrics {
     pub has_failed: bool,
 }
 
+/// The use of tiered storage since startup.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct TieredMetrics {
+    /// The bytes of chunks that were sent to the store.
+    pub copied_bytes: u64,
+    /// The bytes of chunks that were requested from it.
+    pub fetched_bytes: u64,
+    /// The number of failed steps.
+    pub failures: u64,
+}
+
 /// The contents and state of a log directory.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DirectoryMetrics {

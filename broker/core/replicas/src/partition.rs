@@ -9,6 +9,7 @@
 mod compact;
 mod followers;
 mod moving;
+mod offloaded;
 mod outline;
 mod queued_reads;
 mod read;
@@ -31,6 +32,7 @@ pub use self::followers::Follower;
 pub(crate) use self::followers::Followers;
 pub(crate) use self::moving::Lane;
 use self::moving::Moving;
+pub(crate) use self::outline::outline_batches;
 pub use self::outline::{BatchOutline, Outline, Readable};
 pub(crate) use self::queued_reads::QueuedRead;
 use self::queued_reads::QueuedReads;
@@ -45,6 +47,7 @@ use crate::counts::TrafficCounts;
 use crate::directory::Directory;
 use crate::load::LoadMeter;
 use crate::settings::TopicSettings;
+use crate::tiered::Remote;
 
 /// A partition of which this node keeps a replica.
 #[derive(Debug)]
@@ -56,6 +59,8 @@ pub struct Partition<F: Files> {
     pub(crate) settings: ArcSwap<TopicSettings>,
     pub(crate) counts: Arc<TrafficCounts>,
     pub(crate) load: LoadMeter,
+    /// Set if the broker has tiered storage.
+    pub(crate) remote: Option<Arc<Remote<F>>>,
     moving: Moving,
     /// `None` before the log is opened, and after the partition is deleted or closed. Held during I/O.
     log: Lock<Option<LogState<F>>>,
@@ -92,6 +97,8 @@ pub(crate) struct PartitionStatus {
     pub(crate) role: Role,
     pub(crate) phase: Phase,
     pub(crate) log_start: Offset,
+    /// The first offset on this disk. Those from `log_start` up to it are only in tiered storage.
+    pub(crate) local_start: Offset,
     /// The epoch of the record at the log start.
     pub(crate) start_epoch: Option<LeaderEpoch>,
     /// A copy of [`LogState::found_end`].
@@ -252,12 +259,14 @@ impl<F: Files> Partition<F> {
         settings: TopicSettings,
         counts: Arc<TrafficCounts>,
         followers: Followers,
+        remote: Option<Arc<Remote<F>>>,
     ) -> Partition<F> {
         let role = followers.role();
         let status = PartitionStatus {
             role,
             phase: Phase::Opening,
             log_start: Offset::ZERO,
+            local_start: Offset::ZERO,
             start_epoch: None,
             found_end: Offset::ZERO,
             start_in_sync: Offset::ZERO,
@@ -278,6 +287,7 @@ impl<F: Files> Partition<F> {
             settings: ArcSwap::from_pointee(settings),
             counts,
             load: LoadMeter::new(followers.duty(), followers.since()),
+            remote,
             moving: Moving::new(&followers),
             log: Lock::new(ranks::LOG, None),
             status: Watched::new(ranks::PUBLISHED_STATE, status, Offset::ZERO),
@@ -404,11 +414,6 @@ impl<F: Files> Partition<F> {
         });
     }
 
-    /// Returns whether a replica is in sync, or about to be.
-    pub(crate) fn has_in_sync(&self, node: NodeId) -> bool {
-        self.followers.with(|followers| followers.has_in_sync(node))
-    }
-
     /// Runs a function on the log, regardless of leadership.
     pub fn with_log<T>(&self, act: impl FnOnce(&mut Log<F>) -> T) -> Option<T> {
         self.log.with(|slot| slot.as_mut().map(|state| act(&mut state.log)))
@@ -449,18 +454,20 @@ impl<F: Files> Partition<F> {
                 log.advance_high_watermark(committed);
             }
         }
-        let start_in_sync = self.followers.with(|followers| followers.start_in_sync(log.log_start()));
+        let start = log.partition_start();
+        self.show_offloaded(&before, log);
+        let start_in_sync = self.followers.with(|followers| followers.start_in_sync(start));
         let mut replicas = 0;
         let take = |status: &mut PartitionStatus| {
             replicas = status.role.replicas;
-            status.log_start = log.log_start();
-            status.start_epoch = log.epoch_of(log.log_start());
+            (status.log_start, status.local_start) = (start, log.log_start());
+            status.start_epoch = log.epoch_of(start);
             status.found_end = found_end;
             status.start_in_sync = start_in_sync;
             status.last_stable = log.last_stable_offset();
             status.log_end = log.log_end();
             let latest = log.epochs().latest();
-            status.last_epoch = latest.map_or(LeaderEpoch::NONE, |latest| latest.epoch);
+            status.last_epoch = log.last_epoch().unwrap_or(LeaderEpoch::NONE);
             let begun = latest.filter(|latest| latest.epoch == before.role.epoch);
             status.led_from = (before.role.epoch, begun.map_or(log.log_end(), |latest| latest.start));
             status.accepted = accepted;

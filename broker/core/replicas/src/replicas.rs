@@ -37,6 +37,7 @@ use crate::relocations::Relocations;
 use crate::schema_log::SchemaLog;
 use crate::settings;
 use crate::throttle::Throttles;
+use crate::tiered::{Remote, Tier, Tiered};
 use crate::wall_clock::WallClock;
 
 /// The directories in which each partition was found at startup, with the topic id if the folder records one.
@@ -80,6 +81,7 @@ pub struct Replicas<F: Files> {
     preferred: Lock<BTreeMap<TopicPartition, usize>>,
     pub(crate) throttles: Throttles,
     pub(crate) moves: Moves,
+    pub(crate) tier: Option<Arc<Tier<F>>>,
     pub(crate) wall_clock: Arc<WallClock>,
     pub(crate) cleaner: Lock<Schedule<F>>,
 }
@@ -140,6 +142,7 @@ impl<F: Files> Replicas<F> {
             preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
             throttles,
             moves,
+            tier: None,
             wall_clock: Arc::default(),
             cleaner: Lock::new(ranks::TABLE, Schedule::new()),
         }
@@ -207,6 +210,11 @@ impl<F: Files> Replicas<F> {
         known: LeaderEpoch,
         spec: OffsetSpec,
     ) -> MaybeReady<Result<ListedOffset, ErrorCode>> {
+        if matches!(spec, OffsetSpec::Time(_) | OffsetSpec::MaxTimestamp)
+            && let Some(tiered) = self.get(topic, index).ok().and_then(|partition| Tiered::of(&partition))
+        {
+            return MaybeReady::Later(Box::pin(tiered.search(isolation, known, spec)));
+        }
         match self.get(topic, index).ok().and_then(|partition| partition.published_offset(isolation, known, spec)) {
             Some(found) => MaybeReady::Now(Ok(found)),
             None => self.with_partition(topic, index, move |partition| partition.list_offset(isolation, known, spec)),
@@ -322,7 +330,8 @@ impl<F: Files> Replicas<F> {
         let settings = settings::of_topic(config, image, &topic.name);
         let counts = self.counts_of(&topic.name);
         let followers = Followers::new(self.own, described.clone(), self.disks.runtime().now().instant);
-        let partition = Arc::new(Partition::new(name, directory, settings, counts, followers));
+        let remote = self.tier.as_ref().map(|tier| Remote::new(tier, topic.id, index));
+        let partition = Arc::new(Partition::new(name, directory, settings, counts, followers, remote));
         self.table.write().insert((topic.id, index), Arc::clone(&partition));
         match id {
             Some(_) => self.queue_open(&partition, topic.id),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::{CompactionSettings, LogSettings};
 use ottla_config::schema_validation::SchemaRules;
+use ottla_config::topic::TopicTiering;
 use ottla_config::{BrokerConfig, CompressionType, TimestampType, TopicConfig};
 use ottla_metadata::Image;
 use ottla_metadata::image::Resource;
@@ -19,6 +20,7 @@ pub(crate) struct TopicSettings {
     /// The checks of schema ids, if the topic asks for any.
     pub(crate) schemas: Option<SchemaRules>,
     pub(crate) log: Arc<LogSettings>,
+    pub(crate) tiering: TopicTiering,
     /// `flush.messages`: with this many unsynced records, the log is synced before they are acknowledged.
     pub(crate) flush_messages: i64,
     /// `flush.ms`: the longest time that a record stays unsynced.
@@ -115,6 +117,12 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> To
         rules,
         schemas: None,
         log: Arc::new(log),
+        // Coordinators load their logs from the disk. A topic can become compacted through the broker's default.
+        tiering: TopicTiering {
+            is_copy_disabled: topic.tiering.is_copy_disabled || topic.cleanup_compacts,
+            is_enabled: topic.tiering.is_enabled && !name.is_internal(),
+            ..topic.effective_tiering()
+        },
         flush_messages: topic.flush_messages,
         flush_ms: topic.flush_ms,
         in_sync_min: topic.in_sync_replicas_min as usize,

@@ -34,7 +34,7 @@ pub fn lone_partition<F: Files>(
     let opened = Ok(LogDirectory::open(files, &path).expect("the test's folder is usable"));
     let directory = Arc::new(Directory::new(0, FoundDirectory { path, keeps_partitions: true, opened }));
     let followers = Followers::new(node, described, now.instant);
-    let partition = Arc::new(Partition::new(name, directory, settings, Arc::default(), followers));
+    let partition = Arc::new(Partition::new(name, directory, settings, Arc::default(), followers, None));
     partition.open(log);
     partition
 }

@@ -21,6 +21,7 @@ use super::network::{Endpoint, SimulatedNetwork};
 use super::{Death, Layout, Voting};
 use crate::disk::{DishonestSyncs, SimulatedDisk};
 use crate::random::Random;
+use crate::store::SimulatedStore;
 
 /// The base ports of brokers and controllers. The node's id is added.
 const BROKERS: u16 = 9000;
@@ -43,6 +44,7 @@ pub(super) struct Member {
     properties: String,
     config: BrokerConfig,
     pub(super) disk: SimulatedDisk,
+    pub(super) store: Option<SimulatedStore>,
     pub(super) runtime: Simulated,
     /// Set once the directories are open. From then on the node answers other nodes.
     pub(super) apis: Option<Arc<Apis<SimulatedDisk>>>,
@@ -108,6 +110,7 @@ pub(super) fn all(
                 config,
                 disk,
                 runtime,
+                store: None,
                 apis: None,
                 opening: None,
                 entering: None,
@@ -204,6 +207,7 @@ impl Member {
             config: self.config.clone(),
             seed,
             volumes: None,
+            store: self.store.as_ref().map(|store| store.client(self.id, Arc::new(self.runtime.clone()))),
             runtime: Arc::new(self.runtime.clone()),
             network: Arc::new(Endpoint { from: self.id, network: Arc::clone(&self.network) }),
         };

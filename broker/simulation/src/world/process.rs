@@ -160,6 +160,7 @@ impl World {
                 config: config(&self.scenario),
                 seed: self.random.number(),
                 volumes: None,
+                store: None,
                 runtime: Arc::new(self.runtime.clone()),
                 network: Arc::new(Alone),
             };

@@ -18,5 +18,6 @@ mod quotas;
 mod scenarios;
 mod share_state;
 mod throttle;
+mod tiered;
 mod tombstones;
 mod trouble;

@@ -55,7 +55,7 @@ impl World {
         let (runtime_of, network) = (Arc::new(runtime.clone()), Arc::new(Alone));
         let measured = disk.clone();
         let volumes = Some(Arc::new(move |_: &Path| measured.volume()) as Volumes);
-        let setup = Setup { files: disk.clone(), config, seed: 8, volumes, runtime: runtime_of, network };
+        let setup = Setup { files: disk.clone(), config, seed: 8, volumes, store: None, runtime: runtime_of, network };
         let opening = runtime.start(Node::start(setup));
         runtime.pass(runtime.now().instant + Duration::from_secs(1));
         let opened = opening.take().expect("it opens at once, or not at all");

@@ -122,8 +122,8 @@ fn each_warning_is_a_condition_and_what_is_not_needed_is_none() {
     assert_eq!(
         warnings,
         [
-            "spec.cruiseControl.config.a has no effect: the operator's balancer has no such setting, and serves no REST API",
-            "spec.kafka.tieredStorage has no effect: it is not built yet"
+            "spec.kafka.tieredStorage has no effect: remoteStorageManager.config must name a store",
+            "spec.cruiseControl.config.a has no effect: the operator's balancer has no such setting, and serves no REST API"
         ]
     );
 }

@@ -314,12 +314,12 @@ fn a_setting_is_the_same_however_it_is_written() {
 
 #[test]
 fn a_setting_that_changes_nothing_is_warned_of() {
-    let config = json!({"remote.log.copy.disable": true, "cleanup.policy": "compact", "remote.copy.lag.ms": 0});
+    let config = json!({"preallocate": true, "cleanup.policy": "compact", "remote.copy.lag.ms": 0});
     let mut topic = resource("my-topic", json!({"config": config}));
     run(&mut topic, &[], &mut Brokers::default());
     assert_eq!(condition(&topic), "Ready True");
     let said = messages(&topic.status);
     let [copy] = said.as_slice() else { panic!("{said:#?}") };
-    assert!(copy.starts_with("spec.config[\"remote.log.copy.disable\"] has no effect yet"), "{copy}");
+    assert!(copy.starts_with("spec.config.preallocate has no effect"), "{copy}");
     assert_eq!(topic.status["conditions"][1]["reason"], "KafkaConfiguration");
 }

@@ -103,7 +103,7 @@ impl Starting {
         format_if_new(&files, &config, 7, runtime.now())?;
         let seed = runtime.fingerprint();
         let (runtime_of, network) = (Arc::new(runtime.clone()), Arc::new(Alone));
-        let setup = Setup { files, config, seed, volumes: None, runtime: runtime_of, network };
+        let setup = Setup { files, config, seed, volumes: None, store: None, runtime: runtime_of, network };
         let opening = runtime.start(start(setup));
         Ok(Starting { runtime, opening })
     }

@@ -20,6 +20,7 @@ pub mod sections;
 pub mod service;
 pub mod share_groups;
 pub mod streams_groups;
+pub mod tiered;
 pub mod tls;
 pub mod tokens;
 
@@ -81,6 +82,8 @@ pub struct BrokerConfig {
     pub topics: TopicCreation,
     /// Replication between brokers.
     pub replication: ReplicationConfig,
+    /// Tiered storage; `None` if it is disabled, or the node is only a controller.
+    pub tiered: Option<tiered::TieredConfig>,
     /// Classic groups.
     pub groups: GroupConfig,
     /// Consumer groups.
@@ -170,6 +173,7 @@ impl BrokerConfig {
         } else {
             read_listeners(&values, &merged, roles, &mut warnings)
         };
+        let tiered = tiered::read(&values, &layers.file, roles, &mut problems, &mut warnings);
         problems.extend(rules::numbers(&values));
         problems.extend(limits::check(&values));
         let (listeners, tls, sasl) = match place {
@@ -208,6 +212,7 @@ impl BrokerConfig {
             producers: ProducerConfig::read(&values),
             quotas: QuotaConfig::read(&values),
             ottla,
+            tiered,
             values,
             layers,
             merged,

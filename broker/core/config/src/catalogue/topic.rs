@@ -91,13 +91,13 @@ pub(super) const TOPIC: &[Key] = &[
         .at_least(-2)
         .cluster_wide()
         .falls_back_to(&["log.local.retention.bytes"])
-        .not_yet("tiered storage")
+        .by("tiered storage")
         .doc("How many bytes of a partition stay on the broker's disk. −2 means retention.bytes."),
     long("local.retention.ms", "-2")
         .at_least(-2)
         .cluster_wide()
         .falls_back_to(&["log.local.retention.ms"])
-        .not_yet("tiered storage")
+        .by("tiered storage")
         .doc("How long records stay on the broker's disk. −2 means retention.ms."),
     long("max.compaction.lag.ms", MAX_LONG)
         .at_least(1)
@@ -168,25 +168,25 @@ pub(super) const TOPIC: &[Key] = &[
         .at_least(-1)
         .cluster_wide()
         .falls_back_to(&["log.remote.copy.lag.bytes"])
-        .not_yet("tiered storage")
+        .by("tiered storage")
         .doc("How many bytes a closed segment may be behind the end of the log before it is copied to remote storage."),
     long("remote.copy.lag.ms", "0")
         .at_least(-1)
         .cluster_wide()
         .falls_back_to(&["log.remote.copy.lag.ms"])
-        .not_yet("tiered storage")
+        .by("tiered storage")
         .doc("How old a closed segment gets before it is copied to remote storage."),
     boolean("remote.log.copy.disable", false)
         .cluster_wide()
-        .not_yet("tiered storage")
+        .by("tiered storage")
         .doc("Whether no more segments are copied to remote storage; those that are there stay readable."),
     boolean("remote.log.delete.on.disable", false)
         .cluster_wide()
-        .not_yet("tiered storage")
+        .by("tiered storage")
         .doc("Whether the data in remote storage is deleted when remote.storage.enable is turned off."),
     boolean("remote.storage.enable", false)
         .cluster_wide()
-        .not_yet("tiered storage")
+        .by("tiered storage")
         .doc("Whether closed segments are copied to remote storage."),
     long("retention.bytes", "-1")
         .cluster_wide()

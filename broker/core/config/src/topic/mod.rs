@@ -72,6 +72,27 @@ pub struct TopicConfig {
     pub segment_ms: i64,
     /// `unclean.leader.election.enable`.
     pub unclean_leader_election: bool,
+    /// The keys of tiered storage.
+    pub tiering: TopicTiering,
+}
+
+/// How a topic uses tiered storage.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TopicTiering {
+    /// `remote.storage.enable`.
+    pub is_enabled: bool,
+    /// `remote.log.copy.disable`.
+    pub is_copy_disabled: bool,
+    /// `remote.log.delete.on.disable`.
+    pub deletes_on_disable: bool,
+    /// `local.retention.ms`; −2 for `retention.ms`.
+    pub local_ms: i64,
+    /// `local.retention.bytes`; −2 for `retention.bytes`.
+    pub local_bytes: i64,
+    /// `remote.copy.lag.ms`; −1 for the local retention.
+    pub lag_ms: i64,
+    /// `remote.copy.lag.bytes`; −1 for the local retention.
+    pub lag_bytes: i64,
 }
 
 /// `compression.type`: the codec with which a broker stores batches.
@@ -133,6 +154,15 @@ impl TopicConfig {
         (config, warnings)
     }
 
+    /// Returns the keys of tiered storage with the values that they refer to. A negative value then means no limit.
+    pub fn effective_tiering(&self) -> TopicTiering {
+        let (own, or) = (self.tiering, |value, marker, other| if value == marker { other } else { value });
+        let (local_ms, local_bytes) =
+            (or(own.local_ms, -2, self.retention_ms), or(own.local_bytes, -2, self.retention_bytes));
+        let (lag_ms, lag_bytes) = (or(own.lag_ms, -1, local_ms), or(own.lag_bytes, -1, local_bytes));
+        TopicTiering { local_ms, local_bytes, lag_ms, lag_bytes, ..own }
+    }
+
     fn table_defaults() -> TopicConfig {
         let mut config = TopicConfig {
             cleanup_compacts: false,
@@ -165,6 +195,7 @@ impl TopicConfig {
             segment_jitter_ms: 0,
             segment_ms: 0,
             unclean_leader_election: false,
+            tiering: TopicTiering::default(),
         };
         // The table overwrites every placeholder above.
         for key in catalogue::TOPIC {
@@ -194,6 +225,9 @@ impl TopicConfig {
             }
             ("errors.deadletterqueue.group.enable", Value::Boolean(on)) => self.takes_dead_letters = *on,
             ("unclean.leader.election.enable", Value::Boolean(on)) => self.unclean_leader_election = *on,
+            ("remote.storage.enable", Value::Boolean(on)) => self.tiering.is_enabled = *on,
+            ("remote.log.copy.disable", Value::Boolean(on)) => self.tiering.is_copy_disabled = *on,
+            ("remote.log.delete.on.disable", Value::Boolean(on)) => self.tiering.deletes_on_disable = *on,
             (name, Value::Integer(number)) => self.take_number(name, *number),
             _ => {}
         }
@@ -219,6 +253,10 @@ impl TopicConfig {
             "message.timestamp.before.max.ms" => self.timestamp_before_max_ms = number,
             "min.compaction.lag.ms" => self.compaction_lag_min_ms = number,
             "min.insync.replicas" => self.in_sync_replicas_min = size,
+            "local.retention.bytes" => self.tiering.local_bytes = number,
+            "local.retention.ms" => self.tiering.local_ms = number,
+            "remote.copy.lag.bytes" => self.tiering.lag_bytes = number,
+            "remote.copy.lag.ms" => self.tiering.lag_ms = number,
             "retention.bytes" => self.retention_bytes = number,
             "retention.ms" => self.retention_ms = number,
             "segment.bytes" => self.segment_bytes = size,

@@ -71,7 +71,9 @@ fn compaction_lags(effective: &Effective<'_>) -> Result<(), ConfigError> {
 fn remote_storage(before: &Properties, effective: &Effective<'_>) -> Result<(), ConfigError> {
     const KEY: &str = "remote.storage.enable";
     if effective.is_on(KEY) {
-        // Tiered storage is not implemented yet, so respond like a Kafka broker that has it disabled.
+        if effective.broker.boolean("remote.log.storage.system.enable") {
+            return tiered_topic(effective);
+        }
         return Err(ConfigError::new(
             KEY,
             "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.",
@@ -86,6 +88,40 @@ fn remote_storage(before: &Properties, effective: &Effective<'_>) -> Result<(), 
              to disable remote storage and delete all remote data, please set \
              `remote.storage.enable=false,remote.log.delete.on.disable=true`.",
         ));
+    }
+    Ok(())
+}
+
+fn tiered_topic(effective: &Effective<'_>) -> Result<(), ConfigError> {
+    if matches!(effective.get("cleanup.policy"), Value::List(policies) if policies.iter().any(|one| one != "delete")) {
+        let message =
+            "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.";
+        return Err(ConfigError::new("cleanup.policy", message));
+    }
+    for unit in ["bytes", "ms"] {
+        let keys = ["retention", "local.retention", "remote.copy.lag"].map(|stem| format!("{stem}.{unit}"));
+        let [total, local, lag] = keys.each_ref().map(|key| effective.number(key));
+        let [total_key, local_key, lag_key] = &keys;
+        let local = if local == -2 { total } else { local };
+        let invalid = |key: &str, value: i64, rule: String| {
+            Err(ConfigError::new(key, format!("Invalid value {value} for configuration {key}: Value must not {rule}")))
+        };
+        if 0 <= total && local == -1 {
+            return invalid(local_key, local, format!("be -1 as {total_key} value is set as {total}."));
+        }
+        if (0..local).contains(&total) {
+            return invalid(local_key, local, format!("be more than {total_key} property value: {total}"));
+        }
+        if (0..lag).contains(&local) {
+            return invalid(lag_key, lag, format!("exceed {local_key} (effective value: {local})"));
+        }
+        if local != total && effective.is_on("remote.log.copy.disable") {
+            let message = format!(
+                "When `remote.log.copy.disable` is set to true, the `{local_key}` and `{total_key}` must be set to the \
+                 identical value because there will be no more logs copied to the remote storage."
+            );
+            return Err(ConfigError::new(local_key, message));
+        }
     }
     Ok(())
 }

@@ -3,7 +3,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_commit_log::{Files, Log, ReadError, ReadLimits, SpanOf};
+use ottla_commit_log::{AbortedTransaction, Files, Log, ReadError, ReadLimits, SpanOf};
+use ottla_records::BatchHeader;
 use ottla_vocabulary::{LeaderEpoch, Offset};
 use ottla_waiting::{Inbox, Seen, Ticket};
 use ottla_wire::ErrorCode;
@@ -12,7 +13,7 @@ use super::read::read_code;
 use super::{Isolation, Partition, Phase};
 
 /// The most headers that one read visits while it holds the log's lock.
-const BATCHES_MAX: usize = 4096;
+pub(super) const BATCHES_MAX: usize = 4096;
 
 /// The offsets that a leader can serve.
 #[derive(Clone, Debug)]
@@ -99,6 +100,7 @@ impl<F: Files> Partition<F> {
     ///
     /// # Errors
     /// When the partition is not led here, the offsets are outside of the log, or the log cannot be read.
+    /// OFFSET_MOVED_TO_TIERED_STORAGE if they need [`Partition::outline_offloaded`].
     pub fn outline(
         &self,
         wanted: Range<i64>,
@@ -106,6 +108,9 @@ impl<F: Files> Partition<F> {
         limits: ReadLimits,
     ) -> Result<Option<Outline<F>>, ErrorCode> {
         self.serve(LeaderEpoch::NONE, |state, _| {
+            if (state.log.partition_start()..state.log.log_start()).contains(&Offset(wanted.start)) {
+                return Err(ErrorCode::OffsetMovedToTieredStorage);
+            }
             outline(&mut state.log, wanted, isolation, limits).map_err(|error| read_code(&error, &self.name))
         })
     }
@@ -133,10 +138,15 @@ fn outline<F: Files>(
         }
         0 < left && headers.len() < BATCHES_MAX
     })?;
-    let mut aborted = match headers.iter().rfind(|header| header.attributes.is_transactional()) {
+    let aborted = match headers.iter().rfind(|header| header.attributes.is_transactional()) {
         Some(last) if isolation == Isolation::ReadCommitted => log.aborted_transactions(from, last.next_offset())?,
         _ => Vec::new(),
     };
+    Ok(Some(Outline { span, batches: outline_batches(&headers, aborted) }))
+}
+
+/// Outlines batches for a reader that skips these transactions.
+pub(crate) fn outline_batches(headers: &[BatchHeader], mut aborted: Vec<AbortedTransaction>) -> Vec<BatchOutline> {
     aborted.sort_unstable_by_key(|one| (one.producer, one.last_offset));
     let batches = headers.iter().map(|header| {
         let next =
@@ -151,5 +161,5 @@ fn outline<F: Files>(
             is_visible: !is_aborted && !header.attributes.is_control() && 0 < header.records_count,
         }
     });
-    Ok(Some(Outline { span, batches: batches.collect() }))
+    batches.collect()
 }

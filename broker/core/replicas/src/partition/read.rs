@@ -118,9 +118,9 @@ pub enum OffsetSpec {
     MaxTimestamp,
     /// The local log start, which is the log start without tiered storage.
     EarliestLocal,
-    /// The last offset in tiered storage, of which there is none.
+    /// The last offset in tiered storage.
     LatestTiered,
-    /// The first offset waiting for upload to tiered storage, of which there is none.
+    /// The first offset waiting for upload to tiered storage.
     EarliestPendingUpload,
 }
 
@@ -203,7 +203,12 @@ impl<F: Files> Partition<F> {
     ///
     /// A follower that is not replicating, because it has no leader or its disk has failed, rejects consumers. They
     /// would otherwise wait for records that never arrive.
-    fn check_reader(&self, status: &PartitionStatus, known: LeaderEpoch, scope: Scope) -> Result<(), ErrorCode> {
+    pub(super) fn check_reader(
+        &self,
+        status: &PartitionStatus,
+        known: LeaderEpoch,
+        scope: Scope,
+    ) -> Result<(), ErrorCode> {
         let role = status.role;
         if role.is_leader || !scope.any_replica || role.leader.is_none() {
             return role.check(known);
@@ -258,7 +263,7 @@ impl<F: Files> Partition<F> {
                 .unwrap_or_else(|error| {
                     // A follower whose log ends before our log start needs to know where to continue.
                     let log_start =
-                        if isolation == Isolation::Replicate { state.log.log_start() } else { Offset::NONE };
+                        if isolation == Isolation::Replicate { state.log.partition_start() } else { Offset::NONE };
                     (Read { log_start, ..Read::failed(read_code(&error, &self.name)) }, None)
                 });
             Fetched { read, span, seen }
@@ -282,6 +287,7 @@ impl<F: Files> Partition<F> {
             OffsetSpec::Latest if !status.knows_end(status.found_end, high_watermark) => return None,
             OffsetSpec::Latest if isolation == Isolation::ReadCommitted => (status.last_stable, role.epoch),
             OffsetSpec::Latest => (high_watermark, role.epoch),
+            OffsetSpec::EarliestLocal if status.log_start < status.local_start => return None,
             OffsetSpec::Earliest | OffsetSpec::EarliestLocal => {
                 let of_empty_log = (status.log_start == status.log_end).then_some(role.epoch);
                 (status.log_start, status.start_epoch.or(of_empty_log).unwrap_or(LeaderEpoch::NONE))
@@ -294,8 +300,20 @@ impl<F: Files> Partition<F> {
     /// Looks up an offset for a client whose leader epoch is `known`.
     ///
     /// # Errors
-    /// When the partition is not led here in that epoch, or its log cannot be read.
+    /// When the partition is not led here in that epoch, or its log cannot be read. OFFSET_MOVED_TO_TIERED_STORAGE if
+    /// the record may be offloaded: [`crate::Replicas::list_offset`] searches there too.
     pub fn list_offset(
+        &self,
+        isolation: Isolation,
+        known: LeaderEpoch,
+        spec: OffsetSpec,
+    ) -> Result<ListedOffset, ErrorCode> {
+        let found = self.list_local_offset(isolation, known, spec)?;
+        if self.may_be_offloaded(spec) { Err(ErrorCode::OffsetMovedToTieredStorage) } else { Ok(found) }
+    }
+
+    /// Like [`Partition::list_offset`], but a search by time ignores offloaded records.
+    pub(crate) fn list_local_offset(
         &self,
         isolation: Isolation,
         known: LeaderEpoch,
@@ -323,12 +341,19 @@ impl<F: Files> Partition<F> {
                 OffsetSpec::Latest if !knows_end => Err(ErrorCode::OffsetNotAvailable),
                 OffsetSpec::Latest => Ok(at(end, role.epoch)),
                 OffsetSpec::Earliest | OffsetSpec::EarliestLocal => {
-                    let start = log.log_start();
+                    let start = if spec == OffsetSpec::Earliest { log.partition_start() } else { log.log_start() };
                     // The first record of an empty log will be written in the current epoch.
                     let of_empty_log = (start == log.log_end()).then_some(role.epoch);
                     Ok(at(start, log.epoch_of(start).or(of_empty_log).unwrap_or(LeaderEpoch::NONE)))
                 }
-                OffsetSpec::LatestTiered | OffsetSpec::EarliestPendingUpload => Ok(ListedOffset::NOTHING),
+                OffsetSpec::LatestTiered | OffsetSpec::EarliestPendingUpload => {
+                    let offset = self
+                        .first_unstored(log)
+                        .map(|first| Offset(first.0 - i64::from(spec == OffsetSpec::LatestTiered)));
+                    let offset = offset.filter(|offset| log.partition_start() <= *offset);
+                    Ok(offset
+                        .map_or(ListedOffset::NOTHING, |offset| at(offset, log.epoch_of(offset).unwrap_or(role.epoch))))
+                }
                 OffsetSpec::Time(time) => {
                     let found = log.offset_for_time(time).map_err(|error| read_code(&error, &self.name))?;
                     of_record(log, found)
@@ -377,7 +402,7 @@ impl PartitionStatus {
     }
 
     /// Returns a read without records.
-    fn empty(&self, high_watermark: Offset) -> Read {
+    pub(super) fn empty(&self, high_watermark: Offset) -> Read {
         Read { high_watermark, last_stable: self.last_stable, log_start: self.log_start, ..Read::default() }
     }
 }
@@ -390,7 +415,7 @@ pub(super) fn end_of_epoch<F: Files>(
     current: LeaderEpoch,
 ) -> Option<(LeaderEpoch, Offset)> {
     let is_known = LeaderEpoch(0) <= epoch && epoch <= current;
-    let latest = || log.epochs().latest().map_or(epoch, |latest| latest.epoch);
+    let latest = || log.last_epoch().unwrap_or(epoch);
     log.epoch_end_offset(epoch).or_else(|| is_known.then(|| (latest(), log.log_end())))
 }
 
@@ -404,7 +429,7 @@ fn read<F: Files>(
 ) -> Result<(Read, Option<SpanOf<F>>), ReadError> {
     let last_stable = log.last_stable_offset();
     let mut told =
-        Read { high_watermark: log.high_watermark(), last_stable, log_start: log.log_start(), ..Read::default() };
+        Read { high_watermark: log.high_watermark(), last_stable, log_start: log.partition_start(), ..Read::default() };
     if asked.last_fetched_epoch != LeaderEpoch::NONE {
         let Some((epoch, end)) = end_of_epoch(log, asked.last_fetched_epoch, current) else {
             return Ok((Read::failed(ErrorCode::OffsetOutOfRange), None));
@@ -413,6 +438,9 @@ fn read<F: Files>(
             told.diverging = Some((epoch, end));
             return Ok((told, None));
         }
+    }
+    if (told.log_start..log.log_start()).contains(&asked.offset) {
+        return Ok((Read { log_start: told.log_start, ..Read::failed(ErrorCode::OffsetMovedToTieredStorage) }, None));
     }
     let upper_bound = match isolation {
         Isolation::ReadUncommitted => told.high_watermark,

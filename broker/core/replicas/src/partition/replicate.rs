@@ -105,7 +105,7 @@ impl<F: Files> Partition<F> {
                     self.load.on_appended(copied.records.len());
                 }
                 log.advance_high_watermark(copied.high_watermark);
-                if log.log_start() < copied.log_start {
+                if log.partition_start() < copied.log_start {
                     log.advance_log_start(copied.log_start.min(log.log_end()))?;
                 }
                 state.unsynced_since.get_or_insert(now.instant);
@@ -165,6 +165,11 @@ impl<F: Files> Partition<F> {
         let status = self.status();
         let leads = status.phase == Phase::Open && status.role.check(asked.current_epoch).is_ok();
         if leads { self.followers.with(|followers| followers.nearest(near, asked.offset)) } else { None }
+    }
+
+    /// Returns whether a replica is in sync, or about to be.
+    pub(crate) fn has_in_sync(&self, node: NodeId) -> bool {
+        self.followers.with(|followers| followers.has_in_sync(node))
     }
 
     /// Returns the ISR to request from the controller, if it must change.

@@ -186,7 +186,7 @@ impl<F: Files> Partition<F> {
             self.check_writable()?;
             let state = slot.as_mut().ok_or_else(|| status.absence())?;
             state.guards.admit(admission, &batch.header, state.log.producers(), role.led_since)?;
-            let log_start = state.log.log_start();
+            let log_start = state.log.partition_start();
             let appended = match state.log.append(batch, role.epoch, origin, now) {
                 Ok(appended) => appended,
                 Err(error) => {
@@ -234,9 +234,13 @@ impl<F: Files> Partition<F> {
     pub(crate) fn trim<T>(&self, act: impl FnOnce(&mut Log<F>) -> T) -> Option<T> {
         let (result, woken) = self.log.with(|slot| {
             let state = slot.as_mut()?;
-            let start = state.log.log_start();
+            let starts = |log: &Log<F>| (log.partition_start(), log.log_start());
+            let before = starts(&state.log);
             let result = act(&mut state.log);
-            Some((result, (start != state.log.log_start()).then(|| self.show(state).1)))
+            let shown = (before != starts(&state.log)).then(|| self.show(state).1);
+            // The followers of a tiered partition have no other way to learn the new start while it is idle.
+            let must_tell = before.0 != state.log.partition_start() && self.uses_tiering();
+            Some((result, (shown, must_tell.then(|| self.status.update_and_wake(|_| ()).1))))
         })?;
         drop(woken);
         Some(result)

@@ -1,0 +1,144 @@
+//! The entry points of a partition for records that are only in tiered storage. `crate::tiered` does the work.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use ottla_commit_log::offload::Offloaded;
+use ottla_commit_log::{FileError, Files, Log, ReadLimits};
+use ottla_tiering::Lineage;
+use ottla_vocabulary::{LeaderEpoch, Now, Offset};
+use ottla_waiting::Inbox;
+use ottla_wire::ErrorCode;
+
+use super::outline::BATCHES_MAX;
+use super::{
+    Fetched, Isolation, OffsetSpec, Outline, Partition, PartitionRequest, PartitionStatus, Phase, Read, Scope, Wanted,
+    outline_batches,
+};
+use crate::tiered::{Batches, Miss, Notify, Tiered};
+
+impl<F: Files> Partition<F> {
+    /// Returns whether an offset is only in tiered storage.
+    pub fn is_offloaded(&self, offset: Offset) -> bool {
+        self.status.read(|status| (status.log_start..status.local_start).contains(&offset))
+    }
+
+    /// Like [`Partition::outline`], for an offloaded offset. Never blocks: while the records are loading, it returns
+    /// `None` and later puts the key into the inbox.
+    ///
+    /// # Errors
+    /// When the offset was deleted meanwhile, or the store cannot be read.
+    pub fn outline_offloaded(
+        self: &Arc<Self>,
+        wanted: Range<i64>,
+        isolation: Isolation,
+        limits: ReadLimits,
+        notify: (&Arc<Inbox>, u32),
+    ) -> Result<Option<Outline<F>>, ErrorCode> {
+        let found = match self.read_offloaded(Offset(wanted.start), limits, notify) {
+            Ok(Some(found)) => found,
+            Ok(None) | Err(Miss::Loading) => return Ok(None),
+            Err(Miss::Failed(code)) => return Err(code),
+        };
+        let aborted = if isolation == Isolation::ReadCommitted { found.aborted().collect() } else { Vec::new() };
+        let count = found.headers().partition_point(|header| header.base_offset.0 < wanted.end).clamp(1, BATCHES_MAX);
+        Ok(Some(Outline { batches: outline_batches(&found.headers()[..count], aborted), span: found.span }))
+    }
+
+    /// Returns whether a fetch is valid and needs tiered storage, without locking the log.
+    pub(crate) fn reads_offloaded(&self, asked: &PartitionRequest, scope: Scope) -> bool {
+        let Some(remote) = &self.remote else { return false };
+        if scope.isolation == Isolation::Replicate || !self.is_offloaded(asked.offset) {
+            return false;
+        }
+        let (status, offloaded, last) = (self.status(), remote.offloaded(), asked.last_fetched_epoch);
+        let end_of_last = offloaded.epochs.end_of(last, offloaded.end);
+        let agrees =
+            last == LeaderEpoch::NONE || end_of_last.is_some_and(|(epoch, end)| epoch == last && asked.offset <= end);
+        agrees && status.phase == Phase::Open && self.check_reader(&status, asked.current_epoch, scope).is_ok()
+    }
+
+    /// Serves a valid fetch from tiered storage, or returns `None` while the records are loading.
+    pub(crate) fn fetch_offloaded(
+        self: &Arc<Self>,
+        asked: &PartitionRequest,
+        isolation: Isolation,
+        bytes_max: u32,
+        at_least_one: bool,
+        notify: Notify<'_>,
+    ) -> Option<Fetched<F>> {
+        let (status, seen) = self.read_and_mark();
+        let mut read = status.empty(seen.mark);
+        let upper_bound = self.upper_bound(&read, isolation);
+        let limits = ReadLimits { upper_bound, bytes_max: bytes_max.min(asked.bytes_max), at_least_one };
+        let found = match self.read_offloaded(asked.offset, limits, notify) {
+            Ok(found) => found,
+            Err(Miss::Loading) => return None,
+            Err(Miss::Failed(code)) => return Some(Fetched { read: Read::failed(code), span: None, seen }),
+        };
+        let aborted = found.iter().flat_map(Batches::aborted).map(|one| (one.producer.0, one.first_offset));
+        read.aborted = (isolation == Isolation::ReadCommitted).then(|| aborted.collect());
+        read.length = found.as_ref().map_or(0, |found| found.span.length);
+        Some(Fetched { read, span: found.map(|found| found.span), seen })
+    }
+
+    fn read_offloaded(
+        self: &Arc<Self>,
+        offset: Offset,
+        limits: ReadLimits,
+        notify: Notify<'_>,
+    ) -> Result<Option<Batches<F>>, Miss> {
+        if offset < self.status().log_start {
+            return Err(Miss::Failed(ErrorCode::OffsetOutOfRange));
+        }
+        Tiered::of(self).ok_or(Miss::UNAVAILABLE)?.read(offset, limits, notify)
+    }
+
+    /// Returns whether the partition may have objects in tiered storage.
+    pub(crate) fn uses_tiering(&self) -> bool {
+        let (tiering, status) = (self.settings.load().tiering, self.status());
+        tiering.is_enabled || tiering.deletes_on_disable || status.log_start < status.local_start
+    }
+
+    /// Publishes the offloaded part of the log, if one of its bounds has moved.
+    pub(super) fn show_offloaded(&self, before: &PartitionStatus, log: &Log<F>) {
+        if let Some(remote) = &self.remote
+            && (before.log_start, before.local_start) != (log.partition_start(), log.log_start())
+        {
+            remote.on_trimmed(log);
+        }
+    }
+
+    /// Returns whether a lookup could find an offloaded record.
+    pub(super) fn may_be_offloaded(&self, spec: OffsetSpec) -> bool {
+        let has_offloaded = || self.status.read(|status| status.log_start < status.local_start);
+        match spec {
+            OffsetSpec::Time(time) => {
+                has_offloaded() && !self.remote.as_ref().is_some_and(|remote| remote.is_older_than(time))
+            }
+            OffsetSpec::MaxTimestamp => has_offloaded(),
+            _ => false,
+        }
+    }
+
+    /// Returns the first offset that is not known to be in tiered storage, if the topic is tiered.
+    pub(crate) fn first_unstored(&self, log: &Log<F>) -> Option<Offset> {
+        let remote = self.remote.as_ref().filter(|_| self.settings.load().tiering.is_enabled)?;
+        let end = log.high_watermark();
+        Some(remote.catalog().stored_end(&Lineage { epochs: log.epochs_before(end), end }, log.log_start()))
+    }
+
+    /// Continues a follower's log after the offloaded part of its leader's, unless the fetch is outdated.
+    pub(crate) fn continue_after(&self, asked: &Wanted, part: Offloaded, now: Now) -> Result<(), FileError> {
+        let continued = self.trim(|log| {
+            let role = self.status().role;
+            if role.is_leader || role.epoch != asked.leader_epoch || part.end <= log.log_end() {
+                return Ok(());
+            }
+            tracing::info!(partition = %self.name, start = part.end.0, "continuing the log after the records in tiered storage");
+            log.continue_after(part, now)
+        });
+        self.refresh();
+        continued.unwrap_or(Ok(())).and_then(|()| self.sync_all())
+    }
+}

@@ -1,0 +1,248 @@
+//! Tiered storage (KIP-405). The crate `tiering` describes the objects, and decision 0091 explains why this is safe.
+//!
+//! In each round of `upkeep`, leaders `copy` closed segments and delete expired ones, and every replica offloads what
+//! it has seen in the store. Consumers `read` and `search` through the `cache`. A new replica skips to the end of a
+//! remote segment (`follow`). `sweep` deletes the objects of deleted topics.
+
+mod cache;
+mod copy;
+mod follow;
+mod read;
+mod search;
+mod sweep;
+mod upkeep;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use arc_swap::ArcSwap;
+use ottla_commit_log::{FileError, Files, Log, ReadError};
+use ottla_config::broker::tiered::TieredConfig;
+use ottla_peers::{ClusterView, PeerError};
+use ottla_tiering::{Catalog, Folder, Index, Lineage, ObjectStore, Segment, StoreError};
+use ottla_vocabulary::{Duration, LeaderEpoch, Now, PartitionIndex, Timestamp, TopicId};
+use ottla_waiting::{Disks, Work};
+use parking_lot::Mutex;
+
+use self::cache::Cache;
+pub(crate) use self::cache::{Miss, Notify};
+pub(crate) use self::read::Batches;
+use crate::metrics::TieredMetrics;
+use crate::partition::Partition;
+use crate::replicas::Replicas;
+use crate::throttle::Throttle;
+
+/// The least time before a failed request is repeated for a consumer or a follower.
+const RETRY: Duration = Duration::from_secs(1);
+
+/// A broker's access to the object store.
+pub(crate) struct Tier<F: Files> {
+    store: Arc<dyn ObjectStore>,
+    /// The cluster's folder.
+    root: String,
+    files: F,
+    disks: Disks,
+    view: Arc<ClusterView>,
+    cache: Mutex<Cache<F>>,
+    copying: Throttle,
+    fetching: Throttle,
+    failures: AtomicU64,
+}
+
+/// What a replica knows about its partition in the store.
+#[derive(Debug)]
+pub(crate) struct Remote<F: Files> {
+    tier: Arc<Tier<F>>,
+    topic: TopicId,
+    folder: Folder,
+    /// May lack segments. Those that it has exist, unless their records were deleted from the partition.
+    catalog: ArcSwap<Catalog>,
+    /// The leader epoch in which this replica last listed the store as the leader.
+    listed_in: Mutex<Option<LeaderEpoch>>,
+    /// A copy of the log's offloaded part, for readers that must not wait for the log.
+    offloaded: ArcSwap<Lineage>,
+    is_skipping: AtomicBool,
+}
+
+/// A partition that uses tiered storage, or did.
+#[derive(Clone, Debug)]
+pub(crate) struct Tiered<F: Files> {
+    partition: Arc<Partition<F>>,
+    remote: Arc<Remote<F>>,
+    tier: Arc<Tier<F>>,
+}
+
+/// Why work on tiered storage failed. It is always tried again.
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    #[error("the partition's leader or log has changed")]
+    Outdated,
+    #[error("{0} is missing or corrupt")]
+    Damaged(String),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Disk(#[from] FileError),
+    #[error(transparent)]
+    Log(#[from] ReadError),
+    #[error("ask the leader: {0}")]
+    Leader(#[from] PeerError),
+}
+
+impl<F: Files> Replicas<F> {
+    /// Sets the store for tiered storage. Call it before partitions are added.
+    #[must_use]
+    pub fn with_store(mut self, store: Option<Arc<dyn ObjectStore>>) -> Replicas<F> {
+        self.tier = store.zip(self.view.config().tiered.as_ref()).map(|(store, config)| {
+            Arc::new(Tier {
+                store,
+                root: format!("{}{}", config.store.key_prefix, self.view.identity.cluster_id),
+                files: self.files.clone(),
+                disks: self.disks.clone(),
+                view: Arc::clone(&self.view),
+                cache: Mutex::new(Cache::new(config.store.cache_bytes)),
+                copying: Throttle::default(),
+                fetching: Throttle::default(),
+                failures: AtomicU64::new(0),
+            })
+        });
+        self
+    }
+
+    /// Returns the counters of tiered storage.
+    pub fn tiered_metrics(&self) -> TieredMetrics {
+        self.tier.as_ref().map_or_else(TieredMetrics::default, |tier| TieredMetrics {
+            copied_bytes: tier.copying.bytes(),
+            fetched_bytes: tier.fetching.bytes(),
+            failures: tier.failures.load(Ordering::Relaxed),
+        })
+    }
+}
+
+impl<F: Files> std::fmt::Debug for Tier<F> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Tier").field("root", &self.root).finish_non_exhaustive()
+    }
+}
+
+impl<F: Files> Tier<F> {
+    fn config<T>(&self, read: impl FnOnce(&TieredConfig) -> T) -> T {
+        read(self.view.config().tiered.as_ref().expect("only a restart disables tiered storage"))
+    }
+
+    fn now(&self) -> Now {
+        self.disks.runtime().now()
+    }
+
+    /// Waits until a throttle admits a transfer. The rate may change meanwhile.
+    async fn pace(&self, throttle: &Throttle, rate: fn(&TieredConfig) -> u64, bytes: u32) {
+        loop {
+            throttle.set_rate(self.config(rate));
+            match throttle.pause(self.now().instant) {
+                Some(pause) => self.disks.sleep(pause.min(RETRY)).await,
+                None => return throttle.on_copied(bytes.into(), self.now().instant),
+            }
+        }
+    }
+}
+
+impl<F: Files> Remote<F> {
+    pub(crate) fn new(tier: &Arc<Tier<F>>, topic: TopicId, index: PartitionIndex) -> Arc<Remote<F>> {
+        Arc::new(Remote {
+            tier: Arc::clone(tier),
+            topic,
+            folder: Folder(format!("{}/{topic}/{}", tier.root, index.0)),
+            catalog: ArcSwap::default(),
+            listed_in: Mutex::default(),
+            offloaded: ArcSwap::default(),
+            is_skipping: AtomicBool::new(false),
+        })
+    }
+
+    pub(crate) fn catalog(&self) -> Arc<Catalog> {
+        self.catalog.load_full()
+    }
+
+    pub(crate) fn offloaded(&self) -> Arc<Lineage> {
+        self.offloaded.load_full()
+    }
+
+    /// Publishes the offloaded part of a log after one of its bounds has moved.
+    pub(crate) fn on_trimmed(&self, log: &Log<F>) {
+        let end = log.log_start();
+        self.offloaded.store(Arc::new(Lineage { epochs: log.epochs_before(end), end }));
+    }
+
+    /// Returns whether all offloaded records are known to be older than a time.
+    pub(crate) fn is_older_than(&self, time: Timestamp) -> bool {
+        let (catalog, offloaded) = (self.catalog(), self.offloaded());
+        let older = catalog.pieces(&offloaded, offloaded.start()).take_while(|piece| piece.segment.latest < time);
+        older.last().is_some_and(|piece| piece.offsets.end == offloaded.end)
+    }
+
+    fn change_catalog(&self, change: impl Fn(&mut Catalog)) {
+        self.catalog.rcu(|catalog| {
+            let mut catalog = Catalog::clone(catalog);
+            change(&mut catalog);
+            catalog
+        });
+    }
+
+    async fn list(&self) -> Result<Arc<Catalog>, Failure> {
+        let catalog = Arc::new(Catalog::parse(&self.tier.store.list(&self.folder.segments()).await?));
+        self.catalog.store(Arc::clone(&catalog));
+        Ok(catalog)
+    }
+
+    async fn read_index(&self, segment: &Segment) -> Result<Index, Failure> {
+        let key = self.folder.index(segment);
+        let index = self.tier.store.get(&key).await?.and_then(|bytes| Index::parse(&bytes));
+        index.filter(|index| index.state.end == segment.run.end).ok_or(Failure::Damaged(key))
+    }
+}
+
+impl<F: Files> Tiered<F> {
+    pub(crate) fn of(partition: &Arc<Partition<F>>) -> Option<Tiered<F>> {
+        let remote = Arc::clone(partition.remote.as_ref()?);
+        partition.uses_tiering().then(|| Tiered {
+            partition: Arc::clone(partition),
+            tier: Arc::clone(&remote.tier),
+            remote,
+        })
+    }
+
+    /// Runs background work on a thread of the partition's disk.
+    async fn on_disk<T: Send + 'static>(
+        &self,
+        act: impl FnOnce(&Tiered<F>) -> Result<T, Failure> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let this = self.clone();
+        let done = self.tier.disks.later(self.partition.disk(), Work::Upkeep, move || act(&this)).await;
+        if let Err(Failure::Disk(error)) = &done {
+            self.partition.directory().health.on_refusal(error);
+        }
+        done
+    }
+
+    /// Runs a function on the log, which may move its start. Blocks on the disk.
+    fn with_log<T>(&self, act: impl FnOnce(&mut Log<F>) -> Result<T, Failure>) -> Result<T, Failure> {
+        self.partition.trim(act).ok_or(Failure::Outdated)?
+    }
+
+    /// Checks that this replica still leads in an epoch, so that its log was not truncated since.
+    fn check_leads(&self, epoch: LeaderEpoch) -> Result<(), Failure> {
+        let role = self.partition.status().role;
+        if role.is_leader && role.epoch == epoch && !self.partition.is_closed() {
+            Ok(())
+        } else {
+            Err(Failure::Outdated)
+        }
+    }
+
+    fn report(&self, attempted: &str, failure: &Failure) {
+        if !matches!(failure, Failure::Outdated | Failure::Log(ReadError::OutOfRange { .. })) {
+            self.tier.failures.fetch_add(1, Ordering::Relaxed);
+            tracing::warn!(partition = %self.partition.name, "{attempted} tiered storage: {failure}");
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! The cache of chunks and indexes, and the loads that fill it.
+//!
+//! A lookup never waits. It starts a load, and has the caller notified. So a load outlives an impatient fetch, and all
+//! readers of an object share one. A chunk is an open file without a name: responses are sent from it like from a
+//! segment, and a crash leaves nothing behind.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+
+use ottla_commit_log::{Files, LogFile};
+use ottla_records::BatchHeader;
+use ottla_tiering::Index;
+use ottla_vocabulary::{Duration, Instant};
+use ottla_waiting::{Inbox, Work};
+use ottla_wire::ErrorCode;
+
+use super::{Failure, RETRY, Tiered};
+
+/// Each chunk holds a file descriptor.
+const ENTRIES_MAX: u64 = 512;
+/// The memory for the headers of chunks and for indexes.
+const MEMORY_MAX: u64 = 64 << 20;
+/// How long an unused entry keeps its space.
+const IDLE_MAX: Duration = Duration::from_secs(600);
+/// How long after its last use an entry is protected from reading ahead.
+const ACTIVE: Duration = Duration::from_secs(10);
+
+/// An inbox, and the key to put into it when a lookup is worth repeating.
+pub(crate) type Notify<'a> = (&'a Arc<Inbox>, u32);
+
+/// Why a lookup has no result.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Miss {
+    Loading,
+    Failed(ErrorCode),
+}
+
+impl Miss {
+    /// Clients retry after this error. OFFSET_OUT_OF_RANGE would make them skip records.
+    pub(crate) const UNAVAILABLE: Miss = Miss::Failed(ErrorCode::KafkaStorageError);
+}
+
+/// The outcome of a load.
+#[derive(Clone)]
+pub(super) enum Loaded<F: Files> {
+    Chunk(Arc<CachedChunk<F>>),
+    Index(Arc<Index>),
+    /// It failed, or it was a listing. The entry delays the next attempt.
+    Nothing,
+}
+
+pub(super) struct CachedChunk<F: Files> {
+    pub(super) file: <F::File as LogFile>::Descriptor,
+    pub(super) headers: Vec<BatchHeader>,
+    /// The position of each batch, and then the file's length.
+    pub(super) positions: Vec<u32>,
+}
+
+pub(super) struct Cache<F: Files> {
+    bytes_max: u64,
+    entries: BTreeMap<String, Entry<F>>,
+    /// The running loads, each with its expected share.
+    loading: BTreeMap<String, u64>,
+    waiters: Vec<(Weak<Inbox>, u32)>,
+    /// The waiters by address, so that none is registered twice.
+    waiting: BTreeSet<(usize, u32)>,
+}
+
+struct Entry<F: Files> {
+    loaded: Loaded<F>,
+    share: u64,
+    used: Instant,
+    /// Its last reader has moved on, so it is evicted first.
+    is_spent: bool,
+}
+
+/// The sum of the shares in a full cache.
+const FULL: u64 = 1 << 20;
+
+impl<F: Files> Cache<F> {
+    pub(super) fn new(bytes_max: u64) -> Cache<F> {
+        Cache {
+            bytes_max,
+            entries: BTreeMap::new(),
+            loading: BTreeMap::new(),
+            waiters: Vec::new(),
+            waiting: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn expire(&mut self, now: Instant) {
+        self.entries.retain(|_, entry| now < entry.used + IDLE_MAX);
+    }
+
+    pub(super) fn on_spent(&mut self, key: &str) {
+        if let Some(entry) = self.entries.get_mut(key) {
+            entry.is_spent = true;
+        }
+    }
+
+    /// Returns an entry's share of the resource of which it takes most: disk, memory or descriptors. A chunk and its
+    /// index must always fit together, or their reader would never get both.
+    fn share(&self, disk_bytes: u32, memory_bytes: usize) -> u64 {
+        let (disk, memory) = (u64::from(disk_bytes) * FULL / self.bytes_max, memory_bytes as u64 * FULL / MEMORY_MAX);
+        disk.max(memory).clamp(FULL / ENTRIES_MAX, FULL / 4)
+    }
+
+    fn get(&mut self, key: &str, now: Instant) -> Option<Loaded<F>> {
+        let entry = self.entries.get_mut(key)?;
+        if matches!(entry.loaded, Loaded::Nothing) {
+            return (now < entry.used + RETRY).then_some(Loaded::Nothing);
+        }
+        (entry.used, entry.is_spent) = (now, false);
+        Some(entry.loaded.clone())
+    }
+
+    /// Returns whether reading ahead would evict nothing that is about to be read.
+    fn has_room(&self, now: Instant) -> bool {
+        let active = self.entries.values().filter(|entry| !entry.is_spent && now < entry.used + ACTIVE);
+        active.map(|entry| &entry.share).chain(self.loading.values()).sum::<u64>() < FULL / 2
+    }
+
+    /// Stores the outcome of a load, and returns the evicted entries.
+    fn insert(&mut self, key: String, loaded: Loaded<F>, now: Instant) -> Vec<Entry<F>> {
+        let share = match &loaded {
+            Loaded::Chunk(chunk) => self.share(chunk.positions[chunk.headers.len()], size_of_val(&*chunk.headers)),
+            Loaded::Index(index) => self.share(0, size_of_val(&*index.chunks) + size_of_val(&*index.aborted)),
+            Loaded::Nothing => self.share(0, 0),
+        };
+        let mut evicted = Vec::new();
+        while FULL < share + self.entries.values().map(|entry| entry.share).sum::<u64>() {
+            let oldest = self.entries.iter().min_by_key(|(_, entry)| (!entry.is_spent, entry.used));
+            evicted.extend(oldest.map(|(key, _)| key.clone()).and_then(|key| self.entries.remove(&key)));
+        }
+        self.loading.remove(&key);
+        self.entries.insert(key, Entry { loaded, share, used: now, is_spent: false });
+        evicted
+    }
+}
+
+impl<F: Files> Tiered<F> {
+    /// Looks up an object of some size on the disk, and loads it if needed. Without `notify`, this reads ahead.
+    pub(super) fn cached<L>(
+        &self,
+        key: String,
+        bytes: u32,
+        notify: Option<Notify<'_>>,
+        load: impl FnOnce(Tiered<F>) -> L,
+    ) -> Result<Loaded<F>, Miss>
+    where
+        L: Future<Output = Result<Loaded<F>, Failure>> + Send + 'static,
+    {
+        let (now, reads_max) = (self.tier.now().instant, self.tier.config(|config| config.reads_max));
+        let mut cache = self.tier.cache.lock();
+        if let Some(loaded) = cache.get(&key, now) {
+            return Ok(loaded);
+        }
+        if let Some((inbox, key)) = notify
+            && cache.waiting.insert((Arc::as_ptr(inbox).addr(), key))
+        {
+            cache.waiters.push((Arc::downgrade(inbox), key));
+        }
+        // Reading ahead leaves one load to readers that wait.
+        let has_turn = cache.loading.len() + usize::from(notify.is_none()) < reads_max;
+        if has_turn && !cache.loading.contains_key(&key) && (notify.is_some() || cache.has_room(now)) {
+            let share = cache.share(bytes, 0);
+            cache.loading.insert(key.clone(), share);
+            drop(cache);
+            let (this, load) = (self.clone(), load(self.clone()));
+            self.tier.disks.runtime().spawn(Box::pin(async move { this.on_loaded(key, load.await) }));
+        }
+        Err(Miss::Loading)
+    }
+
+    fn on_loaded(&self, key: String, loaded: Result<Loaded<F>, Failure>) {
+        let loaded = loaded.inspect_err(|failure| self.report("read from", failure)).unwrap_or(Loaded::Nothing);
+        let now = self.tier.now().instant;
+        let mut cache = self.tier.cache.lock();
+        let evicted = cache.insert(key, loaded, now);
+        cache.waiting.clear();
+        let waiters = std::mem::take(&mut cache.waiters);
+        drop(cache);
+        // Those that wait for another object may be waiting for a turn.
+        for (inbox, key) in waiters {
+            inbox.upgrade().inspect(|inbox| inbox.put(key));
+        }
+        if !evicted.is_empty() {
+            // Closing a file frees its blocks, which can wait for the disk.
+            self.tier.disks.queue(self.partition.disk(), Work::Serve, move || drop(evicted));
+        }
+    }
+}

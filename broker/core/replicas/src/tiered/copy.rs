@@ -1,0 +1,121 @@
+//! Copying a leader's closed segments to the store: first the chunks, then the index that makes them count.
+//!
+//! An interrupted copy needs no cleaning up. The next attempt writes the same objects again.
+
+use ottla_commit_log::offload::{LocalSegment, crc};
+use ottla_commit_log::{Files, Log, ReadLimits};
+use ottla_records::{BatchBuilder, BatchOptions, batches};
+use ottla_tiering::{Chunk, Index, Lineage, Retention, Run, Segment};
+use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
+use ottla_waiting::all;
+
+use super::{Failure, Tiered};
+
+/// How many chunks of a partition are in memory and in flight at a time.
+const CHUNKS_AT_ONCE: usize = 2;
+
+impl<F: Files> Tiered<F> {
+    /// Copies the next segment as the leader of an epoch, and returns whether there was one.
+    pub(super) async fn copy_next(&self, epoch: LeaderEpoch) -> Result<bool, Failure> {
+        let next = self.on_disk(|this| this.with_log(|log| this.decide_copy(log))).await?;
+        let Some((run, written, mut index)) = next else { return Ok(false) };
+        let (tier, folder) = (&self.tier, &self.remote.folder);
+        let mark = tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
+        mark().await?;
+        let copied = async {
+            index.chunks = self.copy_chunks(run, epoch).await?;
+            let latest = index.chunks.iter().map(|chunk| chunk.latest).max().filter(|time| Timestamp::NONE < *time);
+            let bytes = index.chunks.iter().map(|chunk| u64::from(chunk.bytes)).sum();
+            let segment = Segment {
+                run,
+                bytes,
+                latest: latest.unwrap_or(written),
+                has_producers: !index.state.producers.is_empty(),
+            };
+            tier.store.put(&folder.index(&segment), index.render()).await?;
+            self.remote.change_catalog(|catalog| catalog.insert(segment));
+            tracing::info!(partition = %self.partition.name, from = run.base.0, to = run.end.0, bytes, "copied a segment to tiered storage");
+            Ok(true)
+        };
+        let copied = copied.await;
+        // If the topic was deleted and swept meanwhile, this has the new objects swept too.
+        mark().await?;
+        copied
+    }
+
+    /// Returns the next run that is due, the time of its segment, and its index without the chunks.
+    fn decide_copy(&self, log: &mut Log<F>) -> Result<Option<(Run, Timestamp, Index)>, Failure> {
+        let Some(from) = self.partition.first_unstored(log) else { return Ok(None) };
+        let Some(segment) = log.local_segment(from)? else { return Ok(None) };
+        let end = segment.offsets.end;
+        // All transactions in it must have ended, and a power failure must not let other records take its offsets.
+        if segment.is_active || log.last_stable_offset().min(log.recovery_point()) < end || !self.is_due(&segment) {
+            return Ok(None);
+        }
+        let run = Lineage { epochs: log.epochs_before(end), end }.run_from(from);
+        let run = run.ok_or_else(|| Failure::Damaged(format!("the leader epoch of offset {from}")))?;
+        let index = Index {
+            chunks: Vec::new(),
+            aborted: log.aborted_transactions(from, run.end)?,
+            state: log.state_at(run.end)?,
+        };
+        Ok(Some((run, segment.latest, index)))
+    }
+
+    fn is_due(&self, segment: &LocalSegment) -> bool {
+        let (tiering, wall) = (self.partition.settings.load().tiering, self.tier.now().wall);
+        let lag = Retention { ms: tiering.lag_ms, bytes: tiering.lag_bytes };
+        // As in Kafka, a timestamp in the future does not delay the copy.
+        lag.ms == 0
+            || (0 < lag.ms && wall < segment.latest)
+            || lag.is_exceeded(segment.latest, segment.bytes_after, Some(wall))
+    }
+
+    async fn copy_chunks(&self, run: Run, epoch: LeaderEpoch) -> Result<Vec<Chunk>, Failure> {
+        let (tier, mut chunks, mut puts, mut base) = (&self.tier, Vec::new(), Vec::new(), run.base);
+        while base < run.end {
+            let (chunk, bytes) = self.on_disk(move |this| this.read_chunk(Run { base, ..run }, epoch)).await?;
+            tier.pace(&tier.copying, |config| config.copy_rate_max.min(config.store.upload_rate_max), chunk.bytes)
+                .await;
+            puts.push(tier.store.put(&self.remote.folder.chunk(run, &chunk), bytes));
+            chunks.push(chunk);
+            base = chunk.end;
+            if puts.len() == CHUNKS_AT_ONCE || run.end <= base {
+                all(std::mem::take(&mut puts)).await.into_iter().collect::<Result<(), _>>()?;
+            }
+        }
+        Ok(chunks)
+    }
+
+    /// Reads and verifies the first chunk of a run. Its copy will replace those of all replicas.
+    fn read_chunk(&self, run: Run, epoch: LeaderEpoch) -> Result<(Chunk, Vec<u8>), Failure> {
+        let damaged = || Failure::Damaged(format!("a local batch at or after offset {}", run.base));
+        let bytes_max = self.tier.config(|config| config.store.chunk_bytes);
+        let limits = ReadLimits { upper_bound: run.end, bytes_max, at_least_one: true };
+        let (span, cleaned) = self.with_log(|log| Ok((log.read(run.base, limits)?, log.positions().cleaned)))?;
+        let bytes = span.map(|span| span.read()).transpose().map_err(|error| Failure::Log(error.into()));
+        self.check_leads(epoch)?;
+        let bytes = match bytes? {
+            Some(bytes) => bytes,
+            None => empty_batch(run).filter(|_| run.end <= cleaned).ok_or_else(damaged)?,
+        };
+        let mut chunk =
+            Chunk { end: Offset::NONE, bytes: bytes.len() as u32, latest: Timestamp::NONE, crc: crc(&bytes) };
+        for batch in batches(&bytes) {
+            let batch = batch.ok().filter(|batch| batch.check_crc().is_ok() && chunk.end <= batch.header().base_offset);
+            let header = *batch.ok_or_else(damaged)?.header();
+            (chunk.end, chunk.latest) = (header.next_offset(), chunk.latest.max(header.max_timestamp));
+        }
+        if run.base < chunk.end && chunk.end <= run.end { Ok((chunk, bytes)) } else { Err(damaged()) }
+    }
+}
+
+/// Returns a batch that leads readers to the end of a run whose last records an earlier compaction removed.
+fn empty_batch(run: Run) -> Option<Vec<u8>> {
+    let options = BatchOptions {
+        base_offset: Offset(run.end.0 - 1),
+        partition_leader_epoch: run.epoch,
+        ..BatchOptions::default()
+    };
+    BatchBuilder::new(options).finish().ok()
+}

@@ -1,0 +1,210 @@
+//! Which remote segments belong to a log.
+//!
+//! Segments may overlap, because replicas roll at different offsets. After an unclean election, they may also hold
+//! records that the log has lost. A segment counts for exactly those offsets that have its epoch in the log.
+
+use std::ops::Range;
+
+use ottla_commit_log::EpochHistory;
+use ottla_vocabulary::{Offset, Timestamp};
+
+use crate::segment::{Deletion, Run, Segment};
+
+/// The stored segments of a partition, as far as they are known.
+#[derive(Clone, Debug, Default)]
+pub struct Catalog {
+    /// Sorted by epoch and end.
+    segments: Vec<Segment>,
+    deletions: Vec<Deletion>,
+}
+
+/// The leader epochs of a partition from its start up to some offset.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Lineage {
+    /// The epochs.
+    pub epochs: EpochHistory,
+    /// The end of the last one.
+    pub end: Offset,
+}
+
+/// The part of a segment that belongs to a lineage.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Piece {
+    /// The segment.
+    pub segment: Segment,
+    /// The offsets.
+    pub offsets: Range<Offset>,
+}
+
+/// Limits of age and size. A negative one does not apply.
+#[derive(Clone, Copy, Debug)]
+pub struct Retention {
+    /// The age in milliseconds.
+    pub ms: i64,
+    /// The size.
+    pub bytes: i64,
+}
+
+impl Retention {
+    /// Returns whether a segment is beyond a limit. Without a trusted clock, only the size counts.
+    pub fn is_exceeded(self, latest: Timestamp, bytes_after: u64, wall: Option<Timestamp>) -> bool {
+        wall.is_some_and(|wall| (0..wall.0.saturating_sub(latest.0)).contains(&self.ms))
+            || u64::try_from(self.bytes).is_ok_and(|bytes| bytes <= bytes_after)
+    }
+}
+
+impl Lineage {
+    /// Returns the first offset.
+    pub fn start(&self) -> Offset {
+        self.epochs.entries().first().map_or(self.end, |first| first.start)
+    }
+
+    /// Returns the offsets from this one to the end of its epoch.
+    pub fn run_from(&self, base: Offset) -> Option<Run> {
+        let (epoch, end) = self.epochs.end_of(self.epochs.epoch_of(base)?, self.end)?;
+        (base < self.end).then_some(Run { epoch, base, end: end.min(self.end) })
+    }
+}
+
+impl Piece {
+    /// Estimates the size from its share of the segment's offsets.
+    fn bytes(&self) -> u64 {
+        let (run, own) = (self.segment.run, self.offsets.end.0.abs_diff(self.offsets.start.0));
+        (u128::from(self.segment.bytes) * u128::from(own) / u128::from(run.end.0.abs_diff(run.base.0))) as u64
+    }
+}
+
+impl Catalog {
+    /// Parses a listing. Unknown names are left out.
+    pub fn parse(names: &[String]) -> Catalog {
+        let mut segments: Vec<Segment> = names.iter().filter_map(|name| Segment::parse(name)).collect();
+        segments.sort_unstable();
+        Catalog { segments, deletions: names.iter().filter_map(|name| Deletion::parse(name)).collect() }
+    }
+
+    /// Returns the segments of all lineages.
+    pub fn segments(&self) -> &[Segment] {
+        &self.segments
+    }
+
+    /// Returns the notices of deletions.
+    pub fn deletions(&self) -> &[Deletion] {
+        &self.deletions
+    }
+
+    /// Adds a segment.
+    pub fn insert(&mut self, segment: Segment) {
+        if let Err(place) = self.segments.binary_search(&segment) {
+            self.segments.insert(place, segment);
+        }
+    }
+
+    /// Removes deleted segments.
+    pub fn remove(&mut self, deletion: Deletion) {
+        self.segments.retain(|segment| !deletion.covers(segment.run));
+    }
+
+    /// Returns consecutive pieces from an offset on, up to the first offset that is not stored.
+    pub fn pieces<'a>(&'a self, lineage: &'a Lineage, mut from: Offset) -> impl Iterator<Item = Piece> + 'a {
+        std::iter::from_fn(move || {
+            let run = lineage.run_from(from)?;
+            let first = self.segments.partition_point(|one| (one.run.epoch, one.run.end) <= (run.epoch, from));
+            let mut later = self.segments[first..].iter().take_while(|one| one.run.epoch == run.epoch);
+            let segment = *later.find(|one| one.run.base <= from)?;
+            from = segment.run.end.min(run.end);
+            Some(Piece { segment, offsets: run.base..from })
+        })
+    }
+
+    /// Returns the first offset from this one on that is not stored.
+    pub fn stored_end(&self, lineage: &Lineage, from: Offset) -> Offset {
+        self.pieces(lineage, from).last().map_or(from, |piece| piece.offsets.end)
+    }
+
+    /// Returns the segments after which a follower can continue, in order, without skipping a record from `from` on
+    /// that is not stored.
+    pub fn continuations<'a>(
+        &'a self,
+        lineage: &'a Lineage,
+        from: Offset,
+    ) -> impl DoubleEndedIterator<Item = &'a Segment> {
+        let ends = from..=self.stored_end(lineage, from);
+        self.segments.iter().filter(move |Segment { run, has_producers, .. }| {
+            *has_producers
+                && ends.contains(&run.end)
+                && lineage.epochs.epoch_of(Offset(run.end.0 - 1)) == Some(run.epoch)
+        })
+    }
+
+    /// Returns the offset before which some leader has deleted the records of a lineage.
+    pub fn deleted_end(&self, lineage: &Lineage) -> Offset {
+        let ends = self.deletions.iter().map(|deletion| {
+            let later = lineage.epochs.entries().iter().find(|entry| deletion.epoch < entry.epoch);
+            deletion.before.min(later.map_or(lineage.end, |later| later.start))
+        });
+        ends.max().unwrap_or(Offset::ZERO)
+    }
+
+    /// Returns where a partition starts after retention, given its offloaded part and the size of the rest.
+    pub fn decide_start(
+        &self,
+        offloaded: &Lineage,
+        local_bytes: u64,
+        retention: Retention,
+        wall: Option<Timestamp>,
+    ) -> Offset {
+        let pieces = || self.pieces(offloaded, offloaded.start());
+        let mut left = pieces().fold(local_bytes, |sum, piece| sum.saturating_add(piece.bytes()));
+        let expired = pieces().take_while(|piece| {
+            left = left.saturating_sub(piece.bytes());
+            retention.is_exceeded(piece.segment.latest, left, wall)
+        });
+        expired.last().map_or(offloaded.start(), |piece| piece.offsets.end)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_vocabulary::LeaderEpoch;
+
+    use super::*;
+
+    fn catalog(names: &str) -> Catalog {
+        Catalog::parse(&names.split(' ').map(str::to_owned).collect::<Vec<_>>())
+    }
+
+    /// Epoch 0 has the offsets before 15, and epoch 2 those from there to 40.
+    fn lineage() -> Lineage {
+        let mut epochs = EpochHistory::default();
+        epochs.assign(LeaderEpoch(0), Offset(0));
+        epochs.assign(LeaderEpoch(2), Offset(15));
+        Lineage { epochs, end: Offset(40) }
+    }
+
+    #[test]
+    fn a_segment_counts_only_where_the_log_has_its_epoch() {
+        let catalog =
+            catalog("0_10_0_1_1_1 5_20_0_1_1_1 15_30_1_1_1_1 15_25_2_1_1_1 25_28_2_1_1_0 30_40_2_1_1_1 other");
+        let lineage = lineage();
+        let pieces = catalog.pieces(&lineage, Offset(0)).map(|piece| (piece.segment.run.epoch.0, piece.offsets.end.0));
+        assert_eq!(pieces.collect::<Vec<_>>(), [(0, 10), (0, 15), (2, 25), (2, 28)]);
+        assert_eq!(catalog.continuations(&lineage, Offset(0)).map(|one| one.run.end.0).collect::<Vec<_>>(), [10, 25]);
+    }
+
+    #[test]
+    fn a_deposed_leader_deletes_nothing_of_later_epochs() {
+        let catalog = catalog("deleted_1_30 0_15_0_1_1_1 15_25_2_1_1_1");
+        assert_eq!(catalog.deleted_end(&lineage()), Offset(15));
+        let covered = catalog.segments.iter().map(|segment| catalog.deletions[0].covers(segment.run));
+        assert_eq!(covered.collect::<Vec<_>>(), [true, false]);
+    }
+
+    #[test]
+    fn retention_counts_every_offset_once() {
+        let catalog = catalog("0_10_0_100_1000_1 5_15_0_100_2000_1 15_50_2_350_3000_1");
+        let start = |ms, bytes, wall| catalog.decide_start(&lineage(), 100, Retention { ms, bytes }, wall).0;
+        assert_eq!([-1, 401, 400, 350, 101, 100].map(|bytes| start(-1, bytes, None)), [0, 0, 10, 15, 15, 40]);
+        assert_eq!([-1, 2000, 1999, 0].map(|ms| start(ms, -1, Some(Timestamp(3000)))), [0, 0, 10, 15]);
+        assert_eq!(start(0, -1, None), 0);
+    }
+}

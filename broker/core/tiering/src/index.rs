@@ -1,0 +1,81 @@
+//! The index of a remote segment: its chunks by offset and time, its aborted transactions, and the log's state at its end.
+//!
+//! The encoding has rows of four big-endian 64-bit numbers: a header, the chunks and the transactions. The state and a
+//! CRC-32C follow.
+
+use ottla_commit_log::AbortedTransaction;
+use ottla_commit_log::offload::{Offloaded, crc};
+use ottla_vocabulary::{Offset, ProducerId, Timestamp};
+
+const VERSION: i64 = 0;
+
+/// The index of a remote segment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Index {
+    /// The chunks, in order.
+    pub chunks: Vec<Chunk>,
+    /// The aborted transactions that overlap the segment, wherever their markers are.
+    pub aborted: Vec<AbortedTransaction>,
+    /// The leader epochs and the producers at its end.
+    pub state: Offloaded,
+}
+
+/// An object with whole batches.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Chunk {
+    /// The offset after its last batch.
+    pub end: Offset,
+    /// Its size.
+    pub bytes: u32,
+    /// Its highest timestamp.
+    pub latest: Timestamp,
+    /// Its CRC-32C.
+    pub crc: u32,
+}
+
+impl Index {
+    /// Returns the chunks from the one with an offset on.
+    pub fn chunks_from(&self, offset: Offset) -> &[Chunk] {
+        &self.chunks[self.chunks.partition_point(|chunk| chunk.end <= offset)..]
+    }
+
+    /// Encodes the index.
+    pub fn render(&self) -> Vec<u8> {
+        let header = [VERSION, self.chunks.len() as i64, self.aborted.len() as i64, 0];
+        let chunks = self.chunks.iter().map(|one| [one.end.0, one.bytes.into(), one.latest.0, one.crc.into()]);
+        let aborted = self
+            .aborted
+            .iter()
+            .map(|one| [one.producer.0, one.first_offset.0, one.last_offset.0, one.last_stable_offset.0]);
+        let mut bytes: Vec<u8> =
+            [header].into_iter().chain(chunks).chain(aborted).flatten().flat_map(i64::to_be_bytes).collect();
+        bytes.extend(self.state.render());
+        bytes.extend(crc(&bytes).to_be_bytes());
+        bytes
+    }
+
+    /// Decodes an index, unless it is corrupt or of a later version.
+    pub fn parse(bytes: &[u8]) -> Option<Index> {
+        let (mut rest, _) = bytes.split_last_chunk().filter(|(bytes, sum)| crc(bytes).to_be_bytes() == **sum)?;
+        let mut row = || -> Option<[i64; 4]> {
+            let (numbers, _) = rest.split_off(..32)?.as_chunks();
+            Some(std::array::from_fn(|place| i64::from_be_bytes(numbers[place])))
+        };
+        let [VERSION, chunks, aborted, _] = row()? else { return None };
+        let chunk = |[end, bytes, latest, crc]: [i64; 4]| Chunk {
+            end: Offset(end),
+            bytes: bytes as u32,
+            latest: Timestamp(latest),
+            crc: crc as u32,
+        };
+        let transaction = |[producer, first, last, stable]: [i64; 4]| AbortedTransaction {
+            producer: ProducerId(producer),
+            first_offset: Offset(first),
+            last_offset: Offset(last),
+            last_stable_offset: Offset(stable),
+        };
+        let chunks = (0..chunks).map(|_| row().map(chunk)).collect::<Option<_>>()?;
+        let aborted = (0..aborted).map(|_| row().map(transaction)).collect::<Option<_>>()?;
+        Some(Index { chunks, aborted, state: Offloaded::parse(rest)? })
+    }
+}

@@ -1,0 +1,23 @@
+//! The layout of tiered partitions in an object store. `replicas` decides when to copy, read and delete.
+//!
+//! ```text
+//! <key prefix><cluster id>/<topic id>/exists                       a metadata offset at which the topic existed
+//!                                    /<partition>/chunks/<run>/…   record batches, as in a log
+//!                                    /<partition>/segments/<run>_… the index, written after the chunks
+//!                                    /<partition>/segments/deleted_<epoch>_<offset>
+//! ```
+//!
+//! A leader epoch and an offset identify a record, and the name of an object says which records it holds. So any
+//! number of leaders may write at once, and one listing tells a replica which of its records are stored.
+//!
+//! Reading order: [`ObjectStore`], [`Segment`], [`Index`], [`Catalog`].
+
+mod catalog;
+mod index;
+mod segment;
+mod store;
+
+pub use catalog::{Catalog, Lineage, Piece, Retention};
+pub use index::{Chunk, Index};
+pub use segment::{Deletion, Folder, Run, Segment};
+pub use store::{ObjectStore, StoreError, Stored};

@@ -1,0 +1,114 @@
+//! Remote segments and the names of their objects.
+
+use std::fmt;
+
+use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
+
+use crate::index::Chunk;
+
+/// Consecutive offsets that were written in one leader epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Run {
+    /// The epoch.
+    pub epoch: LeaderEpoch,
+    /// The offset after the last one.
+    pub end: Offset,
+    /// The first offset.
+    pub base: Offset,
+}
+
+/// A completely stored run. All fields are in the name of its index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Segment {
+    /// Its offsets.
+    pub run: Run,
+    /// The size of its batches.
+    pub bytes: u64,
+    /// Its highest timestamp, or the time of the last write if it has none.
+    pub latest: Timestamp,
+    /// Whether its index has a producer snapshot, so that a follower can continue after it.
+    pub has_producers: bool,
+}
+
+/// A leader's notice that it deletes the records before an offset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Deletion {
+    /// The leader's epoch. After an unclean election, later epochs may use the same offsets again.
+    pub epoch: LeaderEpoch,
+    /// The start of the partition.
+    pub before: Offset,
+}
+
+/// The folder of a partition.
+#[derive(Clone, Debug)]
+pub struct Folder(pub String);
+
+impl Run {
+    /// Parses the name of a folder of chunks.
+    pub fn parse(name: &str) -> Option<Run> {
+        let [base, end, epoch] = numbers(name)?;
+        Run::of(base, end, epoch)
+    }
+
+    fn of(base: i64, end: i64, epoch: i64) -> Option<Run> {
+        let epoch = LeaderEpoch(epoch.try_into().ok()?);
+        (0..end).contains(&base).then_some(Run { epoch, end: Offset(end), base: Offset(base) })
+    }
+}
+
+impl fmt::Display for Run {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:020}_{:020}_{}", self.base.0, self.end.0, self.epoch.0)
+    }
+}
+
+impl Segment {
+    pub(crate) fn parse(name: &str) -> Option<Segment> {
+        let [base, end, epoch, bytes, latest, producers] = numbers(name)?;
+        let (run, bytes) = (Run::of(base, end, epoch)?, bytes.try_into().ok()?);
+        Some(Segment { run, bytes, latest: Timestamp(latest), has_producers: producers == 1 })
+    }
+}
+
+impl Deletion {
+    /// Returns whether all records of a run are deleted.
+    pub fn covers(self, run: Run) -> bool {
+        run.epoch <= self.epoch && run.end <= self.before
+    }
+
+    pub(crate) fn parse(name: &str) -> Option<Deletion> {
+        let [epoch, before] = numbers(name.strip_prefix("deleted_")?)?;
+        Some(Deletion { epoch: LeaderEpoch(epoch.try_into().ok()?), before: Offset(before) })
+    }
+}
+
+impl Folder {
+    /// Returns the folder whose listing is the partition's catalog.
+    pub fn segments(&self) -> String {
+        format!("{}/segments", self.0)
+    }
+
+    /// Returns the key of a segment's index.
+    pub fn index(&self, Segment { run, bytes, latest, has_producers }: &Segment) -> String {
+        format!("{}/{run}_{bytes}_{}_{}", self.segments(), latest.0, u8::from(*has_producers))
+    }
+
+    /// Returns the key of a notice.
+    pub fn deletion(&self, deletion: Deletion) -> String {
+        format!("{}/deleted_{}_{}", self.segments(), deletion.epoch.0, deletion.before.0)
+    }
+
+    /// Returns the folder that has a folder of chunks for each run.
+    pub fn runs(&self) -> String {
+        format!("{}/chunks", self.0)
+    }
+
+    /// Returns the key of a chunk. With the checksum in it, a broker with another chunk size overwrites nothing.
+    pub fn chunk(&self, run: Run, chunk: &Chunk) -> String {
+        format!("{}/{run}/{:020}_{:08x}.log", self.runs(), chunk.end.0, chunk.crc)
+    }
+}
+
+fn numbers<const N: usize>(name: &str) -> Option<[i64; N]> {
+    name.split('_').map(|part| part.parse().ok()).collect::<Option<Vec<i64>>>()?.try_into().ok()
+}

@@ -1,0 +1,29 @@
+//! The seam to an object store. `objects` implements it for real stores, and `simulation` in memory.
+
+use ottla_waiting::BoxFuture;
+
+/// The outcome of a request. It arrives within a bounded time. A write that failed may still take effect, even later.
+pub type Stored<T> = BoxFuture<Result<T, StoreError>>;
+
+/// What was attempted, and why it failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct StoreError(pub String);
+
+/// Objects under keys whose parts are separated by `/`.
+pub trait ObjectStore: std::fmt::Debug + Send + Sync + 'static {
+    /// Creates or replaces an object. It becomes visible only when it is complete and durable.
+    fn put(&self, key: &str, bytes: Vec<u8>) -> Stored<()>;
+
+    /// Reads an object, if it exists.
+    fn get(&self, key: &str) -> Stored<Option<Vec<u8>>>;
+
+    /// Returns the names of the objects and folders directly in a folder, in any order.
+    fn list(&self, folder: &str) -> Stored<Vec<String>>;
+
+    /// Deletes an object, if it exists.
+    fn delete(&self, key: &str) -> Stored<()>;
+
+    /// Deletes everything in and below a folder.
+    fn delete_folder(&self, folder: &str) -> Stored<()>;
+}

@@ -1,0 +1,54 @@
+//! Implements [`ObjectStore`] for S3, Google Cloud Storage, Azure Blob Storage and a shared directory.
+//!
+//! It knows nothing of what the objects hold, and no type of the crate `object_store` leaves it.
+
+mod backends;
+mod bucket;
+mod directory;
+mod transport;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow};
+use ottla_config::broker::tiered::{Backend, StoreConfig};
+use ottla_tiering::{ObjectStore, StoreError, Stored};
+
+use crate::bucket::Bucket;
+use crate::directory::Directory;
+
+/// Creates the client of a store, without contacting it. Its requests need a tokio runtime.
+///
+/// # Errors
+/// If the settings are incomplete, or credentials cannot be read.
+pub fn open(config: &StoreConfig) -> Result<Arc<dyn ObjectStore>> {
+    let timeout = config.timeout;
+    let client: Arc<dyn object_store::ObjectStore> = match config.backend {
+        Backend::S3 => Arc::new(backends::s3(config)?.build()?),
+        Backend::Gcs => Arc::new(backends::gcs(config)?.build()?),
+        Backend::Azure => Arc::new(backends::azure(config)?.build()?),
+        Backend::Directory => return Ok(Arc::new(Directory::new(config))),
+    };
+    Ok(Arc::new(Bucket { client, timeout }))
+}
+
+/// Bounds the time of a request, and describes its failure.
+fn bounded<T>(
+    timeout: Duration,
+    attempted: String,
+    request: impl Future<Output = Result<T>> + Send + 'static,
+) -> Stored<T> {
+    Box::pin(async move {
+        let done = tokio::time::timeout(timeout, request).await;
+        let done = done.unwrap_or_else(|_| Err(anyhow!("no response within {timeout:?}")));
+        done.map_err(|error| StoreError(format!("{attempted}: {}", without_queries(&error.to_string()))))
+    })
+}
+
+/// Removes the queries from the URLs in a message, because Azure's shared access signatures are sent there.
+fn without_queries(message: &str) -> String {
+    let words = message
+        .split(' ')
+        .map(|word| word.split_once('?').filter(|(url, _)| url.contains("://")).map_or(word, |(url, _)| url));
+    words.collect::<Vec<_>>().join(" ")
+}

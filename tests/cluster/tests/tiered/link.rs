@@ -1,0 +1,88 @@
+//! A TCP proxy that plays the network between a broker and its store.
+
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::{Duration, Instant};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Condition {
+    Healthy,
+    /// Closes every connection.
+    Unreachable,
+    /// Forwards nothing.
+    Silent,
+    /// Responds with this status.
+    Rejecting(u16),
+    /// Closes a connection after 5 kB in either direction. No chunk gets through, although the client resumes downloads.
+    Interrupting,
+    /// Delays each request, and limits the bytes per second of all responses together.
+    Slow(Duration, u32),
+}
+
+#[derive(Clone)]
+pub(crate) struct Link {
+    pub(crate) port: u16,
+    /// The condition, and when the link has carried all earlier responses.
+    state: Arc<Mutex<(Condition, Instant)>>,
+}
+
+impl Link {
+    pub(crate) fn to(server: u16) -> Link {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let link = Link {
+            port: listener.local_addr().unwrap().port(),
+            state: Arc::new(Mutex::new((Condition::Healthy, Instant::now()))),
+        };
+        let shared = link.clone();
+        thread::spawn(move || {
+            for client in listener.incoming().flatten().map(Arc::new) {
+                let Ok(server) = TcpStream::connect(("127.0.0.1", server)).map(Arc::new) else { continue };
+                for (from, to, is_request) in [(client.clone(), server.clone(), true), (server, client, false)] {
+                    let link = shared.clone();
+                    thread::spawn(move || {
+                        let _closed = link.forward(&from, &to, is_request);
+                        [from, to].map(|stream| stream.shutdown(Shutdown::Both))
+                    });
+                }
+            }
+        });
+        link
+    }
+
+    pub(crate) fn set(&self, condition: Condition) {
+        self.state.lock().unwrap().0 = condition;
+    }
+
+    fn forward(&self, mut from: &TcpStream, mut to: &TcpStream, is_request: bool) -> io::Result<()> {
+        let (mut buffer, mut total) = (vec![0; 1 << 18], 0);
+        to.set_nodelay(true)?;
+        while let length @ 1.. = from.read(&mut buffer)? {
+            total += length;
+            let condition = self.state.lock().unwrap().0;
+            match condition {
+                Condition::Unreachable => break,
+                Condition::Silent => return io::copy(&mut from, &mut io::sink()).map(drop),
+                Condition::Rejecting(status) if is_request => {
+                    return write!(from, "HTTP/1.1 {status} No\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
+                }
+                Condition::Interrupting if 5000 < total => {
+                    return to.write_all(&buffer[..(5000 + length).saturating_sub(total)]);
+                }
+                Condition::Slow(latency, _) if is_request => thread::sleep(latency),
+                Condition::Slow(_, rate) => thread::sleep(self.reserve(Duration::from_secs(length as u64) / rate)),
+                _ => {}
+            }
+            to.write_all(&buffer[..length])?;
+        }
+        Ok(())
+    }
+
+    /// Takes the link for some time, and returns how long it is until the end of that time.
+    fn reserve(&self, time: Duration) -> Duration {
+        let (free, now) = (&mut self.state.lock().unwrap().1, Instant::now());
+        *free = now.max(*free) + time;
+        *free - now
+    }
+}

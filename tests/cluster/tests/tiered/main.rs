@@ -1,0 +1,209 @@
+//! A broker's tiered storage on a real S3 server behind a faulty network, and on a directory.
+
+#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests fail by panicking and print their figures")]
+
+mod link;
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use ottla_config::Properties;
+use ottla_config::broker::tiered::{PREFIX, StoreConfig};
+use ottla_harness::s3::{BUCKET, KEY_ID, S3Server, SECRET};
+use ottla_harness::{OttlaBroker, http};
+use ottla_records::{BatchBuilder, BatchOptions, batches};
+use ottla_test_clients::Peer;
+use ottla_test_cluster::questions::{self, Acks};
+use ottla_test_cluster::until;
+use ottla_vocabulary::Timestamp;
+use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use ottla_wire::{CreateTopicsRequest, ErrorCode};
+
+use crate::link::{Condition, Link};
+
+const TOPIC: &str = "archive";
+const RECORD_BYTES: usize = 100_000;
+
+fn settings(lines: &str) -> Vec<String> {
+    let own = ["remote.log.storage.system.enable=true", "remote.log.manager.task.interval.ms=100"].map(str::to_owned);
+    lines.lines().map(|line| format!("{PREFIX}{line}")).chain(own).collect()
+}
+
+fn on_s3(port: u16, more: &str) -> Vec<String> {
+    settings(&format!(
+        "storage.backend.class=io.aiven.kafka.tieredstorage.storage.s3.S3Storage\nstorage.s3.bucket.name={BUCKET}\n\
+         storage.s3.region=us-east-1\nstorage.s3.endpoint.url=http://127.0.0.1:{port}\nkey.prefix=tiered/\n\
+         storage.aws.access.key.id={KEY_ID}\nstorage.aws.secret.access.key={SECRET}\n{more}"
+    ))
+}
+
+/// A broker with a topic that keeps nothing on the disk.
+struct Archive {
+    broker: OttlaBroker,
+    peer: Peer,
+}
+
+impl Archive {
+    fn start(folder: &Path, properties: &[String]) -> Result<Archive> {
+        let broker = OttlaBroker::start_configured(folder, properties)?;
+        let mut peer = until("the broker serves", || Ok(Some(Peer::connect(&broker.bootstrap)?)))?;
+        let configs = [("remote.storage.enable", "true"), ("local.retention.bytes", "0"), ("retention.ms", "-1")];
+        let configs = configs
+            .into_iter()
+            .map(|(name, value)| CreatableTopicConfig { name: name.into(), value: Some(value.into()) });
+        let topic = CreatableTopic {
+            name: TOPIC.into(),
+            num_partitions: 1,
+            replication_factor: 1,
+            configs: configs.collect(),
+            ..Default::default()
+        };
+        peer.ask(&CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 15_000, validate_only: false }, 5)?;
+        until("the topic exists", || questions::fetch(&mut peer, TOPIC, 0, 0).map(Some))?;
+        Ok(Archive { broker, peer })
+    }
+
+    fn write(&mut self, offset: i64) -> Result<()> {
+        let mut builder = BatchBuilder::new(BatchOptions::default());
+        builder.push(Timestamp(offset), None, Some(&vec![offset as u8; RECORD_BYTES]), &[]);
+        assert_eq!(
+            questions::produce(&mut self.peer, TOPIC, 0, Acks::Leader, &builder.finish()?)?,
+            (ErrorCode::None, offset)
+        );
+        Ok(())
+    }
+
+    fn read(&mut self, mut next: i64, end: i64) -> Result<()> {
+        while next < end {
+            let fetch =
+                || Ok(Some(questions::fetch(&mut self.peer, TOPIC, 0, next)?.bytes).filter(|bytes| !bytes.is_empty()));
+            for batch in batches(&until("records arrive", fetch)?).map(Result::unwrap) {
+                batch.check_crc()?;
+                assert_eq!((batch.header().base_offset.0, batch.header().max_timestamp.0), (next, next));
+                next += 1;
+            }
+        }
+        Ok(())
+    }
+
+    fn metric(&self, name: &str) -> Result<f64> {
+        let page = http::get(&self.broker.http, "/metrics")?;
+        Ok(page
+            .lines()
+            .find(|line| line.starts_with(name))
+            .and_then(|line| line.rsplit(' ').next())
+            .unwrap_or_default()
+            .parse()?)
+    }
+
+    fn is_offloaded(&self) -> Result<bool> {
+        Ok(self.metric(&format!("kafka_log_log_size{{topic=\"{TOPIC}\""))? == 0.0)
+    }
+
+    fn wait_until_offloaded(&self) -> Result<()> {
+        until("the disk is empty", || Ok(self.is_offloaded()?.then_some(())))
+    }
+}
+
+/// Checks the promises of the trait `ObjectStore`.
+#[tokio::main(flavor = "current_thread")]
+async fn check_contract(properties: &[String]) -> Result<()> {
+    let config = StoreConfig::read(&Properties::parse(&properties.join("\n"))?, PREFIX, &mut Vec::new()).unwrap();
+    let store = ottla_objects::open(&config)?;
+    for (key, bytes) in [("t/1/a/b", "old"), ("t/1/a/b", "new"), ("t/10/c", "c"), ("t/d", "")] {
+        store.put(key, bytes.into()).await?;
+        assert_eq!(store.get(key).await?, Some(bytes.into()));
+    }
+    let mut names = store.list("t").await?;
+    names.sort();
+    assert_eq!(names, ["1", "10", "d"]);
+    for _ in 0..2 {
+        store.delete_folder("t/1").await?;
+        store.delete("t/d").await?;
+    }
+    assert_eq!(
+        [store.get("t/1/a/b").await?, store.get("t/d").await?, store.get("t/10/c").await?],
+        [None, None, Some("c".into())]
+    );
+    assert!(store.list("u").await?.is_empty());
+    Ok(())
+}
+
+#[test]
+fn a_directory_is_a_store_once_it_exists() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let root = folder.path().join("shared");
+    let properties = settings(&format!("storage.backend.class=FileSystemStorage\nstorage.root={}", root.display()));
+    assert!(check_contract(&properties).unwrap_err().to_string().ends_with("does not exist"));
+    std::fs::create_dir(root)?;
+    check_contract(&properties)?;
+    let mut archive = Archive::start(folder.path(), &properties)?;
+    (0..10).try_for_each(|offset| archive.write(offset))?;
+    archive.wait_until_offloaded()?;
+    archive.read(0, 10)
+}
+
+#[test]
+fn records_outlive_every_fault_of_s3() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let server = S3Server::start(&folder.path().join("s3"))?;
+    check_contract(&on_s3(server.port, ""))?;
+    assert!(
+        check_contract(&on_s3(server.port, "storage.aws.secret.access.key=wrong"))
+            .unwrap_err()
+            .to_string()
+            .contains("403")
+    );
+    let link = Link::to(server.port);
+    let properties = on_s3(link.port, "storage.s3.api.call.timeout=2000");
+    let mut archive = Archive::start(folder.path(), &properties)?;
+    archive.write(0)?;
+    let faults = [
+        Condition::Unreachable,
+        Condition::Rejecting(503),
+        Condition::Rejecting(403),
+        Condition::Interrupting,
+        Condition::Silent,
+    ];
+    for (offset, fault) in (1..).zip(faults) {
+        archive.wait_until_offloaded()?;
+        link.set(fault);
+        let failed_copies =
+            |archive: &Archive| archive.broker.process.output().matches("copy to tiered storage:").count();
+        let before = failed_copies(&archive);
+        archive.write(offset)?;
+        let refused = until("a fetch fails", || Ok(questions::fetch(&mut archive.peer, TOPIC, 0, offset - 1).err()))?;
+        assert!(refused.to_string().contains(&ErrorCode::KafkaStorageError.to_string()), "{fault:?}: {refused}");
+        until("a copy fails", || Ok((before < failed_copies(&archive)).then_some(())))?;
+        assert!(!archive.is_offloaded()?, "{fault:?}");
+        archive.read(offset, offset + 1)?;
+        link.set(Condition::Healthy);
+    }
+    assert!(10.0 <= archive.metric("ottla_tiered_failures_total")?);
+    archive.broker.process.kill()?;
+    link.set(Condition::Slow(Duration::from_millis(50), 1_000_000));
+    let mut archive = Archive::start(folder.path(), &on_s3(link.port, ""))?;
+    archive.wait_until_offloaded()?;
+    archive.read(0, 6)
+}
+
+#[test]
+#[ignore = "a measurement, which needs an idle machine"]
+fn a_consumer_reaches_most_of_the_rate_of_the_network() -> Result<()> {
+    const RATE: u32 = 125_000_000;
+    const RECORDS: i64 = 6000;
+    let folder = tempfile::tempdir()?;
+    let server = S3Server::start(&folder.path().join("s3"))?;
+    let link = Link::to(server.port);
+    let mut archive = Archive::start(folder.path(), &on_s3(link.port, ""))?;
+    (0..RECORDS).try_for_each(|offset| archive.write(offset))?;
+    archive.wait_until_offloaded()?;
+    link.set(Condition::Slow(Duration::from_millis(30), RATE));
+    let began = Instant::now();
+    archive.read(0, RECORDS)?;
+    let rate = RECORDS as f64 * RECORD_BYTES as f64 / began.elapsed().as_secs_f64();
+    println!("{:.0} MB/s, {:.0} % of the network's rate", rate / 1e6, 100.0 * rate / f64::from(RATE));
+    assert!(0.8 * f64::from(RATE) <= rate);
+    Ok(())
+}
