@@ -164,7 +164,7 @@ fn check_and_install(report: &Report) -> Result<Running> {
         install::python().map(drop),
         install::javascript().map(drop),
         install::go().map(drop),
-        ottla_harness::s3::install().map(drop),
+        install_s3(),
         java::archive_classes(Jars::Kafka),
         java::archive_classes(Jars::Tools),
         Jars::OAuth.class_path().map(drop),
@@ -194,4 +194,13 @@ fn end_to_end(lanes: &Lanes, report: &Report) {
     if !was_up {
         report.run(&Job::xtask(&["kubernetes", "down"]));
     }
+}
+
+/// Installs the S3 server, or says that its test is skipped.
+fn install_s3() -> Result<()> {
+    if ottla_harness::s3::is_obtainable() {
+        return ottla_harness::s3::install().map(drop);
+    }
+    eprintln!("── SKIPPED: tiered storage on S3. Install micromamba, or set OTTLA_WEED to SeaweedFS's program `weed`.");
+    Ok(())
 }

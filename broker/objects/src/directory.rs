@@ -13,6 +13,8 @@ use tokio::sync::Semaphore;
 
 /// The most threads that a hanging mount can block.
 const THREADS_MAX: usize = 16;
+/// A file that an administrator creates in the root. An empty mount point and a pod's own directory lack it.
+const MARKER: &str = "ottla-store";
 /// The suffix of a file that is being written.
 const PARTIAL: &str = ".partial";
 
@@ -44,8 +46,12 @@ impl Directory {
             let thread = threads.acquire_owned().await?;
             let work = move || {
                 let _held = thread;
-                // It is never created, because it may be on a volume that is not mounted.
-                ensure!(root.is_dir(), "the directory {} does not exist", root.display());
+                let marker = root.join(MARKER);
+                ensure!(
+                    marker.exists(),
+                    "{} does not exist; mount the shared volume, and create that file once",
+                    marker.display()
+                );
                 Ok(act(&path)?)
             };
             tokio::task::spawn_blocking(work).await?

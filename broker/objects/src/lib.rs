@@ -6,6 +6,7 @@ mod backends;
 mod bucket;
 mod directory;
 mod transport;
+mod unusable;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,6 +17,7 @@ use ottla_tiering::{ObjectStore, StoreError, Stored};
 
 use crate::bucket::Bucket;
 use crate::directory::Directory;
+pub use crate::unusable::Unusable;
 
 /// Creates the client of a store, without contacting it. Its requests need a tokio runtime.
 ///

@@ -276,8 +276,13 @@ async fn open(
         tracing::info!(%cluster_id, "formatted the log directories of a new cluster");
     }
     let (seed, volumes) = (seed.rotate_left(32), Some(Arc::new(volume) as Volumes));
-    let store = config.tiered.as_ref().map(|tiered| ottla_objects::open(&tiered.store)).transpose();
-    let store = store.context("set up tiered storage")?;
+    let store = config.tiered.as_ref().map(|tiered| {
+        ottla_objects::open(&tiered.store).unwrap_or_else(|error| {
+            let message = format!("tiered storage cannot be set up: {error:#}; correct that and restart the broker");
+            tracing::error!("{message}");
+            Arc::new(ottla_objects::Unusable(message))
+        })
+    });
     Ok(Node::open(Setup { files: disk, config, seed, volumes, store, runtime, network }).await?)
 }
 

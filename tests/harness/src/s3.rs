@@ -29,6 +29,11 @@ pub struct S3Server {
     pub process: Process,
 }
 
+/// Returns whether [`install`] has a source. Not every machine has micromamba.
+pub fn is_obtainable() -> bool {
+    std::env::var_os("OTTLA_WEED").is_some() || Command::new("micromamba").arg("--version").output().is_ok()
+}
+
 /// Returns the program that `OTTLA_WEED` names, or else installs it from conda-forge on first use.
 ///
 /// # Errors

@@ -89,6 +89,8 @@ impl<F: Files> LogCopy<F> {
         copy.write_epochs()?;
         if let Some(offloaded) = &log.offloaded {
             offloaded.write(&files, &growing)?;
+            // Nor do the local batches show the producers of the offloaded ones.
+            copy.producers = log.producers.clone();
         }
         // The copy may have records that compaction has removed from the log since.
         let (recovery_point, cleaned) = (copy.close(now)?, Offset::ZERO);

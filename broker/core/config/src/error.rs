@@ -86,7 +86,8 @@ pub struct Warning {
 }
 
 impl Warning {
-    pub(crate) fn new(key: impl Into<String>, message: impl Into<String>) -> Warning {
+    /// Creates a warning about a key.
+    pub fn new(key: impl Into<String>, message: impl Into<String>) -> Warning {
         Warning { key: key.into(), message: message.into() }
     }
 }

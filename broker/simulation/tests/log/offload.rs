@@ -111,3 +111,16 @@ fn a_full_disk_can_offload() {
     disk.set_capacity(None);
     assert_eq!(recovered(disk.after_kill(0)), [0, 4, 12]);
 }
+
+#[test]
+fn a_moved_log_keeps_the_producers_of_its_offloaded_records() {
+    let (disk, now) = (SimulatedDisk::new(1), Now::default());
+    let (_directory, mut log) = filled(&disk, 3);
+    assert_eq!(log.offload(Offset(2), now), Ok(1));
+    let other = LogDirectory::open(disk, Path::new("/other")).unwrap();
+    let mut copy = other.begin_copy(&name(), TopicId(Uuid::ONE), settings(), Uuid([2; 16]), now).unwrap();
+    let span = log.read(Offset(2), ReadLimits { upper_bound: Offset(3), bytes_max: 1, at_least_one: true });
+    copy.append(&span.unwrap().unwrap().read().unwrap(), now).unwrap();
+    copy.replace(&mut log, Uuid([3; 16]), now).unwrap();
+    assert_eq!((log.partition_start(), log.producers().producers().len()), (Offset::ZERO, 3));
+}

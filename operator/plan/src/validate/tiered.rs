@@ -4,10 +4,20 @@ use std::collections::BTreeMap;
 
 use ottla_config::broker::tiered::{PLUGIN, PREFIX, StoreConfig};
 use ottla_config::providers::Providers;
-use ottla_config::{Properties, Warnings};
+use ottla_config::{Properties, Warning, Warnings};
 
 use crate::document::{Place, plain_text};
 use crate::finding::{Findings, Reason, Subject};
+
+/// The settings with credentials, after `storage.`.
+const SECRETS: [&str; 6] = [
+    "aws.secret.access.key",
+    "aws.session.token",
+    "gcs.credentials.json",
+    "azure.account.key",
+    "azure.sas.token",
+    "azure.connection.string",
+];
 
 pub(super) fn read(place: &Place<'_>, config: &mut BTreeMap<String, String>, findings: &mut Findings) {
     if !place.is_present() {
@@ -47,6 +57,12 @@ pub(super) fn read(place: &Place<'_>, config: &mut BTreeMap<String, String>, fin
             format!("is refused by brokers: {problem}"),
         );
     }
+    for key in SECRETS.map(|name| format!("{PREFIX}storage.{name}")) {
+        if all.get(&key).is_some_and(|text| !has_placeholder(text)) {
+            warnings
+                .push(Warning::new(key, "is copied into a ConfigMap; use a configuration provider to keep it secret"));
+        }
+    }
     for warning in warnings.iter().filter(|warning| field(&warning.key).is_present()) {
         findings.warn(
             &Subject::Kafka,
@@ -79,6 +95,7 @@ mod tests {
         assert_eq!(config["remote.log.storage.system.enable"], "true");
         assert!(!config.keys().any(|key| is_without_restart(key)));
         assert!(findings.contains("compression.enabled") && !findings.contains("refused"), "{findings}");
+        assert!(translate("storage.aws.secret.access.key").1.contains("is copied into a ConfigMap"));
         let (_, findings) = translate("encryption.enabled");
         assert!(findings.contains("is refused by brokers: rsm.config.encryption.enabled"), "{findings}");
     }

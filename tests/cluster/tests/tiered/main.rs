@@ -131,12 +131,13 @@ async fn check_contract(properties: &[String]) -> Result<()> {
 }
 
 #[test]
-fn a_directory_is_a_store_once_it_exists() -> Result<()> {
+fn a_directory_is_a_store_once_it_is_marked() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let root = folder.path().join("shared");
     let properties = settings(&format!("storage.backend.class=FileSystemStorage\nstorage.root={}", root.display()));
-    assert!(check_contract(&properties).unwrap_err().to_string().ends_with("does not exist"));
-    std::fs::create_dir(root)?;
+    std::fs::create_dir(&root)?;
+    assert!(check_contract(&properties).unwrap_err().to_string().contains("ottla-store does not exist"));
+    std::fs::write(root.join("ottla-store"), "")?;
     check_contract(&properties)?;
     let mut archive = Archive::start(folder.path(), &properties)?;
     (0..10).try_for_each(|offset| archive.write(offset))?;
@@ -145,7 +146,23 @@ fn a_directory_is_a_store_once_it_exists() -> Result<()> {
 }
 
 #[test]
+fn a_broker_serves_although_its_credentials_are_missing() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let lines = "storage.backend.class=GcsStorage\nstorage.gcs.bucket.name=old\nstorage.gcs.credentials.path=/no/such/file\n\
+                 fetch.chunk.cache.size=-1";
+    let mut archive = Archive::start(folder.path(), &settings(lines))?;
+    archive.write(0)?;
+    until("the store fails", || Ok((0.0 < archive.metric("ottla_tiered_failures_total")?).then_some(())))?;
+    assert!(archive.broker.process.output().contains("cannot be set up") && !archive.is_offloaded()?);
+    archive.read(0, 1)
+}
+
+#[test]
 fn records_outlive_every_fault_of_s3() -> Result<()> {
+    if !ottla_harness::s3::is_obtainable() {
+        println!("skipped: it needs micromamba or OTTLA_WEED");
+        return Ok(());
+    }
     let folder = tempfile::tempdir()?;
     let server = S3Server::start(&folder.path().join("s3"))?;
     check_contract(&on_s3(server.port, ""))?;

@@ -63,7 +63,9 @@ impl<F: Files> Log<F> {
         bound: Offset,
         wall: Option<Timestamp>,
     ) -> Result<CompactionBacklog, FileError> {
-        let Some(settings) = self.settings.compaction.filter(|_| self.failure().is_none()) else {
+        // Removing a tombstone would bring back the offloaded values of its key.
+        let Some(settings) = self.settings.compaction.filter(|_| self.failure().is_none() && !self.has_offloaded())
+        else {
             return Ok(CompactionBacklog::default());
         };
         let first_dirty = self.cleaned.max(self.log_start);

@@ -185,6 +185,13 @@ impl StoreConfig {
             let known = BACKENDS.map(|(_, name, ..)| name).join(", ");
             return Err(keys.problem("storage.backend.class", &format!("must be one of {known} (got {class:?})")));
         };
+        if keys.left.get("fetch.chunk.cache.size") == Some(&"-1") {
+            keys.take("fetch.chunk.cache.size");
+            warnings.push(Warning::new(
+                format!("{prefix}fetch.chunk.cache.size"),
+                "cannot be unlimited; the default applies",
+            ));
+        }
         let location = format!("storage.{location}");
         let options = options.iter().filter_map(|name| Some((*name, keys.take(&format!("storage.{name}"))?)));
         let config = StoreConfig {

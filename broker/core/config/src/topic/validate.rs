@@ -79,7 +79,7 @@ fn remote_storage(before: &Properties, effective: &Effective<'_>) -> Result<(), 
             "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.",
         ));
     }
-    let was_on = before.get(KEY).is_some_and(|text| text.eq_ignore_ascii_case("true"));
+    let was_on = before.get(KEY).is_some_and(|text| text.trim().eq_ignore_ascii_case("true"));
     if was_on && !effective.is_on("remote.log.delete.on.disable") {
         return Err(ConfigError::new(
             KEY,

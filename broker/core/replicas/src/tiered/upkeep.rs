@@ -16,6 +16,9 @@ use super::{Failure, Tiered};
 use crate::partition::Phase;
 use crate::replicas::Replicas;
 
+/// The most segments that one turn inspects while it holds the log's lock.
+const EXPIRED_MAX: usize = 1024;
+
 impl<F: Files> Replicas<F> {
     /// Starts the tasks of tiered storage, if the broker has it.
     pub fn start_tiering(self: &Arc<Self>) {
@@ -111,7 +114,7 @@ impl<F: Files> Tiered<F> {
         let (catalog, settings) = (self.remote.catalog(), self.partition.settings.load());
         // A replica that was elected from outside the ISR may not know what its predecessor deleted.
         let mut start = catalog.deleted_end(&committed(log));
-        if !settings.tiering.is_enabled {
+        if !settings.tiering.is_enabled && settings.tiering.deletes_on_disable {
             start = log.log_start();
         } else if self.partition.is_leader() && settings.log.cleanup_deletes {
             let retention = Retention { ms: settings.log.retention_ms, bytes: settings.log.retention_bytes };
@@ -185,8 +188,9 @@ impl<F: Files> Tiered<F> {
         retention: Retention,
         wall: Option<Timestamp>,
     ) -> Result<Option<Offset>, Failure> {
-        let mut end = None;
-        while let Some(segment) = log.local_segment(end.unwrap_or(log.log_start()))?
+        let (mut end, mut turns) = (None, 0..EXPIRED_MAX);
+        while turns.next().is_some()
+            && let Some(segment) = log.local_segment(end.unwrap_or(log.log_start()))?
             && retention.is_exceeded(segment.latest, segment.bytes_after, wall)
         {
             match segment.is_active.then(|| log.roll(self.tier.now())) {
