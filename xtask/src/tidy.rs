@@ -5,6 +5,7 @@
 //! `cargo xtask chart --check`, which needs helm. The CRDs and the configuration pages are checked by tests.
 
 mod edges;
+mod layers;
 pub mod lengths;
 pub mod links;
 mod log_fields;
