@@ -46,6 +46,7 @@ impl TestNode {
         runtime.set_wall(Timestamp(1_700_000_000_000));
         format_if_new(&files, &config, 7, runtime.now()).expect("an empty folder can be formatted");
         let setup = Setup {
+            store: None,
             files,
             config,
             seed: 8,
