@@ -174,8 +174,17 @@ fn event() -> impl Strategy<Value = Event> {
     ]
 }
 
+/// Every run plays the same histories. `PROPTEST_RNG_SEED` selects others.
+fn config() -> ProptestConfig {
+    use proptest::test_runner::RngSeed;
+
+    let config = ProptestConfig::default();
+    let rng_seed = if matches!(config.rng_seed, RngSeed::Random) { RngSeed::Fixed(1) } else { config.rng_seed };
+    ProptestConfig { cases: 64, failure_persistence: None, rng_seed, ..config }
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(config())]
 
     #[test]
     fn no_task_runs_twice_and_the_group_settles(standbys in 0..3_usize, events in prop::collection::vec(event(), 0..400)) {
