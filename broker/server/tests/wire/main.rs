@@ -56,7 +56,7 @@ fn options(folder: &Path, [listen, controller, http]: [u16; 3], more: &[&str]) -
 
 async fn broker(folder: &Path, more: &[&str]) -> Broker {
     let ports = free_ports();
-    let running = start(&options(folder, ports, more), levels()).await.unwrap();
+    let running = Box::pin(start(&options(folder, ports, more), levels())).await.unwrap();
     let [address, controller, http] = ports.map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
     Broker { running, address, controller, http }
 }
@@ -203,7 +203,7 @@ async fn api_versions_is_answered_on_every_listener_in_every_version() {
 async fn a_second_broker_does_not_start_on_the_same_directory() {
     let folder = tempfile::tempdir().unwrap();
     let broker = broker(folder.path(), &[]).await;
-    let second = start(&options(folder.path(), free_ports(), &[]), levels()).await;
+    let second = Box::pin(start(&options(folder.path(), free_ports(), &[]), levels())).await;
     assert!(format!("{:#}", second.unwrap_err()).contains("lock"));
     assert!(broker.running.is_serving());
     broker.running.stop().await.unwrap();
@@ -214,7 +214,7 @@ async fn a_second_broker_on_the_same_ports_is_told_which_settings_move_them() {
     let (folder, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let broker = broker(folder.path(), &[]).await;
     let ports = [broker.address, broker.controller, broker.http].map(|address| address.port());
-    let refusal = format!("{:#}", start(&options(other.path(), ports, &[]), levels()).await.unwrap_err());
+    let refusal = format!("{:#}", Box::pin(start(&options(other.path(), ports, &[]), levels())).await.unwrap_err());
     let lines: Vec<&str> = refusal.lines().collect();
     for (line, address, settings) in [
         (0, broker.address, ["--listen", "listeners"]),
@@ -232,7 +232,7 @@ async fn a_second_broker_on_the_same_ports_is_told_which_settings_move_them() {
 async fn a_listener_whose_security_is_not_supported_is_not_opened() {
     let folder = tempfile::tempdir().unwrap();
     let secure = ["--override", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"];
-    let refused = start(&options(folder.path(), free_ports(), &secure), levels()).await.unwrap_err();
+    let refused = Box::pin(start(&options(folder.path(), free_ports(), &secure), levels())).await.unwrap_err();
     assert!(format!("{refused:#}").contains("has GSSAPI enabled (the default of"), "{refused:#}");
 }
 
@@ -251,7 +251,7 @@ fn a_start_that_still_opens_its_logs_is_alive_and_not_ready() {
     let folder = tempfile::tempdir().unwrap();
     let options = options(folder.path(), free_ports(), &[]);
     let http = options.metrics.unwrap();
-    let starting = runtime.spawn(async move { start(&options, levels()).await });
+    let starting = runtime.spawn(async move { Box::pin(start(&options, levels())).await });
     let began = std::time::Instant::now();
     while std::net::TcpStream::connect(http).is_err() {
         assert!(!starting.is_finished(), "it ended before it listened");
