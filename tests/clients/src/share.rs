@@ -15,7 +15,9 @@ use crate::{Client, Peer, install};
 pub const CLIENTS: [Client; 3] = [Client::Java, Client::Librdkafka, Client::Franz];
 
 /// Broker properties with which members get their partitions quickly, and no lock expires unless a group asks for that.
-pub const PROPERTIES: [&str; 8] = [
+pub const PROPERTIES: [&str; 10] = [
+    "offsets.commit.timeout.ms=25000",
+    "share.coordinator.write.timeout.ms=25000",
     "offsets.topic.num.partitions=3",
     "share.coordinator.state.topic.num.partitions=3",
     "group.share.assignment.interval.ms=0",

@@ -14,6 +14,7 @@ spec:
       group.initial.rebalance.delay.ms: 0
       default.replication.factor: 2
       min.insync.replicas: 1
+      share.coordinator.state.topic.num.partitions: 3
   entityOperator:
     topicOperator: {}
 ---

@@ -123,7 +123,11 @@ fn members_share_one_partition(stage: &Stage<'_>) {
 fn a_member_that_leaves_gives_its_records_back(stage: &Stage<'_>) {
     let mut queue = stage.queue("left", &[]);
     queue.produce(2);
-    assert_eq!(receive(&queue.join(Mode::Explicit)), [(0, 1), (1, 1)]);
+    let leaving = queue.join(Mode::Explicit);
+    assert_eq!(receive(&leaving), [(0, 1), (1, 1)]);
+    // franz-go may have fetched ahead, and Apache Kafka would give that fetch the released records. No client shows its end.
+    std::thread::sleep(Duration::from_secs(3));
+    drop(leaving);
     let successor = queue.join(Mode::Explicit);
     expect(&successor, &[(0, 2), (1, 2)], accept);
     queue.assert_finished(&successor);
