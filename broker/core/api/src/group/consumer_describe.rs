@@ -12,7 +12,7 @@ use ottla_groups::{Reply, Request};
 use ottla_wire::consumer_group_describe_response::{Assignment, DescribedGroup, Member, TopicPartitions};
 use ottla_wire::{Budget, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ErrorCode};
 
-use super::{GroupReply, Groups, check_consumer_groups, named, shortened};
+use super::{GroupReply, Groups, check_consumer_groups, describable, shortened};
 use crate::answer::{Answered, Failure, now};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
@@ -29,12 +29,7 @@ pub(crate) fn handle<F: Files>(
     request: &ConsumerGroupDescribeRequest<'_>,
     budget: &mut Budget,
 ) -> Answered<F> {
-    let (mut groups, mut asked) = named(context, Operation::Describe, &request.group_ids, budget)?;
-    let served = check_consumer_groups(context);
-    for (id, refusal) in &mut groups {
-        *refusal = served.err().or(*refusal).or(id.is_empty().then_some(ErrorCode::InvalidGroupId));
-    }
-    asked.retain(|id| served.is_ok() && !id.as_str().is_empty());
+    let (groups, asked) = describable(context, check_consumer_groups(context), &request.group_ids, budget)?;
     let operations = request.include_authorized_operations;
     if asked.is_empty() {
         return answer(context, groups, operations, Vec::new()).map(now::<F>);

@@ -100,6 +100,22 @@ fn named(
     Ok((groups, asked))
 }
 
+/// Like [`named`], for describing consumer, share or streams groups. Also refuses an empty id, and all groups if their
+/// protocol is not `served`.
+fn describable(
+    context: &Context<'_>,
+    served: Result<(), ErrorCode>,
+    ids: &Array<'_, Cow<'_, str>>,
+    budget: &mut Budget,
+) -> Result<(Groups, Vec<GroupId>), WireError> {
+    let (mut groups, mut asked) = named(context, Operation::Describe, ids, budget)?;
+    for (id, refusal) in &mut groups {
+        *refusal = served.err().or(*refusal).or(id.is_empty().then_some(ErrorCode::InvalidGroupId));
+    }
+    asked.retain(|id| served.is_ok() && !id.as_str().is_empty());
+    Ok((groups, asked))
+}
+
 /// Checks that the peer may perform the operation on a group.
 pub(crate) fn may(context: &Context<'_>, operation: Operation, group: &str) -> Result<(), ErrorCode> {
     if context.allows(operation, Resource::Group(group)) { Ok(()) } else { Err(ErrorCode::GroupAuthorizationFailed) }

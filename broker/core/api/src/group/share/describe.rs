@@ -17,7 +17,7 @@ use crate::answer::{Answered, Failure};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
 use crate::context::Context;
-use crate::group::{GroupReply, Groups, named, shortened};
+use crate::group::{GroupReply, Groups, describable, shortened};
 use crate::response::Encoded;
 
 pub(crate) fn handle<F: Files>(
@@ -26,12 +26,7 @@ pub(crate) fn handle<F: Files>(
     request: &ShareGroupDescribeRequest<'_>,
     budget: &mut Budget,
 ) -> Answered<F> {
-    let (mut groups, mut asked) = named(context, Operation::Describe, &request.group_ids, budget)?;
-    let served = check_enabled(context);
-    for (id, refusal) in &mut groups {
-        *refusal = served.err().or(*refusal).or(id.is_empty().then_some(ErrorCode::InvalidGroupId));
-    }
-    asked.retain(|id| served.is_ok() && !id.as_str().is_empty());
+    let (groups, asked) = describable(context, check_enabled(context), &request.group_ids, budget)?;
     let describe = |group| Request::Share { group, request: Box::new(share::request::Request::Describe) };
     let questions = asked.into_iter().map(move |group| (group.clone(), describe(group)));
     let operations = request.include_authorized_operations;

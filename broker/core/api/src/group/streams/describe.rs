@@ -19,9 +19,9 @@ use super::check_enabled;
 use super::topology::may_describe;
 use crate::answer::Answered;
 use crate::apis::Apis;
-use crate::authorizer::{Operation, Resource};
+use crate::authorizer::Resource;
 use crate::context::{Context, OPERATIONS_OMITTED};
-use crate::group::{GroupReply, named, shortened};
+use crate::group::{GroupReply, describable, shortened};
 
 /// The statuses of a topology description (KIP-1331). Only a plug-in of Kafka stores descriptions.
 const NOT_REQUESTED: i8 = 0;
@@ -33,12 +33,7 @@ pub(crate) fn handle<F: Files>(
     request: &StreamsGroupDescribeRequest<'_>,
     budget: &mut Budget,
 ) -> Answered<F> {
-    let (mut groups, mut asked) = named(context, Operation::Describe, &request.group_ids, budget)?;
-    let served = check_enabled(context);
-    for (id, refusal) in &mut groups {
-        *refusal = served.err().or(*refusal).or(id.is_empty().then_some(ErrorCode::InvalidGroupId));
-    }
-    asked.retain(|id| served.is_ok() && !id.as_str().is_empty());
+    let (groups, asked) = describable(context, check_enabled(context), &request.group_ids, budget)?;
     let operations = request.include_authorized_operations;
     let status = if request.include_topology_description { NOT_STORED } else { NOT_REQUESTED };
     let questions = asked.into_iter().map(|group| (group.clone(), Request::StreamsDescribe { group }));
