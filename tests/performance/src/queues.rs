@@ -22,7 +22,7 @@ use crate::{batch, load};
 /// A way of fetching, and its figures.
 struct Style {
     records_max: i32,
-    /// Whether `records_max` may split a batch (KIP-1206).
+    /// Whether a fetch acquires at most `records_max` records, even in the middle of a batch (KIP-1206).
     is_strict: bool,
     rate: Figure,
     rate_per_core: Figure,

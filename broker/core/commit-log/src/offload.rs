@@ -24,7 +24,7 @@ use crate::producer_state::ProducerState;
 pub(crate) const FILE: &str = "offloaded-checkpoint";
 const VERSION: u8 = 0;
 
-/// What a log must know about records that it does not hold.
+/// A summary of the records that are only in tiered storage.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offloaded {
     /// Their epochs. The first one starts at the start of the partition.

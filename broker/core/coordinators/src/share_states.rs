@@ -104,7 +104,7 @@ impl<F: Files> ShareStates<F> {
     /// higher delivery count wins, and then the higher state. The start offset never goes back.
     ///
     /// # Errors
-    /// Those of [`ShareStates::read`], and FENCED_STATE_EPOCH after a reset. The change may be stored nevertheless.
+    /// Fails like [`ShareStates::read`], or with FENCED_STATE_EPOCH after a reset. A write that times out may still be stored.
     pub async fn write(&self, key: &ShareKey, change: ShareState, deadline: Instant) -> Result<(), ErrorCode> {
         self.call(key, Request::Write(change), deadline).await.map(drop)
     }

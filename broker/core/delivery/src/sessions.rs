@@ -54,7 +54,7 @@ struct Session {
 pub struct Turn {
     /// All partitions of the session. Each fetch starts with another one, so that none starves.
     pub places: Vec<Place>,
-    /// Those that are new to the session.
+    /// The partitions that this fetch added to the session.
     pub added: Vec<Place>,
     /// Identifies the fetch for [`Sessions::is_latest`].
     pub number: u64,

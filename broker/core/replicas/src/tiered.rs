@@ -49,7 +49,7 @@ pub(crate) struct Tier<F: Files> {
     failures: AtomicU64,
 }
 
-/// What a replica knows about its partition in the store.
+/// A replica's view of its partition in the object store.
 #[derive(Debug)]
 pub(crate) struct Remote<F: Files> {
     tier: Arc<Tier<F>>,

@@ -5,7 +5,7 @@ use ottla_waiting::BoxFuture;
 /// The outcome of a request. It arrives within a bounded time. A write that failed may still take effect, even later.
 pub type Stored<T> = BoxFuture<Result<T, StoreError>>;
 
-/// What was attempted, and why it failed.
+/// A failed request. The message names the operation and the cause.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct StoreError(pub String);

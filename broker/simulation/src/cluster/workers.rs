@@ -32,7 +32,7 @@ const REJECT: i8 = 3;
 /// A partition and an offset.
 type At = (i32, i64);
 
-/// What the members of the group know.
+/// The acknowledgements that the group's members have sent.
 #[derive(Debug)]
 pub(super) struct Workers {
     random: Random,

@@ -1,5 +1,5 @@
 //! Batches requests to the share coordinators of other brokers. A request is sent immediately if a connection is free.
-//! Those that arrive meanwhile share a message if they have the same group and kind.
+//! Requests that arrive meanwhile share a message if they have the same group and kind.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem::discriminant;

@@ -65,7 +65,7 @@ pub enum Answer {
 /// [`Request::Finish`]. A group has one job at a time, so that a deletion and an initialization do not race.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Job {
-    /// What is done with the partitions.
+    /// The operation on the partitions' state.
     pub kind: JobKind,
     /// The epoch of a new state.
     pub state_epoch: i32,

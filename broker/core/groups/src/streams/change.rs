@@ -14,7 +14,7 @@ pub type TaskId = (Arc<str>, i32);
 /// The tasks of one member.
 pub type Tasks = BTreeMap<TaskId, Role>;
 
-/// What a member does with a task.
+/// The role in which a member runs a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// It processes the task's input.
@@ -96,7 +96,7 @@ pub struct Current {
     pub epoch: i32,
     /// The member epoch before the last change. A member that missed a response still sends it.
     pub previous_epoch: i32,
-    /// What the member waits for.
+    /// The member's reconciliation state.
     pub state: MemberState,
     /// The tasks that it may run.
     pub assigned: Tasks,

@@ -31,7 +31,7 @@ pub(super) struct Report {
     pub(super) owned: Option<Arc<Tasks>>,
     pub(super) offsets: Arc<TaskOffsets>,
     pub(super) end_offsets: Arc<TaskOffsets>,
-    /// Whether the client is too old to report offsets.
+    /// True for heartbeats of version 0, whose clients report no task offsets.
     pub(super) lacks_offsets: bool,
     /// When the member last got a warm-up task, or first contacted this coordinator.
     pub(super) warming_since: Option<Instant>,
