@@ -3,6 +3,7 @@
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use ottla_sasl::Credential;
 use ottla_sasl::{ITERATIONS_MIN, salted_password};
 use ottla_vocabulary::{ScramMechanism, Secret};
 use ottla_wire::alter_user_scram_credentials_request::{
@@ -47,7 +48,8 @@ impl Admin {
     /// See [`ClientError`].
     pub async fn scram_credentials(&mut self) -> Result<BTreeMap<String, BTreeSet<ScramMechanism>>, ClientError> {
         const REQUEST: &str = "DescribeUserScramCredentials";
-        let answer = self.connection.call(&DescribeUserScramCredentialsRequest { users: None }).await?;
+        let answer =
+            self.connection.call(&DescribeUserScramCredentialsRequest { users: None, include_keys: false }).await?;
         let response: DescribeUserScramCredentialsResponse<'_> = answer.read()?;
         check(REQUEST, response.error_code, response.error_message.as_deref())?;
         let mut found = BTreeMap::new();
@@ -76,6 +78,7 @@ impl Admin {
             iterations: ITERATIONS_MIN as i32,
             salt: new.salt.clone().into(),
             salted_password: new.salted_password.clone().into(),
+            ..Default::default()
         };
         let deletion = |(user, mechanism): &(&str, ScramMechanism)| ScramCredentialDeletion {
             name: (*user).to_owned().into(),
@@ -92,5 +95,58 @@ impl Admin {
             (result.user.into_owned(), answer)
         });
         Ok(answers.collect())
+    }
+
+    /// Returns every user's credentials as the brokers store them. The salt and the keys are empty unless the broker is
+    /// Ottla, the connection uses the inter-broker listener, and the caller has ClusterAction.
+    ///
+    /// # Errors
+    /// If the request fails or is not authorized.
+    pub async fn stored_credentials(&mut self) -> Result<Vec<(String, ScramMechanism, Credential)>, ClientError> {
+        const REQUEST: &str = "DescribeUserScramCredentials";
+        let request = DescribeUserScramCredentialsRequest { users: None, include_keys: true };
+        let answer = self.connection.call(&request).await?;
+        let response: DescribeUserScramCredentialsResponse<'_> = answer.read()?;
+        check(REQUEST, response.error_code, response.error_message.as_deref())?;
+        let mut found = Vec::new();
+        for result in &response.results {
+            check(REQUEST, result.error_code, result.error_message.as_deref())?;
+            found.extend(result.credential_infos.iter().filter_map(|info| {
+                let credential = Credential {
+                    salt: info.salt.into_owned(),
+                    stored_key: info.stored_key.into_owned(),
+                    server_key: info.server_key.into_owned(),
+                    iterations: info.iterations.unsigned_abs(),
+                };
+                Some((result.user.to_string(), ScramMechanism::from_code(info.mechanism)?, credential))
+            }));
+        }
+        Ok(found)
+    }
+
+    /// Sets a credential that [`Admin::stored_credentials`] has returned.
+    ///
+    /// # Errors
+    /// If the request fails or is not authorized, or the controller is not Ottla.
+    pub async fn set_stored_credential(
+        &mut self,
+        user: &str,
+        mechanism: ScramMechanism,
+        credential: &Credential,
+    ) -> Result<(), ClientError> {
+        let upsertion = ScramCredentialUpsertion {
+            name: user.into(),
+            mechanism: mechanism.code(),
+            iterations: i32::try_from(credential.iterations).unwrap_or(i32::MAX),
+            salt: (&credential.salt).into(),
+            stored_key: (&credential.stored_key).into(),
+            server_key: (&credential.server_key).into(),
+            ..Default::default()
+        };
+        let request = AlterUserScramCredentialsRequest { upsertions: vec![upsertion].into(), ..Default::default() };
+        let answer = self.connection.call(&request).await?;
+        let response: AlterUserScramCredentialsResponse<'_> = answer.read()?;
+        let mut results = response.results.iter();
+        results.try_for_each(|one| check("AlterUserScramCredentials", one.error_code, one.error_message.as_deref()))
     }
 }

@@ -52,6 +52,11 @@ impl Fetched {
         }
         Ok(visible)
     }
+
+    /// Returns the control batches, which end transactions.
+    pub fn markers(&self) -> impl Iterator<Item = BatchView<'_>> {
+        batches(&self.bytes).map_while(Result::ok).filter(|batch| batch.header().attributes.is_control())
+    }
 }
 
 /// Reads the batches of one fetch in order.

@@ -44,6 +44,7 @@ fn nodes_that_log_in_to_each_other_get_over_trouble() {
         iterations: 4096,
         salt: salt.into(),
         salted_password: salted_password(MECHANISM, "secret", salt, 4096).into(),
+        ..Default::default()
     };
     let request = AlterUserScramCredentialsRequest { upsertions: vec![upsertion].into(), ..Default::default() };
     // The other two nodes can elect a controller before this one listens.

@@ -1,5 +1,8 @@
 //! DescribeUserScramCredentials and AlterUserScramCredentials: which users have SCRAM credentials, and changes to them.
 //! They need Describe and Alter on the cluster.
+//!
+//! Our tagged field `IncludeKeys` adds the stored keys, for backups. They allow guessing passwords offline, so it is
+//! obeyed only for a peer that could be a node, and could read them in the metadata log.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -35,10 +38,16 @@ pub(crate) fn describe<'a>(
             ..DescribeUserScramCredentialsResponse::default()
         });
     }
-    let mut known: BTreeMap<&str, Vec<CredentialInfo>> = BTreeMap::new();
+    let shows_keys = request.include_keys
+        && context.is_between_nodes()
+        && context.allows(Operation::ClusterAction, Resource::Cluster);
+    let mut known: BTreeMap<&str, Vec<CredentialInfo<'_>>> = BTreeMap::new();
     for (account, credential) in context.view.image.credentials.sorted() {
         let iterations = i32::try_from(credential.iterations).unwrap_or(i32::MAX);
-        known.entry(&account.user).or_default().push(CredentialInfo { mechanism: account.mechanism, iterations });
+        let keys = [&credential.salt, &credential.stored_key, &credential.server_key];
+        let [salt, stored_key, server_key] = keys.map(|key| if shows_keys { key.into() } else { Cow::default() });
+        let info = CredentialInfo { mechanism: account.mechanism, iterations, salt, stored_key, server_key };
+        known.entry(&account.user).or_default().push(info);
     }
     let named = request.users.as_ref().filter(|users| !users.is_empty());
     let results = match named {
@@ -72,7 +81,7 @@ pub(crate) fn describe<'a>(
     })
 }
 
-fn described(user: Cow<'_, str>, credentials: Vec<CredentialInfo>) -> DescribeUserScramCredentialsResult<'_> {
+fn described<'a>(user: Cow<'a, str>, credentials: Vec<CredentialInfo<'a>>) -> DescribeUserScramCredentialsResult<'a> {
     DescribeUserScramCredentialsResult {
         user,
         error_code: ErrorCode::None.code(),

@@ -32,8 +32,14 @@ pub(crate) fn set_password(world: &mut World, name: &'static str, password: &str
     let (iterations, salt) = (4096, b"salt");
     let salted_password = salted_password(MECHANISM, password, salt, iterations).into();
     let (mechanism, iterations) = (MECHANISM.code(), iterations as i32);
-    let upsertion =
-        ScramCredentialUpsertion { name: name.into(), mechanism, iterations, salt: salt.into(), salted_password };
+    let upsertion = ScramCredentialUpsertion {
+        name: name.into(),
+        mechanism,
+        iterations,
+        salt: salt.into(),
+        salted_password,
+        ..Default::default()
+    };
     alter(world, &AlterUserScramCredentialsRequest { upsertions: vec![upsertion].into(), ..Default::default() });
 }
 

@@ -68,11 +68,22 @@ fn set(context: Context<'_>, upsertion: &ScramCredentialUpsertion<'_>) -> Result
         Ok(iterations) if ITERATIONS_MIN <= iterations => iterations,
         _ => return refuse("Too few iterations"),
     };
-    if upsertion.salted_password.is_empty() {
+    // A restore sets the keys themselves, because the salted password cannot be derived from them.
+    let has_keys = !upsertion.stored_key.is_empty() || !upsertion.server_key.is_empty();
+    if upsertion.salted_password.is_empty() && !has_keys {
         return refuse("The salted password must not be empty");
     }
     let (salted, salt) = (&upsertion.salted_password, upsertion.salt.to_vec());
-    let credential = Credential::of_salted_password(mechanism, salted, salt, iterations);
+    let mut credential = Credential::of_salted_password(mechanism, salted, salt, iterations);
+    if has_keys {
+        let keys = [&upsertion.stored_key, &upsertion.server_key];
+        if !salted.is_empty() || keys.iter().any(|key| key.len() != credential.stored_key.len()) {
+            return refuse(
+                "Both keys must have the length of the mechanism's hash, and come without a salted password",
+            );
+        }
+        [credential.stored_key, credential.server_key] = keys.map(|key| key.to_vec());
+    }
     Ok(credential_record(&Account::new(&upsertion.name, mechanism), &credential).into())
 }
 

@@ -70,7 +70,14 @@ fn our_answers() -> String {
             } else {
                 let (salt, salted_password) = (b"salt".into(), b"salted".into());
                 let iterations = parts[2].parse().unwrap();
-                upsertions.push(ScramCredentialUpsertion { name, mechanism, iterations, salt, salted_password });
+                upsertions.push(ScramCredentialUpsertion {
+                    name,
+                    mechanism,
+                    iterations,
+                    salt,
+                    salted_password,
+                    ..Default::default()
+                });
             }
         }
         let image = metadata.image().clone();

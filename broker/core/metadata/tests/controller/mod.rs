@@ -255,6 +255,7 @@ impl Controller {
             iterations: command.number("iterations", 4096),
             salt: b"salt".into(),
             salted_password: b"salted".into(),
+            ..Default::default()
         });
         let (deletions, upsertions): (Vec<_>, Vec<_>) = (deletions.collect(), upsertions.collect());
         let results =

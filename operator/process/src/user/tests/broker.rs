@@ -77,7 +77,7 @@ impl Answers for State {
                 response_frame(&DeleteAclsResponse { filter_results, ..Default::default() }, version, correlation)
             }
             ApiKey::DescribeUserScramCredentials => {
-                let info = || vec![CredentialInfo { mechanism: 2, iterations: 4096 }].into();
+                let info = || vec![CredentialInfo { mechanism: 2, iterations: 4096, ..Default::default() }].into();
                 let result = |user: &String| DescribeUserScramCredentialsResult {
                     user: user.clone().into(),
                     credential_infos: info(),

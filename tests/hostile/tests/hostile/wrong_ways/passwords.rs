@@ -62,6 +62,7 @@ fn create_user(gate: &Gate, mechanism: ScramMechanism) {
         iterations: 4096,
         salt: salt[..].into(),
         salted_password: salted_password(mechanism, PASSWORD, salt, 4096).into(),
+        ..Default::default()
     };
     let request = AlterUserScramCredentialsRequest { upsertions: vec![upsertion].into(), ..Default::default() };
     gate.broker.log_in("alice").ask(&frame(&request, 0)).unwrap();

@@ -18,6 +18,7 @@ pub(super) fn users(law: &mut Law) {
             iterations: 4096,
             salt: b"salt".into(),
             salted_password: b"salted".into(),
+            ..Default::default()
         };
         let deletion = ScramCredentialDeletion { name: "nobody".into(), mechanism: 1 };
         let (deletions, upsertions) = (vec![deletion].into(), vec![upsertion].into());
@@ -25,7 +26,9 @@ pub(super) fn users(law: &mut Law) {
     });
     law.holds(is!(DescribeUserScramCredentialsResponse), |_, _| {
         let named = ["alice", "nobody", "twice", "twice"].map(|name| UserName { name: name.into() });
-        [None, Some(named.to_vec().into())].map(|users| DescribeUserScramCredentialsRequest { users }).to_vec()
+        [None, Some(named.to_vec().into())]
+            .map(|users| DescribeUserScramCredentialsRequest { users, include_keys: false })
+            .to_vec()
     });
 }
 

@@ -73,18 +73,31 @@ pub struct ScramCredentialUpsertion<'a> {
     pub salt: Cow<'a, [u8]>,
     /// Versions 0+.
     pub salted_password: Cow<'a, [u8]>,
+    /// Versions 0+, tag 10000 in 0+, ignorable.
+    pub stored_key: Cow<'a, [u8]>,
+    /// Versions 0+, tag 10001 in 0+, ignorable.
+    pub server_key: Cow<'a, [u8]>,
 }
 
 impl<'a> Element<'a> for ScramCredentialUpsertion<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             name: reader.string(form)?,
             mechanism: reader.int8()?,
             iterations: reader.int32()?,
             salt: reader.bytes(form)?,
             salted_password: reader.bytes(form)?,
+            stored_key: Cow::Borrowed(&[]),
+            server_key: Cow::Borrowed(&[]),
         };
-        reader.skip_tags()?;
+        reader.tags(|tag, reader| {
+            match tag {
+                10000 => value.stored_key = reader.bytes(form)?,
+                10001 => value.server_key = reader.bytes(form)?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(value)
     }
 
@@ -94,7 +107,13 @@ impl<'a> Element<'a> for ScramCredentialUpsertion<'a> {
         writer.int32(self.iterations);
         writer.bytes(&self.salt, form)?;
         writer.bytes(&self.salted_password, form)?;
-        writer.unsigned_varint(0);
+        let mut tags = writer.tags();
+        if !self.stored_key.is_empty() {
+            tags.field(10000, |writer| writer.bytes(&self.stored_key, form))?;
+        }
+        if !self.server_key.is_empty() {
+            tags.field(10001, |writer| writer.bytes(&self.server_key, form))?;
+        }
         Ok(())
     }
 }

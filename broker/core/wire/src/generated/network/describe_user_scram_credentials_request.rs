@@ -9,24 +9,38 @@ use crate::{Array, Message, Reader, WireError, Writer, element::Element, form::F
 pub struct DescribeUserScramCredentialsRequest<'a> {
     /// Versions 0+, null in 0+.
     pub users: Option<Array<'a, UserName<'a>>>,
+    /// Versions 0+, tag 10000 in 0+, ignorable.
+    pub include_keys: bool,
 }
 
 impl Default for DescribeUserScramCredentialsRequest<'_> {
     fn default() -> Self {
-        Self { users: Some(Array::default()) }
+        Self { users: Some(Array::default()), include_keys: false }
     }
 }
 
 impl<'a> Element<'a> for DescribeUserScramCredentialsRequest<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self { users: reader.nullable_array(form)? };
-        reader.skip_tags()?;
+        let mut value = Self { users: reader.nullable_array(form)?, include_keys: false };
+        reader.tags(|tag, reader| {
+            match tag {
+                10000 => value.include_keys = reader.bool()?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(value)
     }
 
     fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
         writer.nullable_array(self.users.as_ref(), form)?;
-        writer.unsigned_varint(0);
+        let mut tags = writer.tags();
+        if self.include_keys {
+            tags.field(10000, |writer| {
+                writer.bool(self.include_keys);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

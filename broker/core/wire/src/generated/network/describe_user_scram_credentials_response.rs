@@ -67,7 +67,7 @@ pub struct DescribeUserScramCredentialsResult<'a> {
     /// Versions 0+, null in 0+.
     pub error_message: Option<Cow<'a, str>>,
     /// Versions 0+.
-    pub credential_infos: Array<'a, CredentialInfo>,
+    pub credential_infos: Array<'a, CredentialInfo<'a>>,
 }
 
 impl Default for DescribeUserScramCredentialsResult<'_> {
@@ -105,24 +105,53 @@ impl<'a> Element<'a> for DescribeUserScramCredentialsResult<'a> {
 
 /// Of [`DescribeUserScramCredentialsResponse`], in versions 0+.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct CredentialInfo {
+pub struct CredentialInfo<'a> {
     /// Versions 0+.
     pub mechanism: i8,
     /// Versions 0+.
     pub iterations: i32,
+    /// Versions 0+, tag 10000 in 0+, ignorable.
+    pub salt: Cow<'a, [u8]>,
+    /// Versions 0+, tag 10001 in 0+, ignorable.
+    pub stored_key: Cow<'a, [u8]>,
+    /// Versions 0+, tag 10002 in 0+, ignorable.
+    pub server_key: Cow<'a, [u8]>,
 }
 
-impl<'a> Element<'a> for CredentialInfo {
-    fn decode(reader: &mut Reader<'a>, _form: Form) -> Result<Self, WireError> {
-        let value = Self { mechanism: reader.int8()?, iterations: reader.int32()? };
-        reader.skip_tags()?;
+impl<'a> Element<'a> for CredentialInfo<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let mut value = Self {
+            mechanism: reader.int8()?,
+            iterations: reader.int32()?,
+            salt: Cow::Borrowed(&[]),
+            stored_key: Cow::Borrowed(&[]),
+            server_key: Cow::Borrowed(&[]),
+        };
+        reader.tags(|tag, reader| {
+            match tag {
+                10000 => value.salt = reader.bytes(form)?,
+                10001 => value.stored_key = reader.bytes(form)?,
+                10002 => value.server_key = reader.bytes(form)?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(value)
     }
 
-    fn encode(&self, writer: &mut Writer, _form: Form) -> Result<(), WireError> {
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
         writer.int8(self.mechanism);
         writer.int32(self.iterations);
-        writer.unsigned_varint(0);
+        let mut tags = writer.tags();
+        if !self.salt.is_empty() {
+            tags.field(10000, |writer| writer.bytes(&self.salt, form))?;
+        }
+        if !self.stored_key.is_empty() {
+            tags.field(10001, |writer| writer.bytes(&self.stored_key, form))?;
+        }
+        if !self.server_key.is_empty() {
+            tags.field(10002, |writer| writer.bytes(&self.server_key, form))?;
+        }
         Ok(())
     }
 
