@@ -110,6 +110,11 @@ impl Kafkas {
     async fn carry_out(&self, id: &Reference, seen: Observed, mut plan: Plan) -> Result<Action, Error> {
         let Kafkas { context, watched, .. } = self;
         let (namespace, name) = (id.namespace.as_str(), id.name.as_str());
+        // Planning can take many seconds when brokers do not answer, as they do not while their cluster is being deleted. A
+        // StatefulSet that is applied after the deletion would leave empty claims behind.
+        if !plan.actions.is_empty() && !observe::is_alive(&context.client, Owner::from(&seen.kafka)).await? {
+            return Ok(Action::requeue(AFTER_ACTIONS));
+        }
         let expiries = ottla_plan::metrics::expiries(name, &seen.world);
         // A pass does not always read the Secrets.
         if !expiries.is_empty() {
@@ -238,13 +243,14 @@ mod tests {
     use crate::fake_api::{NAMESPACE, Server};
     use crate::watched::Failures;
 
-    #[tokio::test]
-    async fn a_refused_object_does_not_keep_a_cluster_from_the_console() {
+    /// Carries out a plan whose only step is refused, while the API server has a Kafka with this metadata.
+    async fn carry_out_for(metadata: serde_json::Value) -> (Server, Result<Action, Error>) {
         let server = Server::start().await;
         let forbidden = json!({"kind": "Status", "status": "Failure", "code": 403, "message": "forbidden"});
         server.state().fixed.extend([
             ("PATCH services/s".to_owned(), forbidden.clone()),
             ("POST events".to_owned(), forbidden),
+            ("GET kafkas/c".to_owned(), json!({"metadata": metadata})),
             ("PATCH kafkas/c/status".to_owned(), json!({"metadata": {"name": "c", "namespace": NAMESPACE}})),
         ]);
         let mut context = server.context();
@@ -258,7 +264,23 @@ mod tests {
         let seen =
             Observed { kafka: Kafka::new(NAMESPACE, "c", json!({})), pools: Vec::new(), world: World::default() };
         let id = owner::reference(Kind::Kafka, NAMESPACE, "c");
-        assert!(Box::pin(kafkas.carry_out(&id, seen, plan)).await.is_err());
+        let outcome = Box::pin(kafkas.carry_out(&id, seen, plan)).await;
+        (server, outcome)
+    }
+
+    #[tokio::test]
+    async fn a_refused_object_does_not_keep_a_cluster_from_the_console() {
+        let (server, outcome) = Box::pin(carry_out_for(json!({"name": "c"}))).await;
+        assert!(outcome.is_err());
         assert_eq!(server.state().count("PATCH secrets"), 1);
+    }
+
+    #[tokio::test]
+    async fn nothing_is_written_for_a_cluster_that_was_deleted_during_planning() {
+        for metadata in [json!({"uid": "another"}), json!({"deletionTimestamp": "2026-01-01T00:00:00Z"})] {
+            let (server, outcome) = Box::pin(carry_out_for(metadata)).await;
+            assert!(outcome.is_ok());
+            assert_eq!(server.state().count("PATCH services"), 0);
+        }
     }
 }

@@ -60,6 +60,13 @@ pub(crate) async fn any(client: &Client, id: &Reference) -> Result<Option<Compac
     }
 }
 
+/// Returns whether a resource still exists, and has been neither deleted nor recreated.
+pub(crate) async fn is_alive(client: &Client, owner: Owner<'_>) -> Result<bool, Error> {
+    let present = any(client, &owner::reference(owner.kind, owner.namespace(), owner.name())).await?;
+    let metadata = present.as_ref().map(kube::Resource::meta);
+    Ok(metadata.is_some_and(|now| now.uid == owner.metadata.uid && now.deletion_timestamp.is_none()))
+}
+
 /// Lists the objects that carry the resource's labels. The plan asks for any others by name.
 pub(crate) async fn world(client: &Client, owner: Owner<'_>) -> Result<World, Error> {
     let mut world = World::partial();
