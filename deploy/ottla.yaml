@@ -194,6 +194,16 @@ rules:
   - apiGroups: [core.strimzi.io]
     resources: [strimzipodsets]
     verbs: [get, list]
+  # An adoption pauses Strimzi by annotation, replaces the pods of its StrimziPodSets, and finally deletes its entity operator.
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkas]
+    verbs: [patch]
+  - apiGroups: [core.strimzi.io]
+    resources: [strimzipodsets]
+    verbs: [patch, delete]
+  - apiGroups: [apps]
+    resources: [deployments]
+    verbs: [get, delete]
   # What a cluster is made of. Server-side apply patches, and creates what is not there.
   - apiGroups: [""]
     resources: [configmaps, services, serviceaccounts]

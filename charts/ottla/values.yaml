@@ -150,6 +150,8 @@ rbac:
   kafkaBridge: true
   # Lets the operator serve SchemaRegistry and Schema resources, and create the KafkaUser of each registry.
   schemaRegistry: true
+  # Lets the operator adopt the clusters of Strimzi that are annotated for it.
+  adoption: true
   # A ClusterRole to read nodes and volumes: for racks, for listeners of type nodeport, and to recognize lost local volumes.
   readNodes: true
   # A ClusterRole to read four CRDs. Without it, deleting the KafkaTopic CRD may delete topics.

@@ -84,6 +84,18 @@ rules:
   - apiGroups: [core.strimzi.io]
     resources: [strimzipodsets]
     verbs: [get, list]
+  {{- if dig "adoption" true .Values.rbac }}
+  # An adoption pauses Strimzi by annotation, replaces the pods of its StrimziPodSets, and finally deletes its entity operator.
+  - apiGroups: [kafka.strimzi.io]
+    resources: [kafkas]
+    verbs: [patch]
+  - apiGroups: [core.strimzi.io]
+    resources: [strimzipodsets]
+    verbs: [patch, delete]
+  - apiGroups: [apps]
+    resources: [deployments]
+    verbs: [get, delete]
+  {{- end }}
   # What a cluster is made of. Server-side apply patches, and creates what is not there.
   - apiGroups: [""]
     resources: [configmaps, services, serviceaccounts]

@@ -32,6 +32,7 @@ pub async fn execute(action: &Action) -> Option<Result<(), ClientError>> {
         | Action::Delete { .. }
         | Action::Replace { .. }
         | Action::Scale { .. }
+        | Action::Patch { .. }
         | Action::Annotate { .. }
         | Action::Relabel { .. }
         | Action::RestartPod { .. } => return None,

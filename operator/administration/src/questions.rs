@@ -101,7 +101,14 @@ async fn members(access: &Access) -> Result<Members, ClientError> {
     };
     let features = admin.features().await?;
     let can_cordon = features.get("metadata.version").is_some_and(|version| CORDONS_LEVEL <= version.level);
-    Ok(Members { brokers, voters: quorum.voters.into_iter().map(voter).collect(), active: quorum.leader, can_cordon })
+    let is_dynamic = features.get("kraft.version").is_some_and(|version| 0 < version.level);
+    Ok(Members {
+        brokers,
+        voters: quorum.voters.into_iter().map(voter).collect(),
+        active: quorum.leader,
+        can_cordon,
+        is_dynamic,
+    })
 }
 
 /// Returns the registered brokers.

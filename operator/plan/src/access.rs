@@ -93,7 +93,12 @@ fn credentials(cluster: &str, inquiry: &Inquiry<'_>) -> Option<Credentials> {
     let own = stored(inquiry, &names::operator_certificates(cluster))?.ok()?;
     let entry = |name: &str| own.data.get(name).cloned();
     let [certificate, key] = ["crt", "key"].map(|kind| entry(&format!("{}.{kind}", names::OPERATOR_IDENTITY)));
-    Some(Credentials { authorities: entry(names::TRUSTSTORE)?, identity: [certificate?, key?].concat() })
+    // Strimzi's Secret has no truststore.
+    let authorities = entry(names::TRUSTSTORE).or_else(|| {
+        let [_, authority] = names::authority(cluster, ottla_pki::Role::Cluster);
+        certificate.as_ref().and_then(|_| stored(inquiry, &authority))?.ok()?.data.remove(names::TRUSTSTORE)
+    });
+    Some(Credentials { authorities: authorities?, identity: [certificate?, key?].concat() })
 }
 
 impl fmt::Debug for Credentials {

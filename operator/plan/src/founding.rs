@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 use ottla_crds::Kafka;
 use serde_json::Value;
 
+use crate::adoption;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Founding, Node, Pool, VolumeSource};
 use crate::names;
@@ -63,9 +64,7 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
         return decide_without_disks(kafka, pools, &founder, world, findings);
     }
     if 1 < controllers.len() && claims.iter().any(|(claim, _)| claim.is_some_and(is_of_strimzi)) {
-        let message =
-            "the metadata logs of several controllers of Strimzi cannot be taken over yet, only that of a single one";
-        findings.refuse_as(&Subject::Kafka, Reason::NotSupported, message.to_owned());
+        require_adoption(kafka, findings);
     }
     let present: Vec<&Value> = claims.iter().filter_map(|(claim, _)| *claim).collect();
     let staying: Vec<&Value> = present.iter().copied().filter(|claim| !world::is_terminating(claim)).collect();
@@ -101,7 +100,23 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
         controllers.len() == 1 && !is_forced && disk.is_some_and(is_of_strimzi) && !pod.is_some_and(world::is_ready);
     start_others(kafka.name(), pools, &founder, recorded.is_some() || is_old, world);
     let is_allowed = founded_on.is_none() || is_forced;
-    Founding { is_allowed, founder, founded_on, has_static_voter, ..Founding::default() }
+    Founding { is_allowed, founder, founded_on, has_static_voter, ..of_adoption(kafka) }
+}
+
+/// Returns the voters that an adoption has recorded.
+fn of_adoption(kafka: &Kafka) -> Founding {
+    let inherited_voters = kafka.annotation(adoption::VOTERS).map(str::to_owned);
+    let stays_static = inherited_voters.is_some() && kafka.annotation(adoption::STAGE) == Some(adoption::MIXED);
+    Founding { inherited_voters, stays_static, ..Founding::default() }
+}
+
+/// Refuses the claims of several of Strimzi's controllers outside an adoption, which alone knows their voters.
+fn require_adoption(kafka: &Kafka, findings: &mut Findings) {
+    if kafka.annotation(adoption::STAGE).is_none() {
+        let message = "several controllers of Strimzi can be taken over only while they run: start them with Strimzi, and set \
+                       the annotation ottla.io/adopt";
+        findings.refuse_as(&Subject::Kafka, Reason::NotSupported, message.to_owned());
+    }
 }
 
 /// Starts no further node while a deleted pool may found the cluster. If the pod of that pool were recreated after others have

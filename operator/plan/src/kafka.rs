@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::access;
 use crate::addresses;
+use crate::adoption;
 use crate::certificates::{self, Certificates};
 use crate::console;
 use crate::cruise_control;
@@ -58,7 +59,9 @@ const SILENCE_MS: i64 = 30_000;
 /// A plan with questions has no actions: answer them with [`World::learn`] and plan again.
 pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, settings: &Settings, now: Timestamp) -> Plan {
     let inquiry = Inquiry::new(world);
-    let mut plan = plan(kafka, &validate::pools_of(kafka, pools), &inquiry, settings, now);
+    let pools = validate::pools_of(kafka, pools);
+    let adoption = adoption::plan(kafka, &pools, &inquiry, settings, now);
+    let mut plan = adoption.unwrap_or_else(|| plan(kafka, &pools, &inquiry, settings, now));
     if let Some(users) = &mut plan.users {
         users.trust = certificates::carried_by_pods(kafka.name(), Role::Clients, world).into_values().collect();
     }
@@ -71,7 +74,14 @@ pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, setting
     plan
 }
 
-fn plan(kafka: &Kafka, pools: &[&KafkaNodePool], inquiry: &Inquiry<'_>, settings: &Settings, now: Timestamp) -> Plan {
+/// Plans for a cluster that is Ottla's alone.
+pub(crate) fn plan(
+    kafka: &Kafka,
+    pools: &[&KafkaNodePool],
+    inquiry: &Inquiry<'_>,
+    settings: &Settings,
+    now: Timestamp,
+) -> Plan {
     if kafka.annotation(names::PAUSE) == Some("true") {
         return Plan { status: status::paused(kafka, now), ..suspended::plan(kafka, inquiry, settings) };
     }
@@ -254,10 +264,7 @@ fn decide_for_pods(
 /// Checks the rendered objects against each other, against the brokers' configuration rules, and against the world.
 fn check(kafka: &Kafka, cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'_>, findings: &mut Findings) {
     refuse_foreign(cluster, objects, inquiry, findings);
-    for (pool, node) in cluster.pools.iter().filter_map(|pool| Some((pool, pool.nodes.first()?))) {
-        let text = render::properties_of_node(cluster, pool, node);
-        validate::judge(&text, &kafka.spec["kafka"]["config"], findings);
-    }
+    judge_configuration(kafka, cluster, findings);
     for fault in inspect(objects) {
         findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, fault);
     }
@@ -267,6 +274,14 @@ fn check(kafka: &Kafka, cluster: &Cluster, objects: &[Object], inquiry: &Inquiry
              pods run with the changed value"
         );
         findings.warn(&Subject::Kafka, Reason::ChangedOnAdmission, message);
+    }
+}
+
+/// Checks the configuration of each pool by the brokers' own rules.
+pub(crate) fn judge_configuration(kafka: &Kafka, cluster: &Cluster, findings: &mut Findings) {
+    for (pool, node) in cluster.pools.iter().filter_map(|pool| Some((pool, pool.nodes.first()?))) {
+        let text = render::properties_of_node(cluster, pool, node);
+        validate::judge(&text, &kafka.spec["kafka"]["config"], findings);
     }
 }
 

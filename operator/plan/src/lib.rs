@@ -37,6 +37,7 @@ mod accepted;
 mod access;
 mod add_volume;
 mod addresses;
+pub mod adoption;
 pub mod binding;
 mod certificates;
 pub mod console;

@@ -4,6 +4,7 @@
 mod authority;
 mod copied_file;
 mod exposure;
+mod founding;
 mod listener;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,6 +19,7 @@ use serde_json::Value;
 pub use authority::{Authority, CertManager, KeyAlgorithm};
 pub use copied_file::{CopiedFile, FileKind};
 pub use exposure::{Address, Entrance, Exposure, ListenerType};
+pub use founding::Founding;
 pub use listener::{Advertised, Authentication, Listener, OwnCertificate};
 
 use crate::names::Keys;
@@ -137,24 +139,6 @@ pub struct Authorization {
     pub settings: BTreeMap<String, String>,
     /// The files that the settings refer to.
     pub files: Vec<CopiedFile>,
-}
-
-/// The state of the creation of a cluster's metadata log.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Founding {
-    /// Whether the founder may start a new metadata log.
-    pub is_allowed: bool,
-    /// Whether the founder is the only controller and has no disk, so that each of its pods starts a new log.
-    pub is_alone: bool,
-    /// The name of the pod that may start a log.
-    pub founder: String,
-    /// The uid of the claim on which the log was started or, without claims, the uids of the pods that have the log.
-    pub founded_on: Option<String>,
-    /// Whether the metadata log comes from Strimzi and lists no voters. The founder's configuration lists the voter
-    /// then.
-    pub has_static_voter: bool,
-    /// The uid of a founder pod that started without the permission to found, and must be replaced.
-    pub outdated: Option<String>,
 }
 
 /// A group of nodes with the same roles and settings.

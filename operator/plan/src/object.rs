@@ -43,7 +43,7 @@ pub enum ObjectKind {
     Job,
     /// A node. The StatefulSet creates pods, and the operator deletes them to restart them.
     Pod,
-    /// Strimzi's replacement for StatefulSets. It is only read.
+    /// Strimzi's replacement for StatefulSets. Only an adoption writes it.
     StrimziPodSet,
 }
 
@@ -121,9 +121,8 @@ impl ObjectKind {
             ObjectKind::KafkaUser => ottla_crds::Kind::KafkaUser.api_version(),
             ObjectKind::Job => "batch/v1",
             ObjectKind::Certificate => "cert-manager.io/v1",
-            // The version that all Strimzi releases from 0.28 to 0.51 serve. Strimzi 1.0 serves only v1, so the shell
-            // tries both.
-            ObjectKind::StrimziPodSet => "core.strimzi.io/v1beta2",
+            // All Strimzi releases that can be adopted serve v1. The shell also reads v1beta2, to recognize older ones.
+            ObjectKind::StrimziPodSet => "core.strimzi.io/v1",
             _ => "v1",
         }
     }

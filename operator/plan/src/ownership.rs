@@ -100,9 +100,9 @@ fn is_ours(cluster: &Cluster, succeeds_strimzi: bool, key: &ObjectKey, body: &Va
         // Strimzi's objects are owned by the same Kafka resource as ours.
         _ => {
             let is_strimzis = world::label(body, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR);
-            // CA Secrets may have no owner, so that they outlive the resource.
-            let is_of_cluster =
-                key.kind == ObjectKind::Secret && world::label(body, names::CLUSTER) == Some(&cluster.name);
+            // CA Secrets may have no owner, so that they outlive the resource. A broker's Service belongs to a pool.
+            let is_of_cluster = (key.kind == ObjectKind::Secret || cluster.adopts_claims)
+                && world::label(body, names::CLUSTER) == Some(&cluster.name);
             let is_owned = world::is_owned_by(body, &cluster.owner.uid) || (is_strimzis && is_of_cluster);
             (is_owned && (!is_strimzis || succeeds_strimzi)) || is_left_behind(&cluster.name, body)
         }

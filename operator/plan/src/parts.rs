@@ -75,7 +75,7 @@ pub fn label_file(path: &str, key: &str) -> DownwardAPIVolumeFile {
 }
 
 /// Returns the default security context of a pod.
-fn pod_security(settings: &Settings) -> PodSecurityContext {
+pub(crate) fn pod_security(settings: &Settings) -> PodSecurityContext {
     let user = (!settings.assigned_users).then_some(USER);
     PodSecurityContext {
         run_as_non_root: Some(true),

@@ -4,7 +4,8 @@
 //! [`Plan::actions`] in order, skips those that depend on a failed one ([`crate::progress`]), writes the statuses, and
 //! plans again when the world changes. [`Plan::waits`] lists the conditions that block further progress.
 
-use core::fmt;
+mod display;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::{Kafka, KafkaNodePool};
@@ -13,7 +14,6 @@ use serde_json::Value;
 
 use crate::access::Access;
 use crate::hibernation::Scaling;
-use crate::names;
 use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::progress::Progress;
 use crate::question::Question;
@@ -63,6 +63,8 @@ pub struct Plan {
     pub balancing: crate::cruise_control::Balancing,
     /// The step for the resource's entry in the Secret of the web console.
     pub console: crate::console::Publishing,
+    /// The annotations of a resource that Strimzi runs, or whose adoption is unfinished.
+    pub adoption: Option<crate::adoption::Report>,
 }
 
 /// One change to Kubernetes or to the brokers.
@@ -92,6 +94,15 @@ pub enum Action {
         set: String,
         /// The change.
         scaling: Scaling,
+    },
+    /// Send a merge patch for one of Strimzi's objects, provided that it is as the plan saw it.
+    Patch {
+        /// The object.
+        key: ObjectKey,
+        /// The patch.
+        patch: Value,
+        /// Its purpose.
+        because: String,
     },
     /// Set or remove one annotation, leaving the rest of the object untouched.
     Annotate {
@@ -304,7 +315,10 @@ impl Action {
     pub fn target(&self) -> ObjectKey {
         match self {
             Action::Apply(object) => object.key.clone(),
-            Action::Delete { key, .. } | Action::Replace { key, .. } | Action::Annotate { key, .. } => key.clone(),
+            Action::Delete { key, .. }
+            | Action::Replace { key, .. }
+            | Action::Annotate { key, .. }
+            | Action::Patch { key, .. } => key.clone(),
             Action::Scale { set, .. } => ObjectKind::StatefulSet.named(set),
             Action::Unregister { config, .. } => config.clone(),
             Action::RestartPod { pod, .. }
@@ -323,6 +337,11 @@ impl Action {
 impl Plan {
     /// Updates the statuses with the outcome of the actions.
     pub fn conclude(&mut self, kafka: &Kafka, pools: &[KafkaNodePool], progress: &Progress, now: Timestamp) {
+        let refusal =
+            progress.failures.iter().find_map(|one| Some(format!("{}: {}", one.object, one.reason.as_ref()?)));
+        if let Some((report, why)) = self.adoption.as_mut().zip(refusal) {
+            report.block(&why);
+        }
         let is_rest_done = self.actions.len() <= progress.missing();
         let conclude = |status: &mut Value, old: &Value, generation: Option<i64>| {
             *status = status::with_failures(status, old, &progress.failures, now);
@@ -341,145 +360,5 @@ impl Plan {
     /// Returns whether the plan has no questions, actions or waits.
     pub fn is_settled(&self) -> bool {
         self.questions.is_empty() && self.actions.is_empty() && self.waits.is_empty()
-    }
-}
-
-impl fmt::Display for Wait {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Wait::StatefulSetObserved(name) => {
-                write!(f, "waiting for Kubernetes to take up the change of StatefulSet {name}")
-            }
-            Wait::Gone(key) => write!(f, "waiting for the deletion of {key}, which will be created anew"),
-            Wait::PodCreated(pod) => write!(f, "waiting for Kubernetes to create pod {pod}"),
-            Wait::Address(pod, source) => {
-                write!(f, "pod {pod} is created once {source} has an address for clients, or after a minute without")
-            }
-            Wait::PodGone(pod) => write!(f, "waiting for pod {pod} to stop"),
-            Wait::PodReady(pod, why) if why.is_empty() => write!(f, "waiting for pod {pod} to become ready"),
-            Wait::PodReady(pod, why) => write!(f, "waiting for pod {pod} to become ready: {why}"),
-            Wait::Removal(pod, what) => write!(f, "pod {pod} is removed once {what}"),
-            Wait::Volume(pod, what) => write!(f, "a volume of pod {pod} is removed once {what}"),
-            Wait::InSync(pod, partition) => {
-                write!(f, "pod {pod} is restarted once partition {partition} has enough other replicas in sync")
-            }
-            Wait::Quorum(pod, behind) => {
-                write!(f, "pod {pod} is restarted once controller {behind} has the latest metadata")
-            }
-            Wait::Disks(pod, what) => write!(f, "pod {pod} gets new disks once {what}"),
-            Wait::Loaded(pod, None) => write!(f, "waiting for pod {pod} to load its new certificates"),
-            Wait::Loaded(pod, Some(why)) => write!(f, "waiting for pod {pod} to report its certificates: {why}"),
-            Wait::Issued(name, why) => write!(f, "waiting for cert-manager to issue Certificate {name}: {why}"),
-            Wait::Build(job, why) if why.is_empty() => write!(f, "waiting for Job {job} to build the image"),
-            Wait::Build(job, why) => write!(f, "waiting for Job {job} to build the image: {why}"),
-            Wait::WorkersStopped(why) => {
-                write!(f, "waiting for all workers to stop before new ones start, because {why}")
-            }
-            Wait::Brokers(pod, why) => {
-                write!(f, "pod {pod} is restarted once the brokers say which replicas are in sync: {why}")
-            }
-        }
-    }
-}
-
-impl fmt::Display for Action {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Action::Apply(object) => write!(f, "apply    {}", object.key),
-            Action::Delete { key, .. } => write!(f, "delete   {key}: no longer wanted"),
-            Action::Replace { key, because, .. } => write!(f, "replace  {key}, leaving its pods: {because}"),
-            Action::Scale { set, scaling } => match scaling {
-                Scaling::Hibernate(_) => write!(f, "stop     StatefulSet {set}: the cluster hibernates"),
-                Scaling::Wake(replicas) => write!(f, "wake     StatefulSet {set}: size {replicas}"),
-            },
-            Action::Annotate { key, annotation, value: Some(value) } => {
-                write!(f, "annotate {key}: {annotation}={value}")
-            }
-            Action::Annotate { key, annotation, value: None } => write!(f, "annotate {key}: no {annotation}"),
-            Action::Relabel { pod, labels, annotations } => {
-                let own = names::GIVEN;
-                let keys = labels.iter().chain(annotations).filter(|(key, _)| *key != own);
-                write!(f, "label    Pod {pod}: {}", listed(keys))
-            }
-            Action::Configure { scope: Scope::Topic(name), settings, .. } => {
-                write!(f, "set      topic {name}: {}", listed(settings.iter()))
-            }
-            Action::Configure { pod, settings, .. } => write!(f, "set      Pod {pod}: {}", listed(settings.iter())),
-            Action::SetDefaultQuotas { quotas, .. } => {
-                write!(f, "limit    users by default: {}", listed(quotas.iter()))
-            }
-            Action::ChangeUser { name, .. } => write!(f, "change   user {name}"),
-            Action::CreateTopic { name, replicas, .. } => {
-                write!(f, "create   topic {name} with replication factor {replicas}")
-            }
-            Action::Replicate { partitions, .. } => {
-                write!(f, "resize   {} partitions of internal topics to the size of the cluster", partitions.len())
-            }
-            Action::Relocate { pod, partitions, .. } => {
-                let count: usize = partitions.values().map(BTreeSet::len).sum();
-                write!(f, "relocate Pod {pod}: {count} partitions to other volumes")
-            }
-            Action::RemoveVoter { pod, node, .. } => {
-                write!(f, "retire   Pod {pod}: controller {node} leaves the quorum")
-            }
-            Action::Unregister { pod, node, .. } => write!(f, "forget   Pod {pod}: node {node} has left the cluster"),
-            Action::RestartPod { pod, reasons, .. } => {
-                let reasons: Vec<String> = reasons.iter().map(ToString::to_string).collect();
-                write!(f, "restart  Pod {pod}: {}", reasons.join("; "))
-            }
-        }
-    }
-}
-
-/// Formats the keys that are set or removed.
-fn listed<'a, T: fmt::Display + 'a>(changes: impl Iterator<Item = (&'a String, &'a Option<T>)>) -> String {
-    let change = |(key, value): (&String, &Option<T>)| match value {
-        Some(value) => format!("{key}={value}"),
-        None => format!("no {key}"),
-    };
-    changes.map(change).collect::<Vec<_>>().join(", ")
-}
-
-/// Prints a readable summary, followed by the objects as YAML.
-impl fmt::Display for Plan {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "# Conditions")?;
-        for condition in self.status["conditions"].as_array().into_iter().flatten() {
-            let text = |name: &str| condition[name].as_str().unwrap_or_default().to_owned();
-            writeln!(f, "#   {}={} {} {}", text("type"), text("status"), text("reason"), text("message"))?;
-        }
-        if !self.questions.is_empty() {
-            writeln!(f, "# Questions")?;
-        }
-        for question in &self.questions {
-            writeln!(f, "#   {question}")?;
-        }
-        if !self.notes.is_empty() {
-            writeln!(f, "# Notes")?;
-        }
-        for note in &self.notes {
-            writeln!(f, "#   {note}")?;
-        }
-        if !self.issued.is_empty() {
-            writeln!(f, "# Certificates")?;
-        }
-        for certificate in &self.issued {
-            writeln!(f, "#   {certificate}")?;
-        }
-        writeln!(f, "# Actions")?;
-        for action in &self.actions {
-            writeln!(f, "#   {action}")?;
-        }
-        if !self.waits.is_empty() {
-            writeln!(f, "# Waits")?;
-        }
-        for wait in &self.waits {
-            writeln!(f, "#   {wait}")?;
-        }
-        for object in &self.objects {
-            let yaml = serde_yaml::to_string(&object.shown()).map_err(|_| fmt::Error)?;
-            write!(f, "---\n{yaml}")?;
-        }
-        Ok(())
     }
 }

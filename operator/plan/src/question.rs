@@ -160,6 +160,8 @@ pub struct Members {
     pub active: Option<NodeId>,
     /// Whether the metadata version lets brokers cordon their log directories.
     pub can_cordon: bool,
+    /// Whether the metadata log lists the voters.
+    pub is_dynamic: bool,
 }
 
 /// A registered broker.

@@ -17,7 +17,7 @@ use crate::new_disks;
 use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::{Action, Wait};
 use crate::progress::needs;
-use crate::question::{Inquiry, ObservedPartition};
+use crate::question::{Inquiry, Members, ObservedPartition};
 use crate::world::{self, World};
 
 /// Why a pod is restarted; the names are those of Strimzi's events.
@@ -37,6 +37,8 @@ pub enum RestartReason {
     NewDisks,
     /// One of its volumes is gone for good.
     VolumeLost,
+    /// It changes between Strimzi and Ottla.
+    Adoption,
 }
 
 impl RestartReason {
@@ -50,6 +52,7 @@ impl RestartReason {
             RestartReason::ManualRollingUpdate => "ManualRollingUpdate",
             RestartReason::NewDisks => "NewDisks",
             RestartReason::VolumeLost => "VolumeLost",
+            RestartReason::Adoption => "Adoption",
         }
     }
 }
@@ -64,6 +67,7 @@ impl fmt::Display for RestartReason {
             RestartReason::ManualRollingUpdate => "an annotation asks for it",
             RestartReason::NewDisks => "an annotation asks for new disks",
             RestartReason::VolumeLost => "a volume is lost, so it gets a new one and copies its replicas back",
+            RestartReason::Adoption => "an adoption, or its return, has changed its entry in the StrimziPodSet",
         })
     }
 }
@@ -225,11 +229,15 @@ fn examine_pool<'a>(
 
 /// Returns the wait for a pod that exists and does not serve.
 fn outage(node: &Node, world: &World) -> Option<Wait> {
-    let pod = world.named(ObjectKind::Pod, &node.pod)?;
+    outage_of(&node.pod, world.named(ObjectKind::Pod, &node.pod)?)
+}
+
+/// Returns the wait for a pod, unless it serves.
+pub(crate) fn outage_of(name: &str, pod: &Value) -> Option<Wait> {
     if world::is_terminating(pod) {
-        return Some(Wait::PodGone(node.pod.clone()));
+        return Some(Wait::PodGone(name.to_owned()));
     }
-    (!world::is_ready(pod)).then(|| Wait::PodReady(node.pod.clone(), why_not_ready(pod)))
+    (!world::is_ready(pod)).then(|| Wait::PodReady(name.to_owned(), why_not_ready(pod)))
 }
 
 /// Propagates the restart requests of all pools.
@@ -352,12 +360,23 @@ fn check_quorum(
         Some(Err(why)) => return Err(Some(Wait::Brokers(pod, why.to_owned()))),
         Some(Ok(members)) => members,
     };
-    let others = members.voters.iter().filter(|(id, _)| **id != next.node.id);
-    let left = others.clone().filter(|(_, voter)| voter.is_caught_up).count();
-    // With two controllers no majority ever remains, so only a lagging voter blocks the restart.
-    match others.into_iter().find(|(_, voter)| !voter.is_caught_up) {
-        Some((lagging, _)) if left <= members.voters.len() / 2 => Err(Some(Wait::Quorum(pod, *lagging))),
-        _ => Ok(()),
+    members.awaited_before(next.node.id).map_or(Ok(()), |lagging| Err(Some(Wait::Quorum(pod, lagging))))
+}
+
+impl Members {
+    /// Returns a voter that must catch up before a controller may stop.
+    pub(crate) fn awaited_before(&self, controller: NodeId) -> Option<NodeId> {
+        let mut others = self.voters.iter().filter(|(id, _)| **id != controller);
+        let left = others.clone().filter(|(_, voter)| voter.is_caught_up).count();
+        // With two controllers no majority ever remains, so only a lagging voter blocks the restart.
+        others.find(|(_, voter)| !voter.is_caught_up).filter(|_| left <= self.voters.len() / 2).map(|(id, _)| *id)
+    }
+}
+
+impl ObservedPartition {
+    /// Returns whether stopping a broker would not take the partition below `min.insync.replicas`.
+    pub(crate) fn has_enough_without(&self, broker: NodeId) -> bool {
+        !self.in_sync.contains(&broker) || self.in_sync_min < self.in_sync.len()
     }
 }
 
@@ -368,8 +387,7 @@ fn can_lose(cluster: &Cluster, partition: &ObservedPartition, broker: NodeId) ->
     let is_removed = |id: &NodeId| {
         cluster.departing.is_empty() && cluster.pools.iter().flat_map(|pool| &pool.nodes).all(|node| node.id != *id)
     };
-    !partition.in_sync.contains(&broker)
-        || partition.in_sync_min < partition.in_sync.len()
+    partition.has_enough_without(broker)
         || partition.replicas.iter().all(|id| partition.in_sync.contains(id) || is_removed(id))
 }
 

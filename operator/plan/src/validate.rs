@@ -82,6 +82,7 @@ pub(crate) fn validate(
     let mut cluster = read(kafka, pools, &document.place(), world, settings, &mut findings);
     // If reading ended early, unread fields mean nothing.
     if let Some(cluster) = &mut cluster {
+        crate::adoption::keep_user(cluster, world, settings);
         cluster.console = crate::console::read(kafka, cluster, settings, &mut findings);
         unread::report(&document, &Subject::Kafka, &mut findings);
         if !settings.network_policies {

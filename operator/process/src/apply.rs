@@ -90,6 +90,11 @@ async fn execute(
             context.rewrites.note(&name, because, &field.unwrap_or_default(), Instant::now());
         }
         Action::Scale { scaling, .. } => patch(context, namespace, &action.target(), scaling.patch(), world).await?,
+        Action::Patch { key, patch: change, .. } => {
+            let mut change = change.clone();
+            change["metadata"]["resourceVersion"] = world.get(key).and_then(kubernetes::resource_version).into();
+            patch(context, namespace, key, change, world).await?;
+        }
         Action::Annotate { key, annotation, value } => {
             let metadata = json!({"annotations": {*annotation: value}});
             patch(context, namespace, key, json!({"metadata": metadata}), world).await?;

@@ -149,7 +149,10 @@ impl Kafkas {
             return Ok(Action::requeue(self.next_key_turn()));
         }
         let next = requeue_delay(context, &plan);
-        watched.expect(id, &plan, &seen.world);
+        // The caches lack Strimzi's objects.
+        if plan.adoption.is_none() {
+            watched.expect(id, &plan, &seen.world);
+        }
         Ok(Action::requeue(next))
     }
 
@@ -172,6 +175,7 @@ impl Kafkas {
             && let Ok(plan) = answered_plan(context, &mut seen, false).await
             && plan.questions.is_empty()
             && plan.actions.is_empty()
+            && plan.adoption.is_none()
             && report::is_written(&seen, &plan)
         {
             return Ok(Some((seen, plan)));

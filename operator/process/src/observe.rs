@@ -169,31 +169,21 @@ fn addresses(node: &Node) -> BTreeMap<String, String> {
 async fn list(client: &Client, namespace: &str, kind: ObjectKind, cluster: &str) -> Result<Vec<Object>, Error> {
     let selector = of_cluster(cluster);
     let attempt = || format!("list {} objects in {namespace}", kind.name());
-    let mut objects = Vec::new();
     for api in apis(client, namespace, kind) {
-        if is_metadata_only(kind) {
-            match api.list_metadata(&selector).await {
-                Ok(list) => objects.extend(list.items.iter().filter_map(|item| observed_item(kind, item))),
-                Err(error) if kubernetes::is_absent(&error) => {}
-                Err(error) => return Err(error).attempt(attempt),
-            }
-        } else {
-            let list = api.list(&selector).await.attempt(attempt)?;
-            objects.extend(list.items.iter().filter_map(|item| observed_item(kind, item)));
+        match api.list(&selector).await {
+            Ok(list) => return Ok(list.items.iter().filter_map(|item| observed_item(kind, item)).collect()),
+            Err(error) if kind == ObjectKind::StrimziPodSet && kubernetes::is_absent(&error) => {}
+            Err(error) => return Err(error).attempt(attempt),
         }
     }
-    Ok(objects)
+    Ok(Vec::new())
 }
 
 /// Reads an object by its name.
 pub(crate) async fn get(client: &Client, namespace: &str, key: &ObjectKey) -> Result<Option<Object>, Error> {
     let attempt = || format!("read {key} in {namespace}");
     for api in apis(client, namespace, key.kind) {
-        let found = if is_metadata_only(key.kind) {
-            api.get_metadata(&key.name).await.map(|item| observed_item(key.kind, &item))
-        } else {
-            api.get(&key.name).await.map(|item| observed_item(key.kind, &item))
-        };
+        let found = api.get(&key.name).await.map(|item| observed_item(key.kind, &item));
         // An unknown kind counts as a missing object, except in the first case below.
         let found = match found {
             // The user has to know that an extension is not installed.
@@ -220,11 +210,6 @@ fn apis(client: &Client, namespace: &str, kind: ObjectKind) -> Vec<Api<DynamicOb
             .collect(),
         _ => vec![kubernetes::objects(client, namespace, kind)],
     }
-}
-
-/// Returns whether only the metadata of this kind is read.
-fn is_metadata_only(kind: ObjectKind) -> bool {
-    kind == ObjectKind::StrimziPodSet
 }
 
 /// Returns whether a name is short enough for a label value. No object can carry a longer one, and selecting by it is

@@ -22,9 +22,21 @@ use crate::kubernetes;
 use crate::observe::{self, Observed};
 use crate::owner::{Owner, reference};
 
-/// Writes the statuses of a Kafka resource and its pools.
+/// Writes the statuses of a Kafka resource and its pools, and the progress of its adoption.
 pub(crate) async fn cluster(client: &Client, seen: &Observed, plan: &Plan) -> Result<(), Error> {
-    status(client, Owner::from(&seen.kafka), &plan.status).await?;
+    let (owner, adoption) = (Owner::from(&seen.kafka), plan.adoption.clone().unwrap_or_default());
+    let annotations = adoption.changes(&seen.kafka);
+    if !annotations.is_empty() && plan.questions.is_empty() {
+        // The user may have withdrawn the request since the plan saw it.
+        let patch =
+            json!({"metadata": {"resourceVersion": owner.metadata.resource_version, "annotations": annotations}});
+        let api = kubernetes::of_kind(client, Some(owner.namespace()), owner.kind);
+        let patched = api.patch(owner.name(), &kubernetes::patch_params(), &Patch::Merge(&patch)).await;
+        patched.attempt(|| format!("record the adoption of {owner}"))?;
+    }
+    if !adoption.leaves_status {
+        status(client, owner, &plan.status).await?;
+    }
     for (pool, planned) in of_pools(seen, plan) {
         status(client, pool.into(), planned).await?;
     }

@@ -127,7 +127,9 @@ impl Servers<'_> {
         }
         let applied = apply(self.context, Owner::from(&resource), &plan.plan, &world).await;
         plan.conclude(&resource, &applied.progress, now());
-        report::status(&self.context.client, Owner::from(&resource), &plan.plan.status).await?;
+        if !ottla_plan::adoption::has_strimzi_pods(&world) {
+            report::status(&self.context.client, Owner::from(&resource), &plan.plan.status).await?;
+        }
         console::publish(self.context, id.kind, &id.namespace, &id.name, &plan.plan.console).await;
         if let Some(error) = applied.error {
             return Err(error);

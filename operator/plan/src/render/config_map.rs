@@ -61,7 +61,9 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         founding if is_of_founder && founding.is_allowed => names::STANDALONE.to_owned(),
         // With static voters, the format command accepts none of its controller options, but the pod passes exactly one
         // option.
-        founding if is_of_founder && founding.has_static_voter => format!("--release-version={METADATA_VERSION}"),
+        founding if (is_of_founder && founding.has_static_voter) || founding.inherited_voters.is_some() => {
+            format!("--release-version={METADATA_VERSION}")
+        }
         _ => names::NO_INITIAL_CONTROLLERS.to_owned(),
     };
     data.insert(names::QUORUM_KEY.to_owned(), quorum);

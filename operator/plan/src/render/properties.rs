@@ -19,7 +19,7 @@ use crate::reconfigure;
 
 /// The controllers that a node contacts at startup.
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
-/// The static voter, for a metadata log that lists no voters.
+/// The static voters, for a metadata log that lists no voters.
 const VOTERS: &str = "controller.quorum.voters";
 /// The security protocol between nodes.
 const AMONG_NODES: &str = "SSL";
@@ -72,17 +72,7 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
     set("process.roles", roles.join(","));
     set("controller.listener.names", names::listener("controlplane", names::CONTROL_PLANE_PORT));
     set("inter.broker.listener.name", names::listener("replication", names::REPLICATION_PORT));
-    // Controllers of a deleted pool may be the only voters that a starting node can find.
-    let departing = cluster.departing.iter().filter(|node| node.is_controller);
-    let departing = departing.map(|node| control_plane(cluster, &node.pod));
-    set(BOOTSTRAP, controllers(cluster).chain(departing).collect::<Vec<_>>().join(","));
-    if pool.is_controller {
-        // The founder starts as the only voter, and the others add themselves.
-        set("controller.quorum.auto.join.enable", "true".to_owned());
-    }
-    if pool.is_controller && cluster.founding.has_static_voter {
-        set(VOTERS, format!("{id}@{}", control_plane(cluster, pod)));
-    }
+    quorum(cluster, pool, id, pod).into_iter().for_each(|(key, value)| set(key, value));
     let sockets = sockets(cluster, pool, id, pod);
     let listing = |part: fn(&Socket) -> String| sockets.iter().map(part).collect::<Vec<_>>().join(",");
     set("listeners", listing(|socket| format!("{}://{}:{}", socket.name, socket.bind, socket.port)));
@@ -109,6 +99,27 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
     let directories: Vec<String> = (0..pool.storage.volumes.len()).map(directory).collect();
     set("log.dirs", directories.join(","));
     set("metadata.log.dir", directory(pool.storage.metadata));
+    entries
+}
+
+/// Returns the settings by which a node finds the controllers. A leader that has both static voters and bootstrap servers
+/// writes the voters into the metadata log.
+fn quorum(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> Vec<(&'static str, String)> {
+    let founding = &cluster.founding;
+    let own =
+        || (pool.is_controller && founding.has_static_voter).then(|| format!("{id}@{}", control_plane(cluster, pod)));
+    let mut entries = Vec::from_iter(founding.inherited_voters.clone().or_else(own).map(|voters| (VOTERS, voters)));
+    if founding.stays_static {
+        return entries;
+    }
+    // Controllers of a deleted pool may be the only voters that a starting node can find.
+    let departing = cluster.departing.iter().filter(|node| node.is_controller);
+    let departing = departing.map(|node| control_plane(cluster, &node.pod));
+    entries.push((BOOTSTRAP, controllers(cluster).chain(departing).collect::<Vec<_>>().join(",")));
+    if pool.is_controller {
+        // The founder starts as the only voter, and the others add themselves.
+        entries.push(("controller.quorum.auto.join.enable", "true".to_owned()));
+    }
     entries
 }
 

@@ -44,7 +44,9 @@ impl Connect<'_> {
         let (client, owner) = (&self.context.client, Owner::from(&resource));
         let applied = apply(self.context, owner, &plan.plan, &world).await;
         plan.conclude(&resource, &applied.progress, now());
-        report::status(client, owner, &self.status(id, &resource, &plan)).await?;
+        if !ottla_plan::adoption::has_strimzi_pods(&world) {
+            report::status(client, owner, &self.status(id, &resource, &plan)).await?;
+        }
         if let Some(error) = applied.error {
             return Err(error);
         }

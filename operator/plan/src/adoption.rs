@@ -1,0 +1,265 @@
+//! Takes over a running Strimzi cluster in place, and gives it back.
+//!
+//! Until the user confirms, Strimzi's reconciliation is paused and its StrimziPodSets keep creating the pods. `exchange`
+//! swaps their entries, one at a time, for those that `nodes` renders. After the confirmation, `handover` removes what
+//! only Strimzi needed, and the ordinary plan takes the rest. `obstacles` says when a cluster cannot be adopted.
+//!
+//! Strimzi overwrites the status of a paused resource, so the stage and the progress are annotations.
+
+mod exchange;
+mod handover;
+mod members;
+mod nodes;
+mod obstacles;
+mod preview;
+
+use std::collections::BTreeMap;
+
+use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_vocabulary::Timestamp;
+use serde_json::Value;
+
+pub(crate) use self::nodes::keep_user;
+pub use self::preview::{Change, Preview, preview};
+
+use self::members::Member;
+use crate::finding::Findings;
+use crate::object::ObjectKind;
+use crate::plan::{Action, Plan};
+use crate::question::Inquiry;
+use crate::settings::Settings;
+use crate::world::{self, World};
+use crate::{difference, hosts, names, racks, status};
+
+/// The user's request: `true`, a number of nodes, `false` or `confirm`.
+pub const ADOPT: &str = "ottla.io/adopt";
+/// The progress, for people to read.
+pub const PROGRESS: &str = "ottla.io/adoption";
+/// [`MIXED`] or [`CONFIRMED`]. It also shows that the pause was set by the operator, and is meant only for Strimzi.
+pub(crate) const STAGE: &str = "ottla.io/adoption-stage";
+/// Strimzi's `controller.quorum.voters`, until the metadata log lists the voters.
+pub(crate) const VOTERS: &str = "ottla.io/adoption-voters";
+/// The stage in which the cluster can return to Strimzi.
+pub(crate) const MIXED: &str = "mixed";
+/// The stage after that.
+const CONFIRMED: &str = "confirmed";
+/// The condition with which Strimzi acknowledges a pause.
+const PAUSED: &str = "ReconciliationPaused";
+/// The polling interval while nodes are replaced. Strimzi's objects are not watched.
+const POLL_MS: i64 = 2_000;
+/// The polling interval while the user has to act.
+const BLOCKED_MS: i64 = 15_000;
+
+/// What a plan writes to a Kafka resource that Strimzi runs, or ran until recently.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Report {
+    /// The wanted annotations; `None` removes one.
+    annotations: BTreeMap<&'static str, Option<String>>,
+    /// Whether the status is left to Strimzi. Each operator would otherwise answer the other's write with its own.
+    pub leaves_status: bool,
+}
+
+impl Report {
+    /// Returns the annotations that have to be set or removed.
+    pub fn changes(&self, kafka: &Kafka) -> BTreeMap<&'static str, Option<&str>> {
+        let wanted = self.annotations.iter().map(|(key, value)| (*key, value.as_deref()));
+        wanted.filter(|(key, value)| kafka.annotation(key) != *value).collect()
+    }
+
+    /// Reports an obstacle in place of everything else.
+    pub(crate) fn block(&mut self, why: &str) {
+        self.annotations = [(PROGRESS, Some(format!("Blocked: {why}")))].into();
+    }
+}
+
+/// The inputs of the rules in this module.
+struct Adoption<'a> {
+    kafka: &'a Kafka,
+    pools: &'a [&'a KafkaNodePool],
+    members: Vec<Member<'a>>,
+    inquiry: &'a Inquiry<'a>,
+    settings: &'a Settings,
+    now: Timestamp,
+}
+
+/// Returns whether Strimzi has pods among the objects of a resource, and so writes its status.
+pub fn has_strimzi_pods(world: &World) -> bool {
+    world.of_kind(ObjectKind::Pod).any(|(_, pod)| is_strimzis(pod))
+}
+
+fn is_strimzis(body: &Value) -> bool {
+    world::label(body, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR)
+}
+
+/// Plans for a cluster that Strimzi runs, or whose adoption is unfinished. Returns `None` for any other.
+pub(crate) fn plan(
+    kafka: &Kafka,
+    pools: &[&KafkaNodePool],
+    inquiry: &Inquiry<'_>,
+    settings: &Settings,
+    now: Timestamp,
+) -> Option<Plan> {
+    let (members, stage) = (members::of(kafka.name(), inquiry.world), kafka.annotation(STAGE));
+    if inquiry.world.platform.machine().is_some() || (members.is_empty() && stage.is_none()) {
+        return None;
+    }
+    let adoption = Adoption { kafka, pools, members, inquiry, settings, now };
+    if stage == Some(CONFIRMED) {
+        return Some(adoption.hand_over());
+    }
+    let mut plan = adoption.follow_request();
+    // A pod that was evicted needs these to start, whatever else is going on.
+    let restarted: Vec<_> = plan.actions.iter().map(Action::target).collect();
+    let racks = racks::decide(kafka.name(), inquiry, &mut Findings::default());
+    let facts = racks.into_iter().chain(hosts::decide(kafka.name(), inquiry, &mut Findings::default()));
+    plan.actions.extend(facts.filter(|action| !restarted.contains(&action.target())));
+    Some(plan)
+}
+
+impl Adoption<'_> {
+    fn follow_request(&self) -> Plan {
+        if self.members.is_empty() {
+            return if self.is_confirming() { self.confirm() } else { self.blocked(obstacles::NO_POD_SETS) };
+        }
+        if self.has_stateful_sets() {
+            return self.blocked(obstacles::STRIMZI_IS_BACK);
+        }
+        let count = match self.kafka.annotation(ADOPT) {
+            None | Some("false") => Ok(0),
+            Some("true" | "confirm") => Ok(usize::MAX),
+            Some(text) => text.parse().map_err(|_| text),
+        };
+        match count {
+            Ok(0) => self.give_back(),
+            Ok(count) if self.has_paused() => self.take(count.min(self.members.len())),
+            Ok(_) => self.begin(),
+            Err(text) => self.blocked(&format!(
+                "annotation {ADOPT} must be true, a number of nodes, false or confirm (got {text:?}); correct it"
+            )),
+        }
+    }
+
+    /// Pauses Strimzi, unless there is an obstacle.
+    fn begin(&self) -> Plan {
+        let (_, mut findings) = self.render();
+        self.inquiry.withdraw_key_requests();
+        self.check_rest(&mut findings);
+        if !findings.refusals.is_empty() {
+            return self.refused(&findings);
+        }
+        let progress = Some("Adopting: pausing Strimzi".to_owned());
+        let (pause, stage) = (Some("true".to_owned()), Some(MIXED.to_owned()));
+        self.annotate([(names::PAUSE, pause), (STAGE, stage), (VOTERS, self.voters()), (PROGRESS, progress)])
+    }
+
+    /// Plans the next step towards a cluster whose first `count` nodes are Ottla's.
+    fn take(&self, count: usize) -> Plan {
+        if status::condition(&self.kafka.status, PAUSED).is_none() {
+            return self.moving("Adopting: waiting for Strimzi's operator to report that it has paused", Vec::new());
+        }
+        let (rendered, findings) = self.render();
+        let Some(rendered) = rendered.filter(|_| findings.refusals.is_empty()) else {
+            self.inquiry.withdraw_key_requests();
+            return self.refused(&findings);
+        };
+        let changes = difference::changes(&rendered.objects, self.inquiry.world);
+        if !changes.actions.is_empty() || !changes.waits.is_empty() {
+            return self.moving("Adopting: writing the configuration and the certificates", changes.actions);
+        }
+        if let Some(step) = self.exchange(&rendered.pods[..count]) {
+            return self.moving(&format!("Adopting, {}: {}", self.share(), step.text), Vec::from_iter(step.action));
+        }
+        if self.is_confirming() {
+            return self.confirm();
+        }
+        let all = self.members.len();
+        let next = if count == all { "confirm to finish" } else { "true to go on" };
+        let expiry =
+            self.expiry().map(|at| format!(", before Strimzi's certificates expire at {}", status::text_of(at)));
+        let expiry = expiry.unwrap_or_default();
+        let text = format!("Adopted {count} of {all} nodes; set {ADOPT} to {next}, or to false to return{expiry}");
+        self.annotate([(PROGRESS, Some(text))])
+    }
+
+    /// Returns all nodes to Strimzi, and then removes every trace. It does not read the spec, which may be invalid.
+    fn give_back(&self) -> Plan {
+        let has_begun = self.kafka.annotation(STAGE).is_some();
+        if self.has_paused() {
+            if let Some(step) = self.exchange(&[]) {
+                let text = format!("Returning, {}: {}", self.share(), step.text);
+                return self.moving(&text, Vec::from_iter(step.action));
+            }
+        } else if self.members.iter().any(Member::involves_ottla) {
+            return self.moving("Returning: the pause was removed, so Strimzi replaces the nodes itself", Vec::new());
+        }
+        let deletions = self.delete_rendered();
+        if !deletions.is_empty() {
+            return self.moving("Returning: deleting Ottla's objects", deletions);
+        }
+        let keys = [PROGRESS, STAGE, VOTERS].into_iter().chain(has_begun.then_some(names::PAUSE));
+        self.annotate(keys.map(|key| (key, None)))
+    }
+
+    /// Stores the confirmation. Nothing irreversible happens before that is done.
+    fn confirm(&self) -> Plan {
+        self.annotate([(STAGE, Some(CONFIRMED.to_owned())), (PROGRESS, Some("Confirming".to_owned()))])
+    }
+
+    fn is_confirming(&self) -> bool {
+        self.kafka.annotation(ADOPT) == Some("confirm")
+    }
+
+    /// Returns whether the operator has paused Strimzi.
+    fn has_paused(&self) -> bool {
+        self.kafka.annotation(STAGE).is_some() && self.kafka.annotation(names::PAUSE) == Some("true")
+    }
+
+    fn has_stateful_sets(&self) -> bool {
+        let mut sets = self.inquiry.world.of_kind(ObjectKind::StatefulSet);
+        sets.any(|(_, set)| world::has_our_labels(set, self.kafka.name()))
+    }
+
+    /// Returns the static voters, unless the quorum is dynamic.
+    fn voters(&self) -> Option<String> {
+        let configured = || {
+            let properties = self.members.first()?.properties(self.inquiry.world)?;
+            properties.get("controller.quorum.voters").map(str::to_owned)
+        };
+        configured().or_else(|| self.kafka.annotation(VOTERS).map(str::to_owned))
+    }
+
+    /// Returns the resource as the ordinary rules must see it: not paused, and entitled to Strimzi's objects.
+    fn as_adopted(&self) -> Kafka {
+        let mut kafka = self.kafka.clone();
+        let annotations = kafka.metadata.annotations.get_or_insert_default();
+        annotations.remove(names::PAUSE);
+        annotations.entry(names::ADOPT_CLAIMS.to_owned()).or_insert_with(|| "true".to_owned());
+        annotations.entry(STAGE.to_owned()).or_insert_with(|| MIXED.to_owned());
+        annotations.extend(self.voters().map(|voters| (VOTERS.to_owned(), voters)));
+        kafka
+    }
+
+    fn share(&self) -> String {
+        let ours = self.members.iter().filter(|member| member.pod.is_some_and(members::is_ottla)).count();
+        format!("Ottla runs {ours} of {} nodes", self.members.len())
+    }
+
+    fn annotate(&self, annotations: impl IntoIterator<Item = (&'static str, Option<String>)>) -> Plan {
+        let report = Report { annotations: annotations.into_iter().collect(), leaves_status: true };
+        Plan { adoption: Some(report), status: self.kafka.status.clone(), ..Plan::default() }
+    }
+
+    fn moving(&self, text: &str, actions: Vec<Action>) -> Plan {
+        let again_at = Some(Timestamp(self.now.0 + POLL_MS));
+        Plan { actions, again_at, ..self.annotate([(PROGRESS, Some(text.to_owned()))]) }
+    }
+
+    fn blocked(&self, why: &str) -> Plan {
+        let again_at = Some(Timestamp(self.now.0 + BLOCKED_MS));
+        Plan { again_at, ..self.annotate([(PROGRESS, Some(format!("Blocked: {why}")))]) }
+    }
+
+    fn refused(&self, findings: &Findings) -> Plan {
+        self.blocked(&Vec::from_iter(findings.refusals.iter().map(|one| one.message.as_str())).join("; "))
+    }
+}

@@ -1,0 +1,113 @@
+//! Replaces one node at a time, in either direction: first its entry, and then its pod. Every step follows from the
+//! StrimziPodSets and the pods alone, so the operator may stop, and the user may turn around, at any point.
+
+use serde_json::Value;
+
+use super::Adoption;
+use super::members::{Member, ORIGINAL, is_ottla};
+use crate::plan::{Action, Wait};
+use crate::question::ObservedPartition;
+use crate::roll::{self, RestartReason};
+use crate::{access, names, world};
+
+/// The next step, or the reason to wait.
+pub(super) struct Step {
+    pub(super) text: String,
+    pub(super) action: Option<Action>,
+}
+
+impl Adoption<'_> {
+    /// Decides the next step towards a cluster whose first members run `ours`, and whose others run Strimzi's pods.
+    /// Returns `None` once they all do, and are ready.
+    pub(super) fn exchange(&self, ours: &[Value]) -> Option<Step> {
+        let wanted = self.members.iter().enumerate().map(|(place, member)| (member, ours.get(place)));
+        let due = wanted.filter(|(member, wanted)| {
+            !fits(member.entry, *wanted) || member.pod.is_some_and(|pod| !fits(pod, *wanted))
+        });
+        // A node that is down comes first: it holds back all others, and replacing it may cure it.
+        let Some((member, wanted)) = due.min_by_key(|(member, _)| outage(member).is_none()) else {
+            // Strimzi knows best how to repair its own pods.
+            let wait = self.members.iter().find_map(outage).filter(|_| !ours.is_empty())?;
+            return Some(Step { text: wait.to_string(), action: None });
+        };
+        Some(match self.advance(member, wanted) {
+            Ok(action) => Step { text: format!("replacing pod {}", member.name), action: Some(action) },
+            Err(text) => Step { text, action: None },
+        })
+    }
+
+    fn advance(&self, member: &Member<'_>, wanted: Option<&Value>) -> Result<Action, String> {
+        let pod = member.name.to_owned();
+        if !fits(member.entry, wanted) {
+            let Some(wanted) = wanted else {
+                let lost = || format!("the entry of pod {pod} has lost {ORIGINAL}; remove {}", names::PAUSE);
+                return Ok(member.replace(&member.original().ok_or_else(lost)?));
+            };
+            if !member.involves_ottla() {
+                self.check_spare(member)?;
+            }
+            return Ok(member.replace(wanted));
+        }
+        // This also proves that someone is there to create the new pod.
+        if !roll::is_observed(member.set) {
+            return Err(format!(
+                "waiting for Strimzi's operator to see the new entry of pod {pod}; it must be running"
+            ));
+        }
+        let running = member.pod.filter(|running| !world::is_terminating(running));
+        let running = running.ok_or_else(|| Wait::PodGone(pod.clone()).to_string())?;
+        self.check_spare(member)?;
+        Ok(Action::RestartPod { pod, uid: world::uid(running).to_owned(), reasons: vec![RestartReason::Adoption] })
+    }
+
+    /// Checks that the cluster can spare a node.
+    ///
+    /// One of Apache's nodes is replaced only in a perfectly healthy cluster, so that an Ottla node that does not
+    /// replicate stops the adoption. One of Ottla's is replaced whenever that makes nothing worse.
+    fn check_spare(&self, member: &Member<'_>) -> Result<(), String> {
+        let ours = member.pod.filter(|pod| is_ottla(pod));
+        let is_failing = ours.is_some_and(|pod| !world::is_ready(pod));
+        if is_failing && ours.is_some_and(roll::is_stuck) {
+            return Ok(());
+        }
+        if let Some(wait) = self.members.iter().find_map(outage).filter(|_| !is_failing) {
+            return Err(wait.to_string());
+        }
+        let (pod, access) =
+            (member.name.to_owned(), access::to_cluster(self.kafka.name(), self.kafka.namespace(), self.inquiry));
+        let answers = self.inquiry.members(access.clone()).zip(self.inquiry.partitions(access));
+        let (quorum, partitions) = match answers.ok_or("asking the brokers")? {
+            (Ok(quorum), Ok(partitions)) => (quorum, partitions),
+            _ if is_failing => return Ok(()),
+            (Err(why), _) | (_, Err(why)) => return Err(Wait::Brokers(pod, why.to_owned()).to_string()),
+        };
+        let lagging = match ours {
+            Some(_) => quorum.awaited_before(member.id).filter(|_| member.is_controller()),
+            None => quorum.voters.iter().find(|(_, voter)| !voter.is_caught_up).map(|(id, _)| *id),
+        };
+        if let Some(lagging) = lagging {
+            return Err(Wait::Quorum(pod, lagging).to_string());
+        }
+        let is_safe = |partition: &ObservedPartition| {
+            let is_whole = partition.replicas.iter().all(|id| partition.in_sync.contains(id));
+            is_whole || (ours.is_some() && partition.has_enough_without(member.id))
+        };
+        match partitions.iter().find(|partition| !is_safe(partition)) {
+            Some(partition) => Err(Wait::InSync(pod, partition.name.clone()).to_string()),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Returns whether a pod or an entry is the wanted one of Ottla's or, if none is wanted, one of Strimzi's.
+fn fits(pod: &Value, wanted: Option<&Value>) -> bool {
+    let revision = world::annotation(pod, names::REVISION).filter(|_| is_ottla(pod));
+    revision == wanted.and_then(|wanted| world::annotation(wanted, names::REVISION))
+}
+
+fn outage(member: &Member<'_>) -> Option<Wait> {
+    match member.pod {
+        Some(pod) => roll::outage_of(member.name, pod),
+        None => Some(Wait::PodCreated(member.name.to_owned())),
+    }
+}

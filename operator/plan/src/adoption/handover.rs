@@ -1,0 +1,121 @@
+//! The steps after the confirmation. The StrimziPodSets are deleted last, and leave their pods to the ordinary plan.
+//!
+//! Strimzi may still be watching, so it stays paused until the user removes the pause.
+
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use super::{Adoption, POLL_MS, PROGRESS, Report, STAGE, VOTERS, is_strimzis, members, nodes, obstacles};
+use crate::object::{ObjectKey, ObjectKind};
+use crate::plan::{Action, Plan};
+use crate::{names, status, world};
+
+/// Strimzi's Deployments whose work Ottla's operator and brokers do.
+const COMPONENTS: [&str; 3] = ["entity-operator", "kafka-exporter", "cruise-control"];
+
+impl<'a> Adoption<'a> {
+    /// Plans the next step of a confirmed adoption.
+    pub(super) fn hand_over(&self) -> Plan {
+        let sets = members::sets(self.kafka.name(), self.inquiry.world);
+        if self.members.iter().any(|member| !members::is_ottla(member.entry)) {
+            return self.blocked(obstacles::STRIMZI_IS_BACK);
+        }
+        let delete = |(key, body)| Action::Delete { key, uid: world::uid(body).to_owned() };
+        let mut actions: Vec<Action> = self.superseded().into_iter().map(delete).collect();
+        if actions.is_empty() {
+            actions = self.release();
+        }
+        if !actions.is_empty() {
+            return self.moving("Confirming: removing what only Strimzi needed", actions);
+        }
+        // Two user operators could give a new user two passwords.
+        if let Some((pod, _)) = self.inquiry.world.of_kind(ObjectKind::Pod).find(|(_, pod)| self.is_of_component(pod)) {
+            return self.moving(&format!("Confirming: waiting for pod {pod} to stop"), Vec::new());
+        }
+        if sets.is_empty() {
+            return self.run();
+        }
+        let orphan = |(name, set): (&str, &Value)| Action::Replace {
+            key: ObjectKind::StrimziPodSet.named(name),
+            uid: world::uid(set).to_owned(),
+            because: "a StatefulSet takes them over".to_owned(),
+        };
+        let sets = sets.into_iter().filter(|(_, set)| !world::is_terminating(set));
+        self.moving("Confirming: replacing the StrimziPodSets", sets.map(orphan).collect())
+    }
+
+    /// Returns Strimzi's objects that are deleted: its other components, and the configurations and keys of its nodes.
+    pub(super) fn superseded(&self) -> Vec<(ObjectKey, &'a Value)> {
+        let cluster = self.kafka.name();
+        let mut keys = COMPONENTS.map(|name| ObjectKind::Deployment.named(format!("{cluster}-{name}"))).to_vec();
+        keys.extend(nodes::CLIENTS.map(|name| ObjectKind::Secret.named(format!("{cluster}-{name}-certs"))));
+        for member in &self.members {
+            keys.extend([ObjectKind::ConfigMap, ObjectKind::Secret].map(|kind| kind.named(member.name)));
+        }
+        let others = self.inquiry.world.iter().filter(|(key, body)| {
+            !matches!(key.kind, ObjectKind::Pod | ObjectKind::PersistentVolumeClaim) && self.is_of_component(body)
+        });
+        keys.extend(others.map(|(key, _)| key.clone()));
+        keys.sort();
+        keys.dedup();
+        let found = keys.into_iter().filter_map(|key| self.inquiry.object(&key).map(|body| (key, body)));
+        found.filter(|(_, body)| self.is_of_cluster(body) && !world::is_terminating(body)).collect()
+    }
+
+    /// Removes Strimzi's owner references from the objects that may have to outlive their owner. A deleted pool needs its
+    /// claims and Services until it is drained. The ordinary plan adds the references that are wanted.
+    fn release(&self) -> Vec<Action> {
+        let cluster = self.kafka.name();
+        names::authority_secrets(cluster)
+            .iter()
+            .for_each(|name| _ = self.inquiry.object(&ObjectKind::Secret.named(name)));
+        let kinds = [ObjectKind::PersistentVolumeClaim, ObjectKind::Service, ObjectKind::Secret];
+        let objects =
+            self.inquiry.world.iter().filter(|(key, body)| kinds.contains(&key.kind) && self.is_of_cluster(body));
+        let release = |(key, body): (&ObjectKey, &Value)| {
+            let owners = body["metadata"]["ownerReferences"].as_array()?;
+            let is_kept = |owner: &&Value| owner["kind"] != "Kafka" && owner["kind"] != "KafkaNodePool";
+            let kept: Vec<&Value> = owners.iter().filter(is_kept).collect();
+            let (key, because) = (key.clone(), "Ottla decides when it is deleted".to_owned());
+            let patch = json!({"metadata": {"ownerReferences": kept}});
+            (kept.len() < owners.len()).then_some(Action::Patch { key, patch, because })
+        };
+        objects.filter_map(release).collect()
+    }
+
+    /// Returns the ordinary plan, with the progress of the adoption.
+    fn run(&self) -> Plan {
+        let mut plan = crate::kafka::plan(&self.as_adopted(), self.pools, self.inquiry, self.settings, self.now);
+        let is_ready = plan.is_settled() && status::condition(&plan.status, "Ready").is_some();
+        let mut report = Report { leaves_status: self.has_paused(), ..Report::default() };
+        let progress = if !is_ready {
+            let why = plan.status["conditions"][0]["message"].as_str().unwrap_or("taking over Strimzi's objects");
+            Some(format!("Confirming: {}", plan.waits.first().map_or(why.to_owned(), ToString::to_string)))
+        } else if self.kafka.annotation(VOTERS).is_some() {
+            let quorum = plan.access.clone().and_then(|access| self.inquiry.members(access)?.ok());
+            report.annotations.extend(quorum.filter(|quorum| quorum.is_dynamic).map(|_| (VOTERS, None)));
+            plan.again_at = Some(Timestamp(self.now.0 + POLL_MS));
+            Some("Confirming: waiting for the controllers to raise kraft.version".to_owned())
+        } else if self.has_paused() {
+            Some(format!("Confirmed; stop Strimzi from watching this resource, and only then remove {}", names::PAUSE))
+        } else {
+            report.annotations.insert(STAGE, None);
+            None
+        };
+        report.annotations.insert(PROGRESS, progress);
+        Plan { adoption: Some(report), ..plan }
+    }
+
+    /// Returns whether Strimzi created an object for this cluster.
+    fn is_of_cluster(&self, body: &Value) -> bool {
+        is_strimzis(body)
+            && world::label(body, names::CLUSTER) == Some(self.kafka.name())
+            && !world::is_of_other_kind(body)
+    }
+
+    fn is_of_component(&self, body: &Value) -> bool {
+        let name =
+            world::label(body, names::NAME).and_then(|name| name.strip_prefix(self.kafka.name())?.strip_prefix('-'));
+        self.is_of_cluster(body) && name.is_some_and(|name| COMPONENTS.contains(&name))
+    }
+}

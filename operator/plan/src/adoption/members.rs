@@ -1,0 +1,85 @@
+//! The nodes of a cluster as its StrimziPodSets list them.
+
+use ottla_config::Properties;
+use ottla_vocabulary::NodeId;
+use serde_json::{Value, json};
+
+use crate::names;
+use crate::object::ObjectKind;
+use crate::plan::Action;
+use crate::world::{self, World};
+
+/// The annotation in which Ottla's entry keeps Strimzi's, so that one write both replaces and saves it.
+pub(super) const ORIGINAL: &str = "ottla.io/strimzi-pod";
+
+/// One entry of a StrimziPodSet.
+pub(super) struct Member<'a> {
+    /// The name of the pod.
+    pub(super) name: &'a str,
+    pub(super) id: NodeId,
+    /// The StrimziPodSet.
+    pub(super) set: &'a Value,
+    /// The pod that Strimzi would create now.
+    pub(super) entry: &'a Value,
+    /// The pod that exists.
+    pub(super) pod: Option<&'a Value>,
+}
+
+/// Returns the StrimziPodSets of a cluster.
+pub(super) fn sets<'a>(cluster: &str, world: &'a World) -> Vec<(&'a str, &'a Value)> {
+    let is_its = |set| world::label(set, names::CLUSTER) == Some(cluster) && !world::is_of_other_kind(set);
+    world.of_kind(ObjectKind::StrimziPodSet).filter(|(_, set)| is_its(set)).collect()
+}
+
+/// Returns the nodes in the order of their adoption. Brokers come first, because a faulty one cannot harm the quorum.
+pub(super) fn of<'a>(cluster: &str, world: &'a World) -> Vec<Member<'a>> {
+    let mut members = Vec::new();
+    for (_, set) in sets(cluster, world) {
+        members.extend(set["spec"]["pods"].as_array().into_iter().flatten().filter_map(|entry| {
+            let name = entry["metadata"]["name"].as_str()?;
+            let id = NodeId(name.rsplit_once('-')?.1.parse().ok()?);
+            Some(Member { name, id, set, entry, pod: world.named(ObjectKind::Pod, name) })
+        }));
+    }
+    members.sort_by_key(|member| (member.is_controller(), member.id));
+    members
+}
+
+/// Returns whether a pod or an entry runs Ottla's broker.
+pub(super) fn is_ottla(pod: &Value) -> bool {
+    world::label(pod, names::MANAGED_BY) == Some(names::OPERATOR)
+}
+
+impl Member<'_> {
+    pub(super) fn is_controller(&self) -> bool {
+        world::label(self.entry, names::CONTROLLER_ROLE) == Some("true")
+    }
+
+    /// Returns whether the node runs Ottla, or would after a restart.
+    pub(super) fn involves_ottla(&self) -> bool {
+        is_ottla(self.entry) || self.pod.is_some_and(is_ottla)
+    }
+
+    /// Returns the entry that Strimzi wrote.
+    pub(super) fn original(&self) -> Option<Value> {
+        match is_ottla(self.entry) {
+            true => serde_json::from_str(world::annotation(self.entry, ORIGINAL)?).ok(),
+            false => Some(self.entry.clone()),
+        }
+    }
+
+    /// Returns the configuration that Strimzi wrote.
+    pub(super) fn properties(&self, world: &World) -> Option<Properties> {
+        Properties::parse(world.named(ObjectKind::ConfigMap, self.name)?["data"]["server.config"].as_str()?).ok()
+    }
+
+    /// Returns the step that replaces this entry.
+    pub(super) fn replace(&self, entry: &Value) -> Action {
+        let pods = self.set["spec"]["pods"].as_array().into_iter().flatten();
+        let pods: Vec<&Value> =
+            pods.map(|old| if old["metadata"]["name"] == self.name { entry } else { old }).collect();
+        let key = ObjectKind::StrimziPodSet.named(self.set["metadata"]["name"].as_str().unwrap_or_default());
+        let because = format!("pod {} will run {}", self.name, if is_ottla(entry) { "Ottla" } else { "Apache Kafka" });
+        Action::Patch { key, patch: json!({"spec": {"pods": pods}}), because }
+    }
+}

@@ -1,0 +1,158 @@
+//! Renders Ottla's nodes for a mixed cluster. They use Strimzi's Services, CAs and claims as they are, and everything that
+//! is written for them has a name that Strimzi does not use.
+
+use ottla_pki::{Certificate, Role};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use super::members::{Member, ORIGINAL};
+use super::{Adoption, is_strimzis};
+use crate::finding::Findings;
+use crate::model::{Cluster, Pool};
+use crate::object::{Object, ObjectKey, ObjectKind};
+use crate::plan::Action;
+use crate::settings::Settings;
+use crate::world::{self, World};
+use crate::{addresses, certificates, logging, metrics, names, parts, recovery, render, validate};
+
+/// Strimzi's clients of the replication listener, which keep running until the confirmation.
+pub(super) const CLIENTS: [&str; 4] =
+    ["entity-topic-operator", "entity-user-operator", "kafka-exporter", "cruise-control"];
+/// The user of Strimzi's images. Its group is 0.
+const STRIMZI_USER: i64 = 1001;
+/// Marks a claim whose files belong to that user.
+const FROM_STRIMZI: &str = "ottla.io/from-strimzi";
+
+/// All that Ottla's nodes need in a mixed cluster.
+pub(super) struct Rendered {
+    /// The objects to apply.
+    pub(super) objects: Vec<Object>,
+    /// The entries for the StrimziPodSets, in the order of the members.
+    pub(super) pods: Vec<Value>,
+}
+
+impl Adoption<'_> {
+    /// Validates the resources and renders the nodes. Returns none only together with a refusal.
+    pub(super) fn render(&self) -> (Option<Rendered>, Findings) {
+        let Adoption { pools, inquiry, now, .. } = *self;
+        // The console needs a listener on every broker.
+        let settings = &Settings { console: None, network_policies: true, ..self.settings.clone() };
+        let kafka = self.as_adopted();
+        let (cluster, mut findings) = validate::validate(&kafka, pools, inquiry.world, settings);
+        let Some(mut cluster) = cluster else { return (None, findings) };
+        (cluster.cluster_ca.is_kept, cluster.clients_ca.is_kept) = (false, false);
+        if let Some(authorization) = &mut cluster.authorization {
+            let subject = |client| format!("CN={}-{client},O={}", kafka.name(), ottla_pki::ORGANIZATION);
+            authorization.super_users.extend(CLIENTS.map(subject));
+        }
+        addresses::decide(&mut cluster, inquiry, now, &mut findings);
+        cluster.recovery = Some(recovery::record::render(&kafka, pools, &cluster));
+        let certificates = certificates::decide(&mut cluster, inquiry, now, &mut findings);
+        logging::decide(&mut cluster, inquiry, &mut findings);
+        metrics::decide(&mut cluster, inquiry, &mut findings);
+        let all = render::objects(&cluster, &certificates, inquiry.world, settings, now);
+        let objects: Vec<Object> = all.iter().filter_map(|object| self.beside_strimzi(object)).collect();
+        self.check(&cluster, &objects, &mut findings);
+        let pods: Option<Vec<Value>> = self.members.iter().map(|member| render_pod(member, &all)).collect();
+        (pods.map(|pods| Rendered { objects, pods }), findings)
+    }
+
+    /// Returns an object of the ordinary plan as a mixed cluster needs it, if it does.
+    fn beside_strimzi(&self, object: &Object) -> Option<Object> {
+        match object.key.kind {
+            ObjectKind::ConfigMap | ObjectKind::Secret if world::label(&object.body, names::POOL_NAME).is_some() => {
+                Some(object.clone())
+            }
+            // Policies add up, so this one lets the operator in. Without Strimzi's, it would lock Strimzi out.
+            ObjectKind::NetworkPolicy if self.inquiry.world.get(&object.key).is_some() => {
+                let mut body = object.body.clone();
+                body["metadata"]["name"] = self.policy().name.into();
+                Some(Object { key: self.policy(), body })
+            }
+            _ => None,
+        }
+    }
+
+    fn policy(&self) -> ObjectKey {
+        ObjectKind::NetworkPolicy.named(format!("{}-network-policy-adoption", self.kafka.name()))
+    }
+
+    /// Deletes the objects of a mixed cluster. Secrets cannot be listed, so they go before the ConfigMaps that lead to them.
+    pub(super) fn delete_rendered(&self) -> Vec<Action> {
+        let cluster = self.kafka.name();
+        let delete = |key: ObjectKey, found: Option<&Value>| {
+            let found = found.filter(|body| world::has_our_labels(body, cluster))?;
+            Some(Action::Delete { key, uid: world::uid(found).to_owned() })
+        };
+        let configs = self.inquiry.world.of_kind(ObjectKind::ConfigMap);
+        let configs = configs.filter(|(_, config)| world::has_our_labels(config, cluster));
+        let of_pools = configs.filter_map(|(name, config)| {
+            let secret =
+                ObjectKind::Secret.named(names::pool_certificates(cluster, world::label(config, names::POOL_NAME)?));
+            let found = self.inquiry.object(&secret);
+            delete(secret, found).or_else(|| delete(ObjectKind::ConfigMap.named(name), Some(config)))
+        });
+        of_pools.chain(delete(self.policy(), self.inquiry.world.get(&self.policy()))).collect()
+    }
+
+    /// Returns when the first of the certificates expires that nobody renews during the pause.
+    pub(super) fn expiry(&self) -> Option<Timestamp> {
+        let cluster = self.kafka.name();
+        let authorities = [Role::Cluster, Role::Clients].map(|role| (names::authority(cluster, role)[1].clone(), "ca"));
+        let nodes = self.members.iter().map(|member| (member.name.to_owned(), member.name));
+        let all = nodes.chain(authorities).chain([(names::operator_certificates(cluster), names::OPERATOR_IDENTITY)]);
+        all.filter_map(|(secret, holder)| {
+            let secret = certificates::stored(self.inquiry, &secret)?.ok()?;
+            Some(Certificate::read_all(secret.data.get(&format!("{holder}.crt"))?).ok()?.first()?.expires)
+        })
+        .min()
+    }
+}
+
+/// Renders a pod as its StatefulSet would, so that the StatefulSet can later take it over while it runs.
+fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
+    let key = ObjectKind::StatefulSet.named(member.set["metadata"]["name"].as_str()?);
+    let (set, original) = (&objects.iter().find(|object| object.key == key)?.body, member.original()?);
+    let mut pod = set["spec"]["template"].clone();
+    (pod["apiVersion"], pod["kind"]) = ("v1".into(), "Pod".into());
+    let metadata = &mut pod["metadata"];
+    (metadata["name"], metadata["namespace"]) = (member.name.into(), set["metadata"]["namespace"].clone());
+    // Strimzi's Services select pods by Strimzi's labels.
+    for (key, value) in original["metadata"]["labels"].as_object()? {
+        metadata["labels"].as_object_mut()?.entry(key).or_insert_with(|| value.clone());
+    }
+    metadata["labels"][names::POD_NAME] = member.name.into();
+    // If the pause is removed, Strimzi refuses to touch pods whose version it does not know.
+    metadata["annotations"][super::obstacles::VERSION] =
+        original["metadata"]["annotations"][super::obstacles::VERSION].clone();
+    metadata["annotations"][ORIGINAL] = original.to_string().into();
+    let spec = &mut pod["spec"];
+    (spec["hostname"], spec["subdomain"]) = (member.name.into(), set["spec"]["serviceName"].clone());
+    for claim in set["spec"]["volumeClaimTemplates"].as_array()? {
+        let name = claim["metadata"]["name"].as_str()?;
+        let source = json!({"claimName": names::claim(name, member.name)});
+        spec["volumes"].as_array_mut()?.push(json!({"name": name, "persistentVolumeClaim": source}));
+    }
+    Some(pod)
+}
+
+/// Runs pools on Strimzi's volumes as Strimzi's user, for good. Kubernetes cannot change the owner of files on every kind
+/// of volume, and takes long where it can.
+pub(crate) fn keep_user(cluster: &mut Cluster, world: &World, settings: &Settings) {
+    let is_inherited = |pool: &&mut Pool| {
+        world.of_kind(ObjectKind::PersistentVolumeClaim).any(|(name, claim)| {
+            (is_strimzis(claim) || world::annotation(claim, FROM_STRIMZI).is_some())
+                && pool.nodes.iter().any(|node| names::is_claim_of(name, &node.pod))
+        })
+    };
+    for pool in cluster.pools.iter_mut().filter(is_inherited).filter(|_| !settings.assigned_users) {
+        pool.templates.claim.annotations.insert(FROM_STRIMZI.to_owned(), "true".to_owned());
+        let context = pool.templates.pod_spec.spec.security_context.get_or_insert_with(|| {
+            let mut context = parts::pod_security(settings);
+            (context.run_as_user, context.run_as_group, context.fs_group) = (None, None, Some(0));
+            context
+        });
+        context.run_as_user.get_or_insert(STRIMZI_USER);
+        context.run_as_group.get_or_insert(0);
+    }
+}

@@ -1,0 +1,117 @@
+//! The reasons why a cluster cannot be adopted. Each of Ottla's nodes must find the same disks, and be reached in the same
+//! way, as the node that it replaces. That is checked against the configuration that Strimzi wrote.
+
+use std::collections::BTreeSet;
+
+use ottla_config::Properties;
+
+use super::members::{Member, ORIGINAL};
+use super::{Adoption, PAUSED};
+use crate::finding::{Findings, Reason, Subject};
+use crate::model::{Cluster, VolumeSource};
+use crate::object::Object;
+use crate::{names, render, status, validate, world};
+
+/// The annotation in which Strimzi records a pod's Kafka version.
+pub(super) const VERSION: &str = "strimzi.io/kafka-version";
+/// The releases with which mixed clusters are tested.
+const RELEASES: [&str; 2] = ["4.3.", "4.4."];
+/// The settings that must not change. Ottla's values may have more items than Strimzi's.
+const COMPARED: [&str; 5] =
+    ["process.roles", "log.dirs", "metadata.log.dir", "listener.security.protocol.map", "advertised.listeners"];
+const MIRROR: &str = "move to a new cluster with a mirror that keeps offsets";
+
+pub(super) const NO_POD_SETS: &str = "the StrimziPodSets are gone; set ottla.io/adopt to confirm to start Ottla on the \
+    volumes, or remove strimzi.io/pause-reconciliation to have Strimzi create them again";
+pub(super) const STRIMZI_IS_BACK: &str = "Strimzi has created StrimziPodSets for a cluster that Ottla runs; stop Strimzi \
+    from watching this resource, delete them with --cascade=orphan, and then delete Strimzi's pods one at a time";
+
+impl Adoption<'_> {
+    /// Checks that Strimzi has finished its work, so that the cluster matches its spec and a later report of a pause is new.
+    pub(super) fn check_rest(&self, findings: &mut Findings) {
+        let status = &self.kafka.status;
+        let is_ready = status::condition(status, "Ready").is_some_and(|ready| ready["status"] == "True");
+        let is_current = status["observedGeneration"].as_i64() == self.kafka.metadata.generation;
+        let why = if self.kafka.annotation(names::PAUSE) == Some("true") {
+            format!("annotation {} is set; remove it, so that Strimzi can finish its work first", names::PAUSE)
+        } else if !is_ready || !is_current || status::condition(status, PAUSED).is_some() {
+            "Strimzi does not report the cluster as Ready; the adoption begins once it does".to_owned()
+        } else {
+            return;
+        };
+        findings.refuse_as(&Subject::Kafka, Reason::MissingResource, why);
+    }
+
+    /// Checks that Ottla's nodes can take the places of Strimzi's.
+    pub(super) fn check(&self, cluster: &Cluster, objects: &[Object], findings: &mut Findings) {
+        let closed = findings.warnings.extract_if(.., |warning| warning.reason == Reason::ListenerNotOpened);
+        findings.refusals.extend(closed);
+        crate::kafka::judge_configuration(self.kafka, cluster, findings);
+        let is_foreign = |object: &&Object| {
+            self.inquiry.object(&object.key).is_some_and(|found| !world::has_our_labels(found, &cluster.name))
+        };
+        let foreign = objects.iter().filter(is_foreign);
+        let foreign = foreign.map(|object| format!("{} exists, and Ottla needs its name; rename it", object.key));
+        let of_nodes = || self.members.iter().try_for_each(|member| self.check_node(cluster, member));
+        for why in foreign.chain(self.check_cluster(cluster).and_then(|()| of_nodes()).err()) {
+            findings.refuse_as(&Subject::Kafka, Reason::NotSupported, why);
+        }
+    }
+
+    fn check_cluster(&self, cluster: &Cluster) -> Result<(), String> {
+        let mut volumes = cluster.pools.iter().flat_map(|pool| &pool.storage.volumes);
+        let wanted: BTreeSet<&str> = cluster.pools.iter().flat_map(|pool| &pool.nodes).map(|node| &*node.pod).collect();
+        let present: BTreeSet<&str> = self.members.iter().map(|member| member.name).collect();
+        Err(if !self.members.iter().any(Member::is_controller) {
+            format!("the cluster uses ZooKeeper; migrate it to KRaft with Strimzi, or {MIRROR}")
+        } else if !self.kafka.spec["kafka"]["tieredStorage"].is_null() {
+            format!("spec.kafka.tieredStorage is set, and Kafka and Ottla cannot share a tiered topic; {MIRROR}")
+        } else if volumes.any(|volume| matches!(volume.source, VolumeSource::Ephemeral { .. })) {
+            format!("a pool has ephemeral storage, which a new pod cannot take over; {MIRROR}")
+        } else if cluster.cluster_ca.cert_manager.is_some() || cluster.clients_ca.cert_manager.is_some() {
+            format!("cert-manager issues the certificates, which a mixed cluster does not support; {MIRROR}")
+        } else if let Some(pod) = wanted.symmetric_difference(&present).next() {
+            format!(
+                "pod {pod} is not both in a pool and in a StrimziPodSet; the ids of each pool must be consecutive, and \
+                 pools cannot be scaled during an adoption"
+            )
+        } else {
+            return Ok(());
+        })
+    }
+
+    fn check_node(&self, cluster: &Cluster, member: &Member<'_>) -> Result<(), String> {
+        let pod = member.name;
+        let original = member.original().ok_or_else(|| format!("the entry of pod {pod} has lost {ORIGINAL}"))?;
+        let version = world::annotation(&original, VERSION).unwrap_or("an unknown version");
+        if !RELEASES.iter().any(|release| version.starts_with(release)) {
+            let newest = validate::METADATA_VERSION;
+            return Err(format!(
+                "pod {pod} must run Kafka 4.3 to {newest} (got {version}); upgrade with Strimzi, or {MIRROR}"
+            ));
+        }
+        let mut nodes = cluster.pools.iter().flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node)));
+        let (pool, node) = nodes
+            .find(|(_, node)| node.pod == pod && node.id == member.id)
+            .ok_or_else(|| format!("pod {pod} would get another node id; delete the claims of removed nodes"))?;
+        let mut claims = pool.storage.volumes.iter().map(|volume| names::claim(&names::volume(volume.id), pod));
+        if let Some(claim) = claims.find(|claim| !world::claims_of(&original).any(|used| used == claim)) {
+            return Err(format!("pod {pod} does not use claim {claim}; volumes cannot be added during an adoption"));
+        }
+        let theirs = member.properties(self.inquiry.world);
+        let theirs =
+            theirs.ok_or_else(|| format!("ConfigMap {pod} lacks server.config; let Strimzi write it again"))?;
+        let ours = Properties::parse(&render::properties_of_node(cluster, pool, node)).expect("the text is escaped");
+        for key in COMPARED {
+            let [theirs, ours] = [&theirs, &ours].map(|properties| properties.get(key).unwrap_or_default());
+            // A placeholder stands for the address of the pod's machine.
+            let mut items = theirs.split_terminator(',').filter(|item| !item.contains("${"));
+            if let Some(item) = items.find(|item| !ours.split(',').any(|own| own == *item)) {
+                return Err(format!(
+                    "{key} of pod {pod} would lose {item} (it would be {ours}); undo any change to the spec, or {MIRROR}"
+                ));
+            }
+        }
+        Ok(())
+    }
+}

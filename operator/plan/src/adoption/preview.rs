@@ -1,0 +1,77 @@
+//! Lists what an adoption would change, and what stands in its way. It uses the rules that the operator follows.
+
+use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_vocabulary::Timestamp;
+
+use super::{Adoption, members};
+use crate::finding::{Findings, Reason, Subject};
+use crate::object::ObjectKind;
+use crate::question::{Inquiry, Question};
+use crate::settings::Settings;
+use crate::validate;
+use crate::world::World;
+
+/// The outcome of a check. It is provisional while it has questions.
+#[derive(Debug)]
+pub struct Preview {
+    /// The objects that have to be read.
+    pub questions: Vec<Question>,
+    /// The changes, in order.
+    pub changes: Vec<Change>,
+    /// The obstacles, and the fields that would lose their effect.
+    pub findings: Findings,
+}
+
+/// What happens to one object.
+#[derive(Debug)]
+pub struct Change {
+    /// Whether it waits for the confirmation.
+    pub is_final: bool,
+    /// The object's kind and name.
+    pub object: String,
+    /// The change.
+    pub what: &'static str,
+}
+
+/// Checks a cluster. Returns `None` if Strimzi does not run it.
+pub fn preview(
+    kafka: &Kafka,
+    pools: &[KafkaNodePool],
+    world: &World,
+    settings: &Settings,
+    now: Timestamp,
+) -> Option<Preview> {
+    let (inquiry, pools) = (Inquiry::new(world), validate::pools_of(kafka, pools));
+    let members = Some(members::of(kafka.name(), world)).filter(|members| !members.is_empty())?;
+    let adoption = Adoption { kafka, pools: &pools, members, inquiry: &inquiry, settings, now };
+    let (rendered, mut findings) = adoption.render();
+    if !adoption.has_paused() {
+        adoption.check_rest(&mut findings);
+    }
+    if !kafka.spec["cruiseControl"].is_null() {
+        let message =
+            "spec.cruiseControl gets no metrics from Ottla's nodes; start no KafkaRebalance until you confirm";
+        findings.warn(&Subject::Kafka, Reason::CruiseControl, message.to_owned());
+    }
+    let mut changes = Vec::new();
+    let mut add =
+        |is_final, object: &dyn ToString, what| changes.push(Change { is_final, object: object.to_string(), what });
+    add(false, &format!("Kafka {}", kafka.name()), "paused for Strimzi");
+    rendered.iter().flat_map(|rendered| &rendered.objects).for_each(|object| add(false, &object.key, "created"));
+    for member in &adoption.members {
+        add(false, &ObjectKind::Pod.named(member.name), "restarted with Ottla, on the same volumes");
+    }
+    let superseded = adoption.superseded();
+    superseded.iter().for_each(|(key, _)| add(true, key, "deleted"));
+    let kept =
+        world.iter().filter(|(key, body)| super::is_strimzis(body) && superseded.iter().all(|(gone, _)| gone != *key));
+    for (key, _) in kept {
+        match key.kind {
+            ObjectKind::Pod => {}
+            ObjectKind::StrimziPodSet => add(true, key, "replaced by a StatefulSet; its pods restart once more"),
+            _ => add(true, key, "taken over"),
+        }
+    }
+    inquiry.withdraw_key_requests();
+    Some(Preview { questions: inquiry.questions(), changes, findings })
+}
