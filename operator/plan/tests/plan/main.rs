@@ -31,6 +31,7 @@ mod removal;
 mod restarts;
 mod status;
 mod storage;
+mod strimzi;
 mod support;
 mod topics;
 mod upgrade;

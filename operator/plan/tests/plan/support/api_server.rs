@@ -36,6 +36,12 @@ impl Namespace {
                     .retain(|_, value| !value.is_null());
                 self.world.insert(Object { key, body });
             }
+            Action::Patch { key, patch, .. } => {
+                let mut body = self.world.get(key).expect("it is there").clone();
+                merge(&mut body, patch);
+                body["metadata"]["generation"] = json!(body["metadata"]["generation"].as_i64().unwrap_or(0) + 1);
+                self.world.insert(Object { key: key.clone(), body });
+            }
             Action::Annotate { key, annotation, value } => {
                 let mut body = self.world.get(key).expect("it is there").clone();
                 match value {

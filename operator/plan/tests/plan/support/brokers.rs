@@ -113,6 +113,7 @@ impl Namespace {
             voters: self.voters.keys().map(|id| (*id, self.voter(*id))).collect(),
             active: self.voters.keys().next().copied(),
             can_cordon: true,
+            is_dynamic: !self.has_static_quorum,
         }
     }
 

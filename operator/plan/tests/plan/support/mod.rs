@@ -8,6 +8,7 @@ mod brokers;
 mod certificates;
 mod controllers;
 mod resources;
+pub mod strimzi;
 mod sweep;
 pub mod users;
 
@@ -143,6 +144,8 @@ pub struct Namespace {
     pub brokers: BTreeMap<NodeId, String>,
     /// The controllers that vote, with their pods.
     pub voters: BTreeMap<NodeId, String>,
+    /// Whether the metadata log lists no voters.
+    pub has_static_quorum: bool,
     /// Controllers that are cut off from the others.
     pub lagging: BTreeSet<NodeId>,
     /// The uids of the pods of removed voters, with the number of passes until they rejoin.
@@ -304,7 +307,15 @@ pub fn rsa_key() -> PrivateKey {
 
 /// Writes the statuses of a plan into its resources, as the shell does.
 pub fn report(kafka: &mut Kafka, pools: &mut [KafkaNodePool], plan: &Plan) {
-    kafka.status = plan.status.clone();
+    let adoption = plan.adoption.clone().unwrap_or_default();
+    for (key, value) in adoption.changes(kafka) {
+        let annotations = kafka.metadata.annotations.get_or_insert_default();
+        annotations.remove(key);
+        annotations.extend(value.map(|value| (key.to_owned(), value.to_owned())));
+    }
+    if !adoption.leaves_status {
+        kafka.status = plan.status.clone();
+    }
     for pool in pools {
         if let Some(status) = plan.pool_statuses.get(pool.name()) {
             pool.status = status.clone();

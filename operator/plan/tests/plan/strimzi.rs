@@ -1,0 +1,147 @@
+//! A running Strimzi cluster is adopted and returned. The operator is interrupted after every write.
+
+use ottla_plan::question::ObservedPartition;
+use ottla_plan::{ObjectKind, adoption, world};
+use ottla_vocabulary::NodeId;
+use serde_json::json;
+
+use crate::support::strimzi::{PAUSE, Strimzi, VOTERS};
+use crate::support::{NOW, assert_same, shown, state, with};
+
+fn configuration(cluster: &Strimzi) -> &str {
+    let config = cluster.namespace.world.named(ObjectKind::ConfigMap, "my-cluster-a-config").unwrap();
+    config["data"]["my-cluster-a-0.tls.properties"].as_str().unwrap()
+}
+
+#[test]
+fn a_cluster_that_nobody_asked_for_is_left_alone_with_its_status() {
+    let mut cluster = Strimzi::new();
+    cluster.is_running = false;
+    assert!(!cluster.step());
+    assert_eq!(cluster.namespace.plan(&cluster.kafka, &cluster.pools).access, None);
+    cluster.annotate(PAUSE, "true");
+    assert!(!cluster.step(), "the user's own pause stays");
+}
+
+#[test]
+fn a_return_from_any_step_leaves_no_trace() {
+    let mut cluster = Strimzi::new();
+    cluster.ask("false");
+    let (objects, metadata) = (shown(&cluster.namespace.world), cluster.kafka.metadata.clone());
+    cluster.annotate(adoption::ADOPT, "true");
+    while cluster.step() {
+        let mut back = cluster.clone();
+        back.kafka.spec["kafka"]["listeners"] = json!("a return needs no valid spec");
+        back.ask("false");
+        assert_same(&shown(&back.namespace.world), &objects, "after the return");
+        assert_eq!(back.kafka.metadata, metadata);
+    }
+    assert_eq!(cluster.adopted().len(), 5);
+}
+
+#[test]
+fn a_number_holds_the_cluster_mixed_and_brokers_go_first() {
+    let mut cluster = Strimzi::new();
+    let progress = cluster.ask("3");
+    assert!(progress.starts_with("Adopted 3 of 5 nodes") && progress.contains("expire at 2027"), "{progress}");
+    assert_eq!(cluster.adopted(), ["my-cluster-a-0", "my-cluster-b-3", "my-cluster-b-4"]);
+    let text = configuration(&cluster);
+    assert!(text.contains(VOTERS) && !text.contains("bootstrap.servers"), "{text}");
+    assert!(text.contains("User:CN=my-cluster-entity-user-operator,O=io.strimzi"), "{text}");
+    cluster.ask("1");
+    assert_eq!(cluster.adopted(), ["my-cluster-b-3"]);
+    let pod = cluster.namespace.world.named(ObjectKind::Pod, "my-cluster-b-3").unwrap();
+    assert_eq!(world::label(pod, "strimzi.io/pod-name"), Some("my-cluster-b-3"), "its Service selects it");
+}
+
+#[test]
+fn a_confirmed_cluster_keeps_its_id_authorities_claims_and_user() {
+    let mut cluster = Strimzi::new();
+    let kept = |cluster: &Strimzi| {
+        let claims = cluster.namespace.world.of_kind(ObjectKind::PersistentVolumeClaim);
+        let claims = Vec::from_iter(claims.map(|(_, claim)| world::uid(claim).to_owned()));
+        let authorities = ["cluster", "clients"].map(|ca| cluster.namespace.data(&format!("my-cluster-{ca}-ca")));
+        (cluster.kafka.status["clusterId"].clone(), claims, authorities)
+    };
+    let before = kept(&cluster);
+    assert_eq!(cluster.ask("confirm"), "Confirming: waiting for the controllers to raise kraft.version");
+    assert!(configuration(&cluster).contains(VOTERS) && configuration(&cluster).contains("bootstrap.servers"));
+    cluster.namespace.has_static_quorum = false;
+    assert!(cluster.ask("false").starts_with("Confirmed; stop Strimzi"), "there is no way back");
+    assert_eq!(cluster.kafka.annotation(PAUSE), Some("true"));
+
+    cluster.is_running = false;
+    cluster.kafka.metadata.annotations.as_mut().unwrap().remove(PAUSE);
+    cluster.ask("confirm");
+    assert_eq!(Vec::from_iter(cluster.kafka.metadata.annotations.as_ref().unwrap().keys()), [adoption::ADOPT]);
+    assert_eq!((state(&cluster.kafka.status).as_str(), kept(&cluster)), ("Ready", before));
+    assert!(!configuration(&cluster).contains(VOTERS) && !configuration(&cluster).contains("entity-user-operator"));
+    for (key, body) in cluster.namespace.world.iter() {
+        assert!(world::has_our_labels(body, "my-cluster") && !world::is_owned_by(body, "pool"), "{key}");
+        assert!(key.kind != ObjectKind::Pod || body["spec"]["securityContext"]["runAsUser"] == 1001, "{key}");
+    }
+}
+
+#[test]
+fn a_node_that_does_not_start_stops_the_adoption_and_can_be_returned() {
+    let mut cluster = Strimzi::new();
+    cluster.is_ottla_broken = true;
+    assert!(cluster.ask("confirm").ends_with("my-cluster-b-3 to become ready: CrashLoopBackOff"));
+    assert_eq!(cluster.adopted(), ["my-cluster-b-3"]);
+    cluster.namespace.silence = Some("no answer".to_owned());
+    assert_eq!((cluster.ask("false").as_str(), cluster.adopted().len()), ("", 0));
+}
+
+#[test]
+fn no_pod_is_replaced_while_a_replica_or_voter_lags_or_nobody_would_create_it() {
+    let mut start = Strimzi::new();
+    start.ask("1");
+    let holds = |change: fn(&mut Strimzi), request: &str, why: &str| {
+        let mut cluster = start.clone();
+        change(&mut cluster);
+        let progress = cluster.ask(request);
+        assert!(progress.contains(why), "{progress}");
+        assert_eq!(cluster.adopted(), ["my-cluster-b-3"]);
+    };
+    let lag = |cluster: &mut Strimzi| {
+        let (replicas, in_sync) = (vec![NodeId(3), NodeId(4)], vec![NodeId(3)]);
+        cluster.namespace.partitions.push(ObservedPartition {
+            name: "t-0".to_owned(),
+            replicas,
+            in_sync,
+            in_sync_min: 1,
+        });
+    };
+    holds(|cluster| cluster.namespace.lagging = [NodeId(2)].into(), "true", "controller 2");
+    for request in ["true", "false"] {
+        holds(lag, request, "partition t-0");
+        holds(|cluster| cluster.is_running = false, request, "it must be running");
+        holds(|cluster| cluster.namespace.silence = Some("no answer".to_owned()), request, "no answer");
+    }
+    holds(|_| {}, "yes", "(got \"yes\")");
+}
+
+#[test]
+fn an_obstacle_is_named_by_the_check_and_by_the_operator_and_nothing_changes() {
+    let mut start = Strimzi::new();
+    start.ask("false");
+    let check = |Strimzi { namespace, kafka, pools, .. }: &Strimzi| {
+        adoption::preview(kafka, pools, &namespace.world, &namespace.settings, NOW).unwrap()
+    };
+    assert_eq!(check(&start).findings.refusals, []);
+    assert_eq!(check(&start).changes.iter().filter(|change| change.object.starts_with("Pod ")).count(), 5);
+    let refuses = |change: fn(&mut Strimzi), why: &str| {
+        let mut cluster = start.clone();
+        change(&mut cluster);
+        let progress = cluster.ask("true");
+        assert!(progress.starts_with("Blocked") && progress.contains(why), "{progress}");
+        assert!(check(&cluster).findings.refusals.iter().any(|refusal| refusal.message.contains(why)));
+        assert_eq!(cluster.namespace.world, start.namespace.world);
+        assert_eq!(cluster.kafka.annotation("ottla.io/adoption-stage"), None);
+    };
+    refuses(|it| it.kafka = with(&it.kafka, "/kafka/tieredStorage", json!({"type": "custom"})), "tiered topic");
+    refuses(|it| it.kafka = with(&it.kafka, "/kafka/listeners/0/tls", json!(true)), "would lose PLAIN-9092:PLAINTEXT");
+    refuses(|it| it.pools[1].spec["replicas"] = json!(3), "pod my-cluster-b-5");
+    refuses(|it| it.pools[1].spec["storage"] = json!({"type": "ephemeral"}), "ephemeral storage");
+    refuses(|it| it.annotate(PAUSE, "true"), "remove it");
+}

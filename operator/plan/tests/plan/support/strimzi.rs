@@ -1,0 +1,157 @@
+//! A cluster of two brokers and three controllers that Strimzi runs, with the parts of Strimzi's operator that work during
+//! a pause.
+
+use ottla_plan::{names, world};
+
+use super::*;
+
+pub const PAUSE: &str = "strimzi.io/pause-reconciliation";
+pub const VOTERS: &str = "0@a:9090,1@b:9090,2@c:9090";
+
+#[derive(Clone)]
+pub struct Strimzi {
+    pub namespace: Namespace,
+    pub kafka: Kafka,
+    pub pools: [KafkaNodePool; 2],
+    /// Whether Strimzi's operator runs.
+    pub is_running: bool,
+    /// Whether Ottla's pods cannot start.
+    pub is_ottla_broken: bool,
+}
+
+impl Strimzi {
+    /// Builds the cluster with Ottla's operator, and then rewrites its objects as Strimzi has them.
+    pub fn new() -> Strimzi {
+        let mut pools = [pool("a", 3, &json!(["controller"])), pool("b", 2, &json!(["broker"]))];
+        let mut kafka = with(&pooled(), "/kafka/authorization", json!({"type": "simple"}));
+        let outer = json!({"name": "outer", "port": 9095, "type": "cluster-ip", "tls": true});
+        kafka.spec["kafka"]["listeners"].as_array_mut().unwrap().push(outer);
+        let mut namespace = Namespace::default();
+        namespace.converge(&mut kafka, &mut pools);
+        let ours = std::mem::take(&mut namespace.world);
+        (namespace.applied, namespace.has_static_quorum) = (BTreeMap::new(), true);
+        let mut cluster = Strimzi { namespace, kafka, pools, is_running: true, is_ottla_broken: false };
+        for (key, body) in ours.iter() {
+            cluster.convert(key, body.clone(), &ours);
+        }
+        let labels = json!({names::CLUSTER: "my-cluster", names::NAME: "my-cluster-entity-operator"});
+        cluster
+            .add(ObjectKind::Deployment.named("my-cluster-entity-operator"), json!({"metadata": {"labels": labels}}));
+        cluster.operate();
+        cluster
+    }
+
+    fn convert(&mut self, key: &ObjectKey, mut body: Value, ours: &World) {
+        if let Some(annotations) = body["metadata"]["annotations"].as_object_mut() {
+            annotations.retain(|key, _| !key.starts_with(names::OTTLA));
+        }
+        let is_of_pool = world::label(&body, names::POOL_NAME).is_some();
+        if is_of_pool {
+            body["metadata"]["ownerReferences"] = json!([{"kind": "KafkaNodePool", "uid": "pool"}]);
+        }
+        match key.kind {
+            ObjectKind::ConfigMap | ObjectKind::Secret if is_of_pool => {}
+            ObjectKind::Pod => {
+                let lines = self.namespace.files[&key.name].iter().map(|(key, value)| format!("{key}={value}"));
+                let text = format!("{}\ncontroller.quorum.voters={VOTERS}", Vec::from_iter(lines).join("\n"));
+                let config = json!({"metadata": body["metadata"], "data": {"server.config": text}});
+                self.add(ObjectKind::ConfigMap.named(&key.name), config);
+            }
+            ObjectKind::StatefulSet => {
+                let pods = ours.of_kind(ObjectKind::Pod).filter(|(name, _)| name.starts_with(&key.name));
+                body["spec"] = json!({"pods": Vec::from_iter(pods.map(entry))});
+                self.add(ObjectKind::StrimziPodSet.named(&key.name), body);
+            }
+            _ => {
+                if key.name.ends_with("operator-certs") {
+                    body["data"].as_object_mut().unwrap().retain(|entry, _| entry.starts_with("cluster-operator."));
+                }
+                self.add(key.clone(), body);
+            }
+        }
+    }
+
+    fn add(&mut self, key: ObjectKey, mut body: Value) {
+        body["metadata"]["labels"][names::MANAGED_BY] = names::STRIMZI_OPERATOR.into();
+        body["metadata"]["uid"] = self.namespace.next_uid().into();
+        self.namespace.world.insert(Object { key, body });
+    }
+
+    /// Does what Strimzi's operator does. A pod is ready one call after its creation.
+    fn operate(&mut self) {
+        let condition = if self.kafka.annotation(PAUSE) == Some("true") { "ReconciliationPaused" } else { "Ready" };
+        self.kafka.status = json!({
+            "clusterId": self.kafka.status["clusterId"],
+            "observedGeneration": self.kafka.metadata.generation,
+            "conditions": [{"type": condition, "status": "True"}],
+        });
+        for (name, set) in self.namespace.world.clone().of_kind(ObjectKind::StrimziPodSet) {
+            for entry in set["spec"]["pods"].as_array().unwrap() {
+                let key = ObjectKind::Pod.named(entry["metadata"]["name"].as_str().unwrap());
+                let status = match self.namespace.world.get(&key) {
+                    None => {
+                        let mut body = entry.clone();
+                        body["metadata"]["uid"] = self.namespace.next_uid().into();
+                        self.namespace.world.insert(Object { key, body });
+                        continue;
+                    }
+                    Some(pod) if self.is_ottla_broken && world::has_our_labels(pod, "my-cluster") => {
+                        json!({"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]})
+                    }
+                    Some(_) => json!({"conditions": [{"type": "Ready", "status": "True"}]}),
+                };
+                self.namespace.set_status(key, status);
+            }
+            let status = json!({"observedGeneration": set["metadata"]["generation"]});
+            self.namespace.set_status(ObjectKind::StrimziPodSet.named(name), status);
+        }
+    }
+
+    /// Sets an annotation of the Kafka resource.
+    pub fn annotate(&mut self, key: &str, value: &str) {
+        self.kafka.metadata.annotations.get_or_insert_default().insert(key.to_owned(), value.to_owned());
+    }
+
+    /// Carries out only the first write of a plan, as if the operator were killed after it. Returns whether anything changed.
+    pub fn step(&mut self) -> bool {
+        let before = (self.namespace.world.clone(), self.kafka.metadata.clone(), self.kafka.status.clone());
+        let plan = self.namespace.plan(&self.kafka, &self.pools);
+        match plan.actions.first() {
+            Some(action) => self.namespace.act(action),
+            None => report(&mut self.kafka, &mut self.pools, &plan),
+        }
+        if let Some(Action::RestartPod { .. }) = plan.actions.first() {
+            let ready = self.namespace.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_ready(pod));
+            assert_eq!(ready.count(), 4, "only one node is down at a time");
+        }
+        if self.is_running {
+            self.operate();
+        }
+        self.namespace.settle();
+        !plan.actions.is_empty()
+            || before != (self.namespace.world.clone(), self.kafka.metadata.clone(), self.kafka.status.clone())
+    }
+
+    /// Makes a request, runs until nothing changes, and returns the progress.
+    pub fn ask(&mut self, request: &str) -> String {
+        self.annotate("ottla.io/adopt", request);
+        assert!((0..200).any(|_| !self.step()), "it never ends:\n{}", self.namespace.plan(&self.kafka, &self.pools));
+        self.kafka.annotation("ottla.io/adoption").unwrap_or_default().to_owned()
+    }
+
+    /// Returns the pods that run Ottla.
+    pub fn adopted(&self) -> Vec<&str> {
+        let pods = self.namespace.world.of_kind(ObjectKind::Pod);
+        pods.filter(|(_, pod)| world::has_our_labels(pod, "my-cluster")).map(|(name, _)| name).collect()
+    }
+}
+
+/// Returns Strimzi's entry for a pod.
+fn entry((name, pod): (&str, &Value)) -> Value {
+    let mut labels = pod["metadata"]["labels"].clone();
+    (labels[names::MANAGED_BY], labels["strimzi.io/pod-name"]) = (names::STRIMZI_OPERATOR.into(), name.into());
+    json!({
+        "metadata": {"name": name, "labels": labels, "annotations": {"strimzi.io/kafka-version": "4.3.1"}},
+        "spec": {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": format!("data-{name}")}}]},
+    })
+}
