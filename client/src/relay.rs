@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use ottla_records::import;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, ProducerId, TopicId, Uuid};
 use ottla_wire::fetch_request::{FetchPartition, FetchRequest, FetchTopic};
 use ottla_wire::produce_request::{PartitionProduceData, ProduceRequest, TopicProduceData};
@@ -15,6 +16,7 @@ use tokio::time::Instant;
 
 use crate::admin::members::PartitionName;
 use crate::admin::{Settings, check, millis, unanswered};
+use crate::backoff::Backoff;
 use crate::connection::Connection;
 pub use crate::consumer::batches::{Fetched, Visible};
 pub use crate::consumer::fetch::{Found, Position};
@@ -28,6 +30,8 @@ use crate::producer::new_identity;
 const VERSION_WITH_NAMES: i16 = 12;
 /// The longest wait for a quota's throttle time, as in Java's brokers with default windows.
 const THROTTLE_MAX: Duration = Duration::from_secs(30);
+/// How long an import is retried, like a producer's batch by default.
+const IMPORT_MAX: Duration = Duration::from_secs(120);
 
 /// The leaders of a cluster's partitions, with one connection to each.
 #[derive(Debug)]
@@ -139,6 +143,35 @@ impl Relay {
     pub async fn new_producer_id(&mut self) -> Result<ProducerId, ClientError> {
         let timeout = self.leaders.settings().timeout;
         Ok(new_identity(&mut self.leaders, timeout).await?.id)
+    }
+
+    /// Writes a batch from [`import::encode`] or [`import::encode_end`] to an Ottla topic with `ottla.import=true`, and
+    /// waits until all in-sync replicas have it. Finds the leader and retries by itself. A batch that lies below the log
+    /// end succeeds without being stored again.
+    ///
+    /// # Errors
+    /// `OutOfOrderSequenceNumber` if the log ends inside the batch or before the offset that it follows,
+    /// `PolicyViolation` if the topic does not import, and `MessageTooLarge` beyond its `max.message.bytes`.
+    pub async fn import(&mut self, partition: &PartitionName, batch: Vec<u8>) -> Result<(), ClientError> {
+        let (batch, deadline, mut backoff) = (Arc::new(batch), Instant::now() + IMPORT_MAX, Backoff::new());
+        let mut is_stale = self.route(partition).is_err();
+        loop {
+            let attempt = async {
+                if is_stale {
+                    self.refresh(&[&partition.0]).await?;
+                }
+                let route = self.route(partition)?;
+                let mut link = self.lend(route.leader);
+                let results = link.produce(&[(route, vec![Arc::clone(&batch)])]).await;
+                self.take_back(link);
+                results?.into_iter().flatten().try_for_each(|result| result.map(drop))
+            };
+            match attempt.await {
+                Err(error) if error.is_retriable() && Instant::now() < deadline => backoff.wait().await,
+                settled => return settled,
+            }
+            is_stale = true;
+        }
     }
 
     /// Returns whether the connection to a broker is borrowed.

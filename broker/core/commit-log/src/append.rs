@@ -71,6 +71,16 @@ pub enum AppendError {
         /// The lowest acceptable offset.
         expected: Offset,
     },
+    /// OUT_OF_ORDER_SEQUENCE_NUMBER: the batch before an import is missing, or the log ends inside the import.
+    #[error("The import needs a log that ends between {follows} and {base_offset}. Continue from its end, {log_end}.")]
+    ImportOutOfOrder {
+        /// The offset that the log must have reached.
+        follows: Offset,
+        /// The batch's first offset.
+        base_offset: Offset,
+        /// The log end offset.
+        log_end: Offset,
+    },
 }
 
 impl<F: Files> Log<F> {
@@ -93,6 +103,9 @@ impl<F: Files> Log<F> {
         let (length, segment_bytes) = ((bytes.len() + batch.records.len()) as u64, self.settings.segment_bytes);
         if u64::from(segment_bytes.min(i32::MAX as u32)) < length {
             return Err(AppendError::LargerThanSegment { bytes: length, segment_bytes });
+        }
+        if let Origin::Import { follows } = origin {
+            return self.import(batch, follows, epoch, now);
         }
         let marker = if header.attributes.is_control() { marker_in(&bytes, batch.records) } else { None };
         if let Verdict::Duplicate(known) = self.producers.decide(&header, marker, origin)? {
@@ -146,7 +159,7 @@ impl<F: Files> Log<F> {
             let mut length = 0;
             let fits = |(header, _): &&(BatchHeader, Option<Marker>)| {
                 length += header.batch_bytes();
-                length <= self.settings.segment_bytes as usize
+                length <= self.settings.segment_bytes as usize && !self.is_leap(header.last_offset())
             };
             let (group, later) = rest.split_at(rest.iter().take_while(fits).count().max(1));
             let (now_bytes, later_bytes) = bytes.split_at(group.iter().map(|(header, _)| header.batch_bytes()).sum());
@@ -157,7 +170,7 @@ impl<F: Files> Log<F> {
     }
 
     /// Appends validated batches, all to the same segment. Returns whether a new segment was rolled.
-    fn append_checked(
+    pub(crate) fn append_checked(
         &mut self,
         found: &[(BatchHeader, Option<Marker>)],
         slices: &[IoSlice<'_>],

@@ -20,6 +20,7 @@ pub mod epoch_history;
 mod failure;
 pub mod files;
 pub mod flush;
+mod import;
 pub mod layout;
 mod leftovers;
 pub mod log;

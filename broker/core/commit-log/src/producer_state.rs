@@ -22,6 +22,11 @@ pub enum Origin {
     Client,
     /// A coordinator or the controller: its records have no sequences, so only epochs are checked.
     Coordinator,
+    /// A mirror or a restore: the batch has no producer, and keeps its offsets.
+    Import {
+        /// The offset that the log must have reached.
+        follows: Offset,
+    },
 }
 
 /// A batch that a producer wrote.

@@ -226,6 +226,11 @@ impl<F: Files> Log<F> {
                 if base != self.log_end && !is_valid_gap(self.log_end, base, checkpointed.cleaned) {
                     break;
                 }
+                // A log must not end in a gap, because followers could not reach its end.
+                let is_leap = self.log_end.max(checkpointed.cleaned) < base;
+                if is_leap && index + 1 == self.segments.len() && !self.has_valid_batch(index)? {
+                    break;
+                }
                 self.log_end = base;
                 self.take_snapshot(base)?;
             }
@@ -243,6 +248,16 @@ impl<F: Files> Log<F> {
         self.forget_snapshots_after(self.log_end)?;
         recovery.lost_synced = self.log_end < checkpointed.recovery_point;
         Ok(recovery)
+    }
+
+    /// Returns whether a segment starts with a valid batch.
+    fn has_valid_batch(&mut self, index: usize) -> Result<bool, FileError> {
+        let (place, segment) = self.segment(index);
+        let mut walk = segment.walk(place, 0);
+        match walk.next_valid()?.map(|batch| walk.check_crc(&batch)) {
+            Some(Err(WalkError::File(error))) => Err(error),
+            checked => Ok(checked == Some(Ok(()))),
+        }
     }
 
     /// Verifies a segment and rebuilds its indexes. Returns the number of bytes truncated from its end.

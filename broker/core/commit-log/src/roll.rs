@@ -51,9 +51,18 @@ impl<F: Files> Log<F> {
         if !active.must_roll(place, batch, &settings, now.wall)? {
             return Ok(false);
         }
-        let leaps = batch.last_offset.0 - self.log_end.0 > i64::from(i32::MAX);
+        let leaps = self.is_leap(batch.last_offset);
+        if leaps {
+            // Recovery could not tell records that were lost before such a gap from the gap itself.
+            self.flush()?;
+        }
         self.roll_at(if leaps { base } else { self.log_end }, now, After::Kept)?;
         Ok(true)
+    }
+
+    /// Returns whether an offset is beyond the reach of a segment that starts at the log end.
+    pub(crate) fn is_leap(&self, offset: Offset) -> bool {
+        offset.0 - self.log_end.0 > i64::from(i32::MAX)
     }
 
     fn roll_at(&mut self, base: Offset, now: Now, old: After) -> Result<(), FileError> {

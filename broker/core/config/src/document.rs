@@ -14,7 +14,12 @@ pub fn pages() -> Vec<(&'static str, String)> {
     vec![
         ("README.md", overview()),
         ("broker.md", broker()),
-        ("topic.md", one_table(TOPIC, catalogue::TOPIC, true) + &table(SCHEMAS, catalogue::SCHEMA_VALIDATION, false)),
+        (
+            "topic.md",
+            one_table(TOPIC, catalogue::TOPIC, true)
+                + &table(SCHEMAS, catalogue::SCHEMA_VALIDATION, false)
+                + &table(IMPORTS, catalogue::IMPORT, false),
+        ),
         ("group.md", one_table(GROUP, catalogue::GROUP, true)),
         ("client-metrics.md", one_table(CLIENT_METRICS, catalogue::CLIENT_METRICS, false)),
     ]
@@ -26,6 +31,12 @@ const TOPIC: &str = "# Topic configuration
 
 The keys that a topic can override. A key that it does not set comes from the first broker key in the last column that is set,
 or else from their defaults.
+";
+
+const IMPORTS: &str = "
+## Imports
+
+Apache Kafka does not have this key either.
 ";
 
 const SCHEMAS: &str = "

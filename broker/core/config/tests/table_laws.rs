@@ -19,7 +19,13 @@ controller.quorum.bootstrap.servers=127.0.0.1:9093
 fn tables() -> Vec<&'static [Key]> {
     let broker = catalogue::BROKER_SUBJECTS.iter().map(|(_, rows)| *rows);
     broker
-        .chain([catalogue::TOPIC, catalogue::SCHEMA_VALIDATION, catalogue::GROUP, catalogue::CLIENT_METRICS])
+        .chain([
+            catalogue::TOPIC,
+            catalogue::SCHEMA_VALIDATION,
+            catalogue::IMPORT,
+            catalogue::GROUP,
+            catalogue::CLIENT_METRICS,
+        ])
         .collect()
 }
 

@@ -6,8 +6,8 @@
 //! rejected with a specific error, because Kafka 4 neither writes nor converts them.
 //!
 //! Reading order: [`batch`] (the 61-byte header), [`record`] (one record), [`view`] (iteration), [`builder`] and
-//! [`control`] (writing), [`patch`] (the fields that a broker changes), [`validate`] and [`inspect`] (the produce checks), and
-//! [`compression`] (the four codecs). [`varint`] and [`crc`] are underneath.
+//! [`control`] (writing), [`patch`] (the fields that a broker changes), [`validate`] and [`inspect`] (the produce checks),
+//! [`import`] (batches that keep their offsets), and [`compression`] (the four codecs). [`varint`] and [`crc`] are underneath.
 //!
 //! ```
 //! use ottla_records::{BatchBuilder, BatchOptions, Decompressor, batches};
@@ -33,6 +33,7 @@ pub mod builder;
 pub mod compression;
 pub mod control;
 pub mod crc;
+pub mod import;
 pub mod inspect;
 pub mod patch;
 pub mod record;
@@ -48,5 +49,7 @@ pub use compression::{Codec, Compression, DecompressError, Decompressor};
 pub use control::{ControlRecordType, EndTransactionMarker};
 pub use inspect::Inspector;
 pub use record::{Header, Headers, Record, RecordError};
-pub use validate::{ProduceRules, RecordRefusal, Refusal, Rejection, ValidBatch, validate_inspected, validate_produce};
+pub use validate::{
+    ProduceRules, RecordRefusal, Refusal, Rejection, ValidBatch, validate_import, validate_inspected, validate_produce,
+};
 pub use view::{BatchView, Batches, Records, batches};

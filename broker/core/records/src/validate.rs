@@ -17,6 +17,7 @@ pub use refusal::{Problem, RecordProblem, RecordRefusal, Refusal, Rejection};
 
 use crate::batch::{BatchError, BatchHeader, HEADER_BYTES, PREFIX_BYTES, TimestampType};
 use crate::compression::{Codec, CompressError, Compression, Decompressor, Encoder};
+use crate::import;
 use crate::inspect::Inspector;
 use crate::patch::stamp;
 use crate::record::record_timestamp;
@@ -142,6 +143,56 @@ pub fn validate_inspected<'a>(
     Ok(valid)
 }
 
+/// Checks an [`import`]. Its offsets may have gaps, and it may have no records. The topic's rules for timestamps, keys
+/// and the codec do not apply, because another log has already accepted the records.
+pub fn validate_import<'a>(
+    bytes: &'a [u8],
+    rules: &ProduceRules,
+    decompressor: &mut Decompressor,
+) -> Result<ValidBatch<'a>, Refusal> {
+    let batch = only_batch(bytes, rules.produce_version)?;
+    let codec = check_codec(&batch, rules)?;
+    check_size(batch.bytes().len(), rules)?;
+    batch.check_crc().map_err(Problem::Unreadable)?;
+    let mut header = import::stored(batch.header());
+    let BatchHeader { base_offset, last_offset_delta, records_count, .. } = header;
+    if base_offset < Offset::ZERO || last_offset_delta < 0 || import::END_MAX < header.next_offset() {
+        return Err(Problem::ImportRange { base_offset, last_offset_delta }.into());
+    }
+    if records_count < 0 {
+        return Err(Problem::Count { records_count }.into());
+    }
+    if header.attributes.is_control() {
+        return Err(Problem::Control.into());
+    }
+    let (mut latest, mut previous, mut disorder) = ((Timestamp::NONE, -1), -1, None);
+    let visit = |index, shape: RecordShape| {
+        if shape.offset_delta <= previous || last_offset_delta < shape.offset_delta {
+            disorder = disorder.or(Some(index));
+        }
+        previous = shape.offset_delta;
+        let timestamp = record_timestamp(&header, shape.timestamp_delta);
+        if latest.0 < timestamp {
+            latest = (timestamp, shape.offset_delta);
+        }
+    };
+    // A batch that compaction has emptied may name a codec and have no compressed data.
+    let codec = if records_count == 0 { Codec::None } else { codec };
+    scan(&batch, codec, rules, decompressor, &mut (), visit)?;
+    if let Some(index) = disorder {
+        return Err(Problem::OffsetGap { index }.into());
+    }
+    let (max_timestamp, offset_delta_of_max_timestamp) = latest;
+    (header.attributes, header.max_timestamp) = (header.attributes.with_codec(codec), max_timestamp);
+    header.seal(batch.records_bytes());
+    Ok(ValidBatch {
+        header,
+        records: Cow::Borrowed(batch.records_bytes()),
+        max_timestamp,
+        offset_delta_of_max_timestamp,
+    })
+}
+
 /// Returns the single batch that a request may hold for a partition. Like Kafka, ignores a partial batch after it,
 /// because an old client may send its whole buffer.
 fn only_batch(bytes: &[u8], produce_version: i16) -> Result<BatchView<'_>, Refusal> {
@@ -233,7 +284,7 @@ fn survey(
 ) -> Result<Survey, Refusal> {
     let header = batch.header();
     let mut survey = Survey {
-        plain_bytes: batch.records_bytes().len() as u64,
+        plain_bytes: 0,
         max_timestamp: Timestamp::NONE,
         offset_delta_of_max_timestamp: -1,
         gap: None,
@@ -241,23 +292,7 @@ fn survey(
         refusals_count: 0,
     };
     let visit = |index, shape| survey.see(index, shape, header, rules, now);
-    let unreadable = |error| Refusal::from(Problem::Unreadable(error));
-    if codec == Codec::None {
-        // The batch's own size bounds its records.
-        Walk::new(Plain { bytes: batch.records_bytes() }, i32::MAX)
-            .records(header, inspector, visit)
-            .map_err(unreadable)?;
-    } else {
-        let output_before = decompressor.output_bytes();
-        let pieces = decompressor.pieces(codec, batch.records_bytes(), rules.decompressed_batch_bytes_max);
-        let mut walk = Walk::new(pieces, rules.max_decompressed_message_bytes);
-        walk.records(header, inspector, visit).map_err(unreadable)?;
-        if !walk.source().readable_by_all() {
-            return Err(Problem::LinkedBlocks.into());
-        }
-        drop(walk);
-        survey.plain_bytes = decompressor.output_bytes() - output_before;
-    }
+    survey.plain_bytes = scan(batch, codec, rules, decompressor, inspector, visit)?;
     if survey.refusals_count > 0 {
         return Err(Refusal::of_records(survey.refusals, survey.refusals_count));
     }
@@ -267,6 +302,37 @@ fn survey(
         return Err(Problem::OffsetGap { index }.into());
     }
     Ok(survey)
+}
+
+/// Parses all records and passes their shapes to `visit`. Returns their uncompressed size.
+#[inline]
+fn scan(
+    batch: &BatchView<'_>,
+    codec: Codec,
+    rules: &ProduceRules,
+    decompressor: &mut Decompressor,
+    inspector: &mut impl Inspector,
+    visit: impl FnMut(i32, RecordShape),
+) -> Result<u64, Refusal> {
+    let header = batch.header();
+    let unreadable = |error| Refusal::from(Problem::Unreadable(error));
+    if codec == Codec::None {
+        // The batch's own size bounds its records.
+        Walk::new(Plain { bytes: batch.records_bytes() }, i32::MAX)
+            .records(header, inspector, visit)
+            .map_err(unreadable)?;
+        Ok(batch.records_bytes().len() as u64)
+    } else {
+        let output_before = decompressor.output_bytes();
+        let pieces = decompressor.pieces(codec, batch.records_bytes(), rules.decompressed_batch_bytes_max);
+        let mut walk = Walk::new(pieces, rules.max_decompressed_message_bytes);
+        walk.records(header, inspector, visit).map_err(unreadable)?;
+        if !walk.source().readable_by_all() {
+            return Err(Problem::LinkedBlocks.into());
+        }
+        drop(walk);
+        Ok(decompressor.output_bytes() - output_before)
+    }
 }
 
 impl Survey {

@@ -8,6 +8,7 @@
 
 mod compact;
 mod followers;
+mod import;
 mod moving;
 mod offloaded;
 mod outline;

@@ -19,6 +19,8 @@ pub(crate) struct TopicSettings {
     pub(crate) rules: ProduceRules,
     /// The checks of schema ids, if the topic asks for any.
     pub(crate) schemas: Option<SchemaRules>,
+    /// `ottla.import`: batches keep their offsets, and ordinary producers are rejected.
+    pub(crate) imports: bool,
     pub(crate) log: Arc<LogSettings>,
     pub(crate) tiering: TopicTiering,
     /// `flush.messages`: with this many unsynced records, the log is synced before they are acknowledged.
@@ -116,6 +118,7 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> To
     TopicSettings {
         rules,
         schemas: None,
+        imports: topic.imports && !name.is_internal(),
         log: Arc::new(log),
         // Coordinators load their logs from the disk. A topic can become compacted through the broker's default.
         tiering: TopicTiering {

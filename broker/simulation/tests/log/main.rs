@@ -8,6 +8,7 @@
 
 mod check;
 mod compaction;
+mod import;
 mod model;
 mod offload;
 mod retention;

@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use crate::bounds::Bounds;
-use crate::key::Key;
+use crate::key::{Key, boolean};
 
 /// The subjects of broker keys, in the order of the documentation: a heading and its rows, sorted by name.
 pub const BROKER_SUBJECTS: &[(&str, &[Key])] = &[
@@ -51,6 +51,14 @@ pub const TOPIC: &[Key] = topic::TOPIC;
 
 /// The topic keys of schema validation, which Kafka does not have, sorted by name.
 pub const SCHEMA_VALIDATION: &[Key] = schema_validation::TOPIC;
+
+/// The topic key that makes a topic keep the offsets of produced batches.
+pub const IMPORT_KEY: &str = "ottla.import";
+
+/// The topic keys of imports, which Kafka does not have.
+pub const IMPORT: &[Key] = &[boolean(IMPORT_KEY, false).cluster_wide().internal().by("produce").doc(
+    "Whether only a mirror or a restore may write to the topic. Their records keep their offsets and timestamps.",
+)];
 
 /// The keys of a group, sorted by name.
 pub const GROUP: &[Key] = group_level::GROUP;
@@ -98,14 +106,14 @@ pub fn is_dynamic_only(name: &str) -> bool {
     find(REPLICATION_QUOTA, name).is_some()
 }
 
-/// Returns all keys of a topic: Kafka's, then those of schema validation.
+/// Returns all keys of a topic: Kafka's, then those of schema validation and imports.
 pub fn topic_keys() -> impl Iterator<Item = &'static Key> {
-    TOPIC.iter().chain(SCHEMA_VALIDATION)
+    TOPIC.iter().chain(SCHEMA_VALIDATION).chain(IMPORT)
 }
 
 /// Looks up a topic key.
 pub fn topic_key(name: &str) -> Option<&'static Key> {
-    find(TOPIC, name).or_else(|| find(SCHEMA_VALIDATION, name))
+    find(TOPIC, name).or_else(|| find(SCHEMA_VALIDATION, name)).or_else(|| find(IMPORT, name))
 }
 
 /// Looks up a group key.

@@ -36,6 +36,8 @@ pub struct TopicConfig {
     pub flush_ms: i64,
     /// `follower.replication.throttled.replicas`, as written.
     pub follower_throttled_replicas: Vec<String>,
+    /// `ottla.import`.
+    pub imports: bool,
     /// `index.interval.bytes`.
     pub index_interval_bytes: u32,
     /// `leader.replication.throttled.replicas`, as written.
@@ -177,6 +179,7 @@ impl TopicConfig {
             flush_messages: 0,
             flush_ms: 0,
             follower_throttled_replicas: Vec::new(),
+            imports: false,
             index_interval_bytes: 0,
             leader_throttled_replicas: Vec::new(),
             compaction_lag_max_ms: 0,
@@ -224,6 +227,7 @@ impl TopicConfig {
                 self.follower_throttled_replicas.clone_from(list);
             }
             ("errors.deadletterqueue.group.enable", Value::Boolean(on)) => self.takes_dead_letters = *on,
+            (catalogue::IMPORT_KEY, Value::Boolean(on)) => self.imports = *on,
             ("unclean.leader.election.enable", Value::Boolean(on)) => self.unclean_leader_election = *on,
             ("remote.storage.enable", Value::Boolean(on)) => self.tiering.is_enabled = *on,
             ("remote.log.copy.disable", Value::Boolean(on)) => self.tiering.is_copy_disabled = *on,

@@ -5,6 +5,7 @@ use core::fmt::{self, Display, Write as _};
 use ottla_vocabulary::{Offset, ProducerId, Sequence, Timestamp};
 
 use crate::batch::BatchError;
+use crate::import::END_MAX;
 
 /// The most records that one refusal lists, so that a million bad records do not cause a million messages. The message
 /// still has the total count.
@@ -93,6 +94,13 @@ pub enum Problem {
     },
     /// The last offset is before the first.
     OffsetRange {
+        /// The value in the header.
+        last_offset_delta: i32,
+    },
+    /// The offsets of an import are negative, reversed or too high.
+    ImportRange {
+        /// The value in the header.
+        base_offset: Offset,
         /// The value in the header.
         last_offset_delta: i32,
     },
@@ -192,6 +200,7 @@ impl Refusal {
             | Problem::LinkedBlocks
             | Problem::BaseOffset { .. }
             | Problem::OffsetRange { .. }
+            | Problem::ImportRange { .. }
             | Problem::Count { .. }
             | Problem::CountAndRange { .. }
             | Problem::Control
@@ -241,6 +250,10 @@ impl Refusal {
             Problem::OffsetRange { last_offset_delta } => {
                 format!("Batch has an invalid offset range: [0, {last_offset_delta}] in topic partition {partition}")
             }
+            Problem::ImportRange { base_offset, last_offset_delta } => format!(
+                "The offsets of an import to {partition} must be at least 0 and below {END_MAX}; got base offset \
+                 {base_offset} and last offset delta {last_offset_delta}"
+            ),
             Problem::Count { records_count } => {
                 format!("Invalid reported count for record batch: {records_count} in topic partition {partition}")
             }

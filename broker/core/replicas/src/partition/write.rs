@@ -5,7 +5,8 @@ use std::sync::Arc;
 use ottla_commit_log::{AppendError, DeleteRecordsError, FileError, Files, Log, NewBatch, Origin, ProducerRefusal};
 use ottla_records::validate::Problem;
 use ottla_records::{
-    BatchError, Decompressor, HEADER_BYTES, ProduceRules, Refusal, Rejection, validate_inspected, validate_produce,
+    BatchError, BatchHeader, Decompressor, HEADER_BYTES, ProduceRules, Refusal, Rejection, validate_import,
+    validate_inspected, validate_produce,
 };
 use ottla_schema_check::Check;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Now, Offset, Timestamp, TopicPartition};
@@ -13,7 +14,7 @@ use ottla_waiting::backlog::Waiting;
 use ottla_waiting::{Disks, Work};
 use ottla_wire::ErrorCode;
 
-use super::{Admission, Partition, PartitionStatus, Phase, Role};
+use super::{Admission, Partition, PartitionStatus, Phase, Role, import};
 use crate::produce::ProduceOptions;
 use crate::refusal_log::RefusalLog;
 use crate::replicas::Replicas;
@@ -103,7 +104,18 @@ impl<F: Files> Partition<F> {
     ) -> Result<Option<Appended>, NotWritten> {
         let settings = self.settings.load();
         let rules = ProduceRules { produce_version: options.version, ..settings.rules };
+        let follows = BatchHeader::parse(bytes).ok().and_then(|header| ottla_records::import::follows(&header));
+        if follows.is_some() != settings.imports {
+            self.count_rejected(bytes);
+            let role = self.status().role;
+            return Err(if role.is_leader {
+                import::mismatch(&self.name.topic, settings.imports)
+            } else {
+                NotWritten::not_leader(role)
+            });
+        }
         let (valid, rejected) = match settings.schemas {
+            _ if settings.imports => (validate_import(bytes, &rules, decompressor), None),
             None => (validate_produce(bytes, &rules, now.wall, decompressor), None),
             Some(schema_rules) => {
                 let schemas = replicas.known_schemas(now.instant);
@@ -115,7 +127,8 @@ impl<F: Files> Partition<F> {
             (Ok(valid), None) => {
                 let batch = NewBatch { header: valid.header, records: &valid.records };
                 let ProduceOptions { acks, admission, .. } = *options;
-                let appender = Appender { origin: Origin::Client, acks, led_since: None, admission };
+                let origin = follows.map_or(Origin::Client, |follows| Origin::Import { follows });
+                let appender = Appender { origin, acks, led_since: None, admission };
                 self.append(&replicas.disks, batch, appender, now)
             }
             (Ok(_), Some(_)) if !self.is_leader() => Err(NotWritten::not_leader(self.status().role)),
@@ -187,7 +200,8 @@ impl<F: Files> Partition<F> {
             let state = slot.as_mut().ok_or_else(|| status.absence())?;
             state.guards.admit(admission, &batch.header, state.log.producers(), role.led_since)?;
             let log_start = state.log.partition_start();
-            let appended = match state.log.append(batch, role.epoch, origin, now) {
+            let skipped = if settings.imports { import::skip_marker(&state.log, &batch.header) } else { None };
+            let appended = match skipped.map_or_else(|| state.log.append(batch, role.epoch, origin, now), Ok) {
                 Ok(appended) => appended,
                 Err(error) => {
                     drop(self.show(state)); // the error may have failed the log
@@ -303,6 +317,7 @@ impl<F: Files> Partition<F> {
                 ProducerRefusal::InvalidTransactionState { .. } => ErrorCode::InvalidTxnState,
                 ProducerRefusal::CoordinatorFenced { .. } => ErrorCode::TransactionCoordinatorFenced,
             },
+            AppendError::ImportOutOfOrder { .. } => ErrorCode::OutOfOrderSequenceNumber,
             AppendError::LargerThanSegment { .. } => ErrorCode::RecordListTooLarge,
             AppendError::Batch(_) | AppendError::UnexpectedOffset { .. } => ErrorCode::CorruptMessage,
         };

@@ -1,0 +1,33 @@
+//! The rules for topics with `ottla.import=true`, whose offsets belong to the program that imports them.
+
+use ottla_commit_log::{Appended, Files, Log};
+use ottla_config::catalogue::IMPORT_KEY;
+use ottla_records::BatchHeader;
+use ottla_vocabulary::{Offset, Timestamp, TopicName};
+use ottla_wire::ErrorCode;
+
+use super::NotWritten;
+
+/// Returns the error for an import to an ordinary topic, or for an ordinary batch to a topic that `imports`.
+pub(super) fn mismatch(topic: &TopicName, imports: bool) -> NotWritten {
+    let message = if imports {
+        format!(
+            "Topic {topic} has {IMPORT_KEY}=true, so only a mirror or a restore may write to it. Remove the setting \
+             when that has finished."
+        )
+    } else {
+        format!("Topic {topic} does not have {IMPORT_KEY}=true, so it accepts no batches with their own offsets.")
+    };
+    NotWritten { message: Some(message), ..ErrorCode::PolicyViolation.into() }
+}
+
+/// Returns the result for a marker that ends no transaction in this log, and is not written. A transactional producer
+/// whose batch was rejected still aborts, and its marker would take the offset of the next imported record.
+pub(super) fn skip_marker<F: Files>(log: &Log<F>, header: &BatchHeader) -> Option<Appended> {
+    let is_open = log.producers().get(header.producer_id).is_some_and(|entry| entry.transaction_start.is_some());
+    // A repeated marker must still wait until the original is committed.
+    let last_offset = Offset(log.log_end().0 - 1);
+    let skipped =
+        Appended { base_offset: last_offset, last_offset, duplicate_of: Some(Timestamp::NONE), rolled: false };
+    (header.attributes.is_control() && !is_open).then_some(skipped)
+}
