@@ -15,10 +15,12 @@ use crate::context::Context;
 use crate::response::Encoded;
 use crate::served::{SERVED, is_served};
 
-/// The level of kraft.version, which belongs to the quorum rather than the image. Voters are always stored in the log.
-const KRAFT_LEVEL: i16 = 1;
-
-pub(crate) fn handle<'a>(context: &Context<'a>, request: &ApiVersionsRequest<'a>) -> Result<Encoded, Failure> {
+/// `kraft_version` is an argument because that level belongs to the quorum rather than the image.
+pub(crate) fn handle<'a>(
+    context: &Context<'a>,
+    request: &ApiVersionsRequest<'a>,
+    kraft_version: i16,
+) -> Result<Encoded, Failure> {
     let refusal = if 3 <= context.version() && !is_valid(request) {
         Some(ErrorCode::InvalidRequest)
     } else if 5 <= context.version() && !context.is_at_controller() && is_meant_for_another(context, request) {
@@ -35,7 +37,7 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &ApiVersionsRequest<'a>
             throttle_time_ms: context.head.throttle(),
             ..ApiVersionsResponse::default()
         },
-        None => describe(context),
+        None => describe(context, kraft_version),
     };
     context.head.encode(&answer)
 }
@@ -73,7 +75,7 @@ fn is_meant_for_another(context: &Context<'_>, request: &ApiVersionsRequest<'_>)
     other_cluster || other_node
 }
 
-fn describe(context: &Context<'_>) -> ApiVersionsResponse<'static> {
+fn describe(context: &Context<'_>, kraft_version: i16) -> ApiVersionsResponse<'static> {
     let here = SERVED.iter().filter(|api| is_served(**api, context.peer.listener.role));
     let api_keys = here.map(|api| ApiVersion {
         api_key: api.key(),
@@ -97,7 +99,7 @@ fn describe(context: &Context<'_>) -> ApiVersionsResponse<'static> {
         image.features.levels.iter().map(|(name, level)| finalized(name, *level)).collect();
     if let Some(version) = image.features.metadata_version {
         finalized_features.push(finalized(ottla_metadata::image::features::METADATA_VERSION, version.0));
-        finalized_features.push(finalized(KRAFT_VERSION, KRAFT_LEVEL));
+        finalized_features.extend((0 < kraft_version).then(|| finalized(KRAFT_VERSION, kraft_version)));
     }
     ApiVersionsResponse {
         error_code: ErrorCode::None.code(),

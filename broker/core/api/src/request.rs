@@ -108,7 +108,9 @@ pub(crate) fn answer<'a, F: Files>(
         ApiKey::ApiVersions if !is_version_served(ApiKey::ApiVersions, context.version()) => {
             api_versions::unknown_version(context)
         }
-        ApiKey::ApiVersions => api_versions::handle(context, &read(context, reader)?),
+        ApiKey::ApiVersions => {
+            api_versions::handle(context, &read(context, reader)?, apis.node.controller.kraft_version())
+        }
         ApiKey::DescribeCluster => describe_cluster::handle(context, &read(context, reader)?),
         ApiKey::DescribeTopicPartitions => describe_topic_partitions::handle(context, &read(context, reader)?, budget),
         ApiKey::DescribeAcls => acls::describe::handle(context, &read(context, reader)?),

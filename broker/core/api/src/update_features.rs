@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use ottla_commit_log::Files;
 use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
-use ottla_metadata::decide::features::{FeatureUpdate, UpgradeType, decide_update_features};
+use ottla_metadata::decide::features::{FeatureUpdate, UpgradeType};
 use ottla_wire::update_features_response::UpdatableFeatureResult;
 use ottla_wire::{Budget, ErrorCode, UpdateFeaturesRequest, UpdateFeaturesResponse};
 
@@ -36,22 +36,18 @@ pub(crate) fn handle<F: Files>(
     });
     let updates: Vec<FeatureUpdate> = updates.collect();
 
-    let voters = controller.voter_ids();
-    let decision = controller.decide(context.view.config, |cluster, _| {
-        decide_update_features(cluster, &voters, &updates, request.validate_only)
-    });
-    let decision = decision.ok_or(Failure::NoController)?;
+    let replied = controller.update_features(context.view.config, &updates, request.validate_only, context.now);
+    let (decided, commit_point) = replied.ok_or(Failure::NoController)?;
 
     let head = context.head;
     let names: Vec<String> = updates.into_iter().map(|update| update.name).collect();
-    let refused = decision.reply.err().map(|refusal| Refusal {
+    let refused = decided.err().map(|refusal| Refusal {
         code: refusal.code,
         message: refusal.message.map(|why| {
             format!("The update failed for all features since the following feature had an error: {why}").into()
         }),
     });
     let reply = encode(head, &names, refused.as_ref())?;
-    let commit_point = controller.append(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);
     Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, &names, Some(&Refusal::of(code)))))
 }

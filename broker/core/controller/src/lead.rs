@@ -1,5 +1,7 @@
 //! Carries out the quorum's actions (votes, epochs, the high watermark), and starts and ends this node's leadership.
 
+use std::collections::BTreeMap;
+
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::decide::activate::decide_activate;
@@ -204,7 +206,16 @@ impl<F: Files> Controller<F> {
         let sweep_at = config.tokens.as_ref().map(|tokens| now.instant + tokens.sweep_interval);
         let unclean_at = now.instant + replication.unclean_election_interval;
         let (token_index, uncommitted) = (TokenIndex::default(), Uncommitted::default());
-        self.leading = Some(Leading { state, sessions, balance_at, unclean_at, sweep_at, token_index, uncommitted });
+        self.leading = Some(Leading {
+            state,
+            sessions,
+            balance_at,
+            unclean_at,
+            sweep_at,
+            token_index,
+            uncommitted,
+            static_voters: BTreeMap::new(),
+        });
         self.append_whole(&decision.records, now);
         if self.refusal.is_some() {
             // Nothing can be decided without the bootstrap records.

@@ -10,8 +10,8 @@
 //! Every node has a controller. On a broker-only node it is an observer, which replicates the log like a follower.
 //!
 //! Reading order: `lead` (the quorum's actions), `append` (writing decisions), `brokers` and `queries` (incoming
-//! requests), `outbox`, `fetch` and `fetch_snapshot` (outgoing requests), `voters` and `membership` (the voter set),
-//! `thread`, `metadata_log` and `snapshot` (files). The rest of the node uses `open`, `replay` (committed records) and
+//! requests), `outbox`, `fetch` and `fetch_snapshot` (outgoing requests), `voters`, `membership` and `static_quorum`
+//! (the voter set), `thread`, `metadata_log` and `snapshot` (files). The rest of the node uses `open`, `replay` (committed records) and
 //! `client` (requests to the active controller), through which `register` and `join` announce this controller.
 
 mod append;
@@ -32,6 +32,7 @@ mod register;
 mod replay;
 mod snapshot;
 mod snapshot_file;
+mod static_quorum;
 mod thread;
 mod voters;
 
@@ -142,6 +143,8 @@ struct Leading {
     sweep_at: Option<Instant>,
     token_index: TokenIndex,
     uncommitted: Uncommitted,
+    /// The other voters of a static quorum, with the directories that their latest fetches named.
+    static_voters: BTreeMap<NodeId, ReplicaKey>,
 }
 
 /// The arguments of [`Controller::open`].
@@ -224,7 +227,7 @@ impl<F: Files> Controller<F> {
     }
 
     /// Returns the ids of the current voters.
-    pub fn voter_ids(&self) -> Vec<NodeId> {
+    fn voter_ids(&self) -> Vec<NodeId> {
         self.voters.latest().voters.iter().map(|voter| voter.key.id).collect()
     }
 
@@ -359,8 +362,6 @@ fn open_voters<F: Files>(
         if let Some(record) = &quorum.voters {
             let voters = voters_of(record, Offset::NONE);
             history = VoterHistory::beginning_with(Offset::NONE, quorum.kraft_version, voters);
-        } else if history.latest().voters.is_empty() {
-            history = VoterHistory::beginning_with(Offset::NONE, quorum.kraft_version, Voters::default());
         }
     }
     let mut from = log.start_offset();

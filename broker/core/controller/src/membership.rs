@@ -12,7 +12,7 @@ use ottla_metadata::Image;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::log::{Control, encode_voters};
 use ottla_quorum::{Endpoint, ReplicaKey, ReplicaState, Voter, Voters};
-use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Now, Timestamp, Uuid};
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Now, Offset, Timestamp, Uuid};
 use ottla_wire::ErrorCode;
 
 use crate::{Controller, Replied, voters_record};
@@ -45,7 +45,9 @@ impl<F: Files> Controller<F> {
     /// not one. After a disk loss, the old replica is removed first.
     pub(crate) fn wants_to_vote(&self, config: &BrokerConfig) -> Option<VoterChange> {
         let (own, electorate) = (self.quorum.own_key(), self.voters.latest());
-        if !config.quorum.auto_join || self.quorum.is_voter() || electorate.kraft_version < 1 {
+        // A new controller knows neither the voters nor the level before its first fetch.
+        let is_static = electorate.kraft_version < 1 && !electorate.voters.is_empty();
+        if !config.quorum.auto_join || self.quorum.is_voter() || is_static {
             return None;
         }
         Some(match electorate.voters.get(own.id) {
@@ -170,17 +172,23 @@ impl<F: Files> Controller<F> {
         Err(Refusal::new(ErrorCode::InvalidRequest, why))
     }
 
-    fn append_voters(&mut self, config: &BrokerConfig, voters: &Voters, now: Now) {
+    /// Appends a voter set. The first one raises `kraft.version` in the same batch.
+    pub(crate) fn append_voters(&mut self, config: &BrokerConfig, voters: &Voters, now: Now) {
         let (record, base, epoch) = (voters_record(voters), self.log.end_offset(), self.quorum.epoch());
         self.refusal = None;
-        let Ok(batch) = encode_voters(&record, base, epoch, now.wall) else {
+        let is_first = self.voters.latest().kraft_version < 1;
+        let Ok(batch) = encode_voters(&record, is_first, base, epoch, now.wall) else {
             self.refusal = Some(ErrorCode::PolicyViolation);
             return;
         };
         if self.append_bytes(&batch, now) {
             let named: Vec<i32> = voters.iter().map(|voter| voter.key.id.0).collect();
             tracing::info!(voters = ?named, "changed the voter set");
-            self.voters.note(base, &Control::Voters(record));
+            if is_first {
+                tracing::info!("upgraded kraft.version from 0 to 1: the voter set is now stored in the metadata log");
+                self.voters.note(base, &Control::KRaftVersion(1));
+            }
+            self.voters.note(Offset(base.0 + i64::from(is_first)), &Control::Voters(record));
             if let Some(leading) = &mut self.leading {
                 leading.state.advance(self.log.end_offset(), epoch);
             }

@@ -97,6 +97,7 @@ impl<F: Files> Controller<F> {
             Some(Answer::Fetch(_, Err(refusal))) => return Err(ErrorCode::from_code(refusal.code())),
             _ => return Err(ErrorCode::NotLeaderOrFollower),
         };
+        self.on_replica_seen(config, replica, now);
         let continuity = match asked.last_fetched_epoch {
             LeaderEpoch::NONE => Continuity::Follows,
             _ => continuity,

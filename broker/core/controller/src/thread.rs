@@ -55,6 +55,8 @@ pub(crate) struct Term {
     pub(crate) has_caught_up: bool,
     /// Why the metadata log can no longer be written.
     pub(crate) failure: Option<String>,
+    /// The committed level of `kraft.version`.
+    kraft_version: i16,
     pub(crate) metrics: QuorumMetrics,
 }
 
@@ -123,6 +125,11 @@ impl<F: Files> ControllerThread<F> {
     /// Returns the leader of the metadata log, as far as this node knows.
     pub fn leader(&self) -> Option<NodeId> {
         self.term.read(|term| term.metrics.leader)
+    }
+
+    /// Returns the committed level of `kraft.version`, which is 0 in a static quorum.
+    pub fn kraft_version(&self) -> i16 {
+        self.term.read(|term| term.kraft_version)
     }
 
     /// Returns the state of the metadata quorum as this node knows it.
@@ -344,6 +351,7 @@ impl<F: Files> Controller<F> {
             active: self.active(),
             has_caught_up: self.has_caught_up(),
             failure: self.failure.clone(),
+            kraft_version: self.voters.as_of(self.high_watermark()).kraft_version,
             metrics: QuorumMetrics {
                 leader: self.leader(),
                 epoch: self.quorum().epoch().0,

@@ -113,7 +113,7 @@ pub fn user_records(users: &[NewUser], features: &[Record]) -> Result<Vec<Record
 }
 
 /// Returns the bytes of the snapshot `0-0`. Without voters, the node is not an initial controller and learns the voter
-/// set later.
+/// set and kraft.version later: its quorum may be static.
 ///
 /// # Errors
 /// When a batch gets too large for the format.
@@ -124,7 +124,7 @@ pub fn bootstrap_snapshot(
 ) -> Result<Vec<u8>, BuildError> {
     let features = Features { metadata_version: Some(MetadataVersion::LATEST), ..Features::default() };
     let image = Image { features: features.into(), ..Image::default() };
-    let quorum = Quorum { last_record: now, kraft_version: 1, voters };
+    let quorum = Quorum { last_record: now, kraft_version: voters.is_some().into(), voters };
     let mut bytes = Vec::new();
     write_snapshot(SnapshotId::BOOTSTRAP, records.into_iter(), &image, &quorum, now, &mut |batch| {
         bytes.extend_from_slice(batch);

@@ -117,17 +117,22 @@ pub fn encode_epoch_start(
     builder.finish()
 }
 
-/// Encodes the control batch that changes the voter set.
+/// Encodes the control batch that changes the voter set. The first voter set of a log also sets kraft.version 1.
 ///
 /// # Errors
 /// When the batch is too large for the format.
 pub fn encode_voters(
     voters: &VotersRecord<'_>,
+    is_first: bool,
     base: Offset,
     epoch: LeaderEpoch,
     now: Timestamp,
 ) -> Result<Vec<u8>, BuildError> {
     let mut builder = BatchBuilder::new(options(base, epoch, true));
+    if is_first {
+        let version = KRaftVersionRecord { version: 0, k_raft_version: 1 };
+        push_control(&mut builder, now, ControlRecordType::KraftVersion, &version);
+    }
     push_control(&mut builder, now, ControlRecordType::KraftVoters, voters);
     builder.finish()
 }

@@ -7,10 +7,12 @@ use ottla_simulation::cluster::{Cluster, Death, Layout, THREE, Voting};
 use ottla_simulation::model::Kept;
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::describe_quorum_request::{PartitionData, TopicData};
+use ottla_wire::update_features_request::FeatureUpdateKey;
 use ottla_wire::update_raft_voter_request::{KRaftVersionFeature, Listener};
 use ottla_wire::{
-    CreateTopicsRequest, CreateTopicsResponse, DescribeQuorumRequest, DescribeQuorumResponse, ErrorCode,
-    RemoveRaftVoterRequest, RemoveRaftVoterResponse, UpdateRaftVoterRequest, UpdateRaftVoterResponse,
+    ApiVersionsRequest, ApiVersionsResponse, CreateTopicsRequest, CreateTopicsResponse, DescribeQuorumRequest,
+    DescribeQuorumResponse, ErrorCode, RemoveRaftVoterRequest, RemoveRaftVoterResponse, UpdateFeaturesRequest,
+    UpdateFeaturesResponse, UpdateRaftVoterRequest, UpdateRaftVoterResponse,
 };
 
 /// Creates a topic through this node. Returns `None` on a timeout.
@@ -215,4 +217,60 @@ fn a_node_that_hears_of_no_leader_leaves_the_snapshot_of_formatting_alone() {
     assert!(first(&cluster) == before);
     cluster.start_all();
     assert!(cluster.until(30_000, |cluster| (0..3).all(|place| cluster.serves(place))).unwrap());
+}
+
+fn kraft_version(cluster: &mut Cluster, asked: usize) -> i16 {
+    let (client_software_name, client_software_version) = ("test".into(), "1".into());
+    let request = ApiVersionsRequest { client_software_name, client_software_version, ..Default::default() };
+    let bytes = cluster.ask(asked, &request, 4, 5000).unwrap().unwrap();
+    let features = cluster.read::<ApiVersionsResponse<'_>>(&bytes, 4).unwrap().finalized_features;
+    features.iter().find(|feature| feature.name == "kraft.version").map_or(0, |feature| feature.max_version_level)
+}
+
+/// Returns the error message, which is empty on success.
+fn raise_kraft_version(cluster: &mut Cluster, asked: usize, validate_only: bool) -> String {
+    let update = FeatureUpdateKey { feature: "kraft.version".into(), max_version_level: 1, ..Default::default() };
+    let request = UpdateFeaturesRequest { feature_updates: vec![update].into(), validate_only, ..Default::default() };
+    let bytes = cluster.ask(asked, &request, 2, 40_000).unwrap().unwrap();
+    let response: UpdateFeaturesResponse<'_> = cluster.read(&bytes, 2).unwrap();
+    let message = response.error_message.unwrap_or_default().into_owned();
+    assert_eq!(response.error_code == 0, message.is_empty());
+    message
+}
+
+#[test]
+fn a_static_quorum_becomes_dynamic_on_request_once_all_voters_have_fetched() {
+    let mut cluster = started(Layout { voting: Voting::Static, ..THREE }, 7);
+    cluster.pass(2000).unwrap();
+    let former = cluster.active()[0];
+    let asked = (former + 1) % 3;
+    cluster.end(former, Death::Kill);
+    cluster.pass(5000).unwrap();
+    let refusal = raise_kraft_version(&mut cluster, asked, false);
+    assert!(refusal.contains(&format!("The directory id of voter {} is unknown", former + 1)), "{refusal}");
+    cluster.start(former);
+    cluster.pass(5000).unwrap();
+    for (validate_only, level) in [(true, 0), (false, 1), (false, 1)] {
+        assert_eq!(raise_kraft_version(&mut cluster, asked, validate_only), "");
+        cluster.pass(1000).unwrap();
+        assert_eq!([0, 1, 2].map(|place| kraft_version(&mut cluster, place)), [level; 3]);
+    }
+    for place in 0..3 {
+        cluster.end(place, Death::PowerLoss);
+        cluster.configure(place, "controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=127.0.0.1:1\n");
+    }
+    cluster.start_all();
+    assert!(cluster.until(30_000, |cluster| all_vote(cluster) && cluster.serves(asked)).unwrap());
+    assert_eq!(remove_voter(&mut cluster, asked, former), ErrorCode::None);
+}
+
+#[test]
+fn a_static_quorum_becomes_dynamic_if_its_leader_also_has_bootstrap_servers() {
+    let mut cluster = Cluster::new(Layout { voting: Voting::Static, ..THREE }, 8);
+    (0..3).for_each(|place| cluster.configure(place, "controller.quorum.bootstrap.servers=127.0.0.1:1\n"));
+    for (places, level) in [(0..2, 0), (2..3, 1)] {
+        places.for_each(|place| cluster.start(place));
+        cluster.pass(10_000).unwrap();
+        assert_eq!(kraft_version(&mut cluster, 0), level);
+    }
 }

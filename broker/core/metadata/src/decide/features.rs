@@ -113,8 +113,7 @@ fn update_feature(
         METADATA_VERSION => {
             check_metadata_downgrade(context, MetadataVersion(*level), *upgrade).map(|()| Some(record.into()))
         }
-        // The quorum owns this level. Our clusters start at 1; a log that began with static voters keeps them.
-        KRAFT_VERSION if current < *level => refuse("This controller cannot turn static voters into dynamic ones."),
+        // The quorum owns this level, so the caller raises it with control records.
         KRAFT_VERSION if *level < current => refuse("Can't downgrade the version of this feature."),
         KRAFT_VERSION if *upgrade == UpgradeType::Upgrade => Ok(Some(NoOpRecord {}.into())),
         KRAFT_VERSION => Ok(None),
