@@ -82,9 +82,10 @@ struct Adoption<'a> {
     now: Timestamp,
 }
 
-/// Returns whether Strimzi has pods among the objects of a resource, and so writes its status.
-pub fn has_strimzi_pods(world: &World) -> bool {
-    world.of_kind(ObjectKind::Pod).any(|(_, pod)| is_strimzis(pod))
+/// Returns whether Strimzi runs the workers or servers of a resource, and so writes its status.
+pub fn is_run_by_strimzi(world: &World) -> bool {
+    let is_workload = |kind| matches!(kind, ObjectKind::Pod | ObjectKind::StrimziPodSet | ObjectKind::Deployment);
+    world.iter().any(|(key, body)| is_workload(key.kind) && is_strimzis(body))
 }
 
 fn is_strimzis(body: &Value) -> bool {
@@ -132,6 +133,11 @@ impl Adoption<'_> {
         match count {
             Ok(0) => self.give_back(),
             Ok(count) if self.has_paused() => self.take(count.min(self.members.len())),
+            // Pausing again would roll the cluster back and forth for as long as a GitOps tool removes the pause.
+            Ok(_) if self.kafka.annotation(STAGE).is_some() => self.blocked(&format!(
+                "{} was removed, so Strimzi takes the nodes back; set {ADOPT} to false before you begin again",
+                names::PAUSE
+            )),
             Ok(_) => self.begin(),
             Err(text) => self.blocked(&format!(
                 "annotation {ADOPT} must be true, a number of nodes, false or confirm (got {text:?}); correct it"

@@ -216,7 +216,13 @@ async fn write(context: &Context, namespace: &str, object: &Object, world: &Worl
     }
     let written = api.patch(&object.key.name, &params, &Patch::Apply(&unchanged)).await;
     let is_invalid = matches!(&written, Err(kube::Error::Api(status)) if status.code == 422);
-    let present = if is_invalid { None } else { Some(document(&written.attempt(attempt)?)) };
+    let written = if is_invalid { None } else { Some(written.attempt(attempt)?) };
+    if let Some(written) = &written {
+        let is_strimzis =
+            |entry: &ManagedFieldsEntry| entry.manager.as_ref().is_some_and(|name| name.starts_with("strimzi-"));
+        forget_managers(&api, &object.key, written, is_strimzis).await.attempt(attempt)?;
+    }
+    let present = written.as_ref().map(document);
     if present.as_ref().is_none_or(|written| changed_field(object, written).is_some()) {
         let present = present.as_ref().unwrap_or(seen);
         overwrite(&api, &object.key, &with_additions(&body, present)).await.attempt(attempt)?;
@@ -240,18 +246,28 @@ fn document(object: &DynamicObject) -> Value {
 
 /// Replaces whole lists with a merge patch. Server-side apply keeps list elements that other managers have added or
 /// renamed, so a port changed by hand would stay next to ours or conflict with it.
-///
-/// The patch adds a second `managedFields` entry, which would keep fields alive after we stop applying them. That entry
-/// is removed afterwards.
 async fn overwrite(api: &Api<DynamicObject>, key: &ObjectKey, body: &Value) -> kube::Result<()> {
-    let params = kubernetes::patch_params();
-    let written = api.patch(&key.name, &params, &Patch::Merge(body)).await?;
-    let is_kept = |entry: &&ManagedFieldsEntry| {
-        entry.manager.as_deref() != Some(FIELD_MANAGER) || entry.operation.as_deref() != Some("Update")
+    let written = api.patch(&key.name, &kubernetes::patch_params(), &Patch::Merge(body)).await?;
+    let is_of_patch = |entry: &ManagedFieldsEntry| {
+        entry.manager.as_deref() == Some(FIELD_MANAGER) && entry.operation.as_deref() == Some("Update")
     };
-    let managers: Vec<&ManagedFieldsEntry> = written.metadata.managed_fields.iter().flatten().filter(is_kept).collect();
-    let metadata = json!({"uid": written.metadata.uid, "managedFields": managers});
-    api.patch(&key.name, &params, &Patch::Merge(&json!({"metadata": metadata}))).await.map(drop)
+    forget_managers(api, key, &written, is_of_patch).await
+}
+
+/// Removes `managedFields` entries. They would keep fields alive after we stop applying them.
+async fn forget_managers(
+    api: &Api<DynamicObject>,
+    key: &ObjectKey,
+    written: &DynamicObject,
+    is_unwanted: fn(&ManagedFieldsEntry) -> bool,
+) -> kube::Result<()> {
+    let entries = written.metadata.managed_fields.iter().flatten();
+    let (unwanted, kept): (Vec<_>, Vec<_>) = entries.partition(|entry| is_unwanted(entry));
+    if unwanted.is_empty() {
+        return Ok(());
+    }
+    let patch = json!({"metadata": {"uid": written.metadata.uid, "managedFields": kept}});
+    api.patch(&key.name, &kubernetes::patch_params(), &Patch::Merge(&patch)).await.map(drop)
 }
 
 /// Returns the first field that differs from what was written, if any.

@@ -127,7 +127,7 @@ impl Servers<'_> {
         }
         let applied = apply(self.context, Owner::from(&resource), &plan.plan, &world).await;
         plan.conclude(&resource, &applied.progress, now());
-        if !ottla_plan::adoption::has_strimzi_pods(&world) {
+        if !ottla_plan::adoption::is_run_by_strimzi(&world) {
             report::status(&self.context.client, Owner::from(&resource), &plan.plan.status).await?;
         }
         console::publish(self.context, id.kind, &id.namespace, &id.name, &plan.plan.console).await;

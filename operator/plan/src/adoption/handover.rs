@@ -3,7 +3,7 @@
 //! Strimzi may still be watching, so it stays paused until the user removes the pause.
 
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::{Adoption, POLL_MS, PROGRESS, Report, STAGE, VOTERS, is_strimzis, members, nodes, obstacles};
 use crate::object::{ObjectKey, ObjectKind};
@@ -21,7 +21,8 @@ impl<'a> Adoption<'a> {
             return self.blocked(obstacles::STRIMZI_IS_BACK);
         }
         let delete = |(key, body)| Action::Delete { key, uid: world::uid(body).to_owned() };
-        let mut actions: Vec<Action> = self.superseded().into_iter().map(delete).collect();
+        let mut actions = self.lock_out();
+        actions.extend(self.superseded().into_iter().map(delete));
         if actions.is_empty() {
             actions = self.release();
         }
@@ -44,11 +45,20 @@ impl<'a> Adoption<'a> {
         self.moving("Confirming: replacing the StrimziPodSets", sets.map(orphan).collect())
     }
 
+    /// Removes the Kafka version from the pods. Without it Strimzi refuses to restart them, even if its pause is lost.
+    fn lock_out(&self) -> Vec<Action> {
+        let annotation = obstacles::VERSION;
+        let pods = self.inquiry.world.of_kind(ObjectKind::Pod);
+        let pods = pods.filter(|(_, pod)| members::is_ottla(pod) && world::annotation(pod, annotation).is_some());
+        pods.map(|(name, _)| Action::Annotate { key: ObjectKind::Pod.named(name), annotation, value: None }).collect()
+    }
+
     /// Returns Strimzi's objects that are deleted: its other components, and the configurations and keys of its nodes.
     pub(super) fn superseded(&self) -> Vec<(ObjectKey, &'a Value)> {
         let cluster = self.kafka.name();
         let mut keys = COMPONENTS.map(|name| ObjectKind::Deployment.named(format!("{cluster}-{name}"))).to_vec();
         keys.extend(nodes::CLIENTS.map(|name| ObjectKind::Secret.named(format!("{cluster}-{name}-certs"))));
+        keys.push(ObjectKind::Secret.named(format!("{cluster}-trustbundle")));
         for member in &self.members {
             keys.extend([ObjectKind::ConfigMap, ObjectKind::Secret].map(|kind| kind.named(member.name)));
         }
@@ -77,7 +87,10 @@ impl<'a> Adoption<'a> {
             let is_kept = |owner: &&Value| owner["kind"] != "Kafka" && owner["kind"] != "KafkaNodePool";
             let kept: Vec<&Value> = owners.iter().filter(is_kept).collect();
             let (key, because) = (key.clone(), "Ottla decides when it is deleted".to_owned());
-            let patch = json!({"metadata": {"ownerReferences": kept}});
+            // GitOps tools delete objects that have their labels and no owner.
+            let tracking = body["metadata"]["labels"].as_object()?.keys().filter(|key| names::is_tracking(key));
+            let labels = Map::from_iter(tracking.map(|key| (key.clone(), Value::Null)));
+            let patch = json!({"metadata": {"ownerReferences": kept, "labels": labels}});
             (kept.len() < owners.len()).then_some(Action::Patch { key, patch, because })
         };
         objects.filter_map(release).collect()

@@ -6,9 +6,10 @@ use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 use super::members::{Member, ORIGINAL};
+use super::obstacles::VERSION;
 use super::{Adoption, is_strimzis};
 use crate::finding::Findings;
-use crate::model::{Cluster, Pool};
+use crate::model::{Cluster, ListenerType, Pool};
 use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::Action;
 use crate::settings::Settings;
@@ -18,6 +19,7 @@ use crate::{addresses, certificates, logging, metrics, names, parts, recovery, r
 /// Strimzi's clients of the replication listener, which keep running until the confirmation.
 pub(super) const CLIENTS: [&str; 4] =
     ["entity-topic-operator", "entity-user-operator", "kafka-exporter", "cruise-control"];
+const SESSION_TIMEOUT: &str = "broker.session.timeout.ms";
 /// The user of Strimzi's images. Its group is 0.
 const STRIMZI_USER: i64 = 1001;
 /// Marks a claim whose files belong to that user.
@@ -40,11 +42,7 @@ impl Adoption<'_> {
         let kafka = self.as_adopted();
         let (cluster, mut findings) = validate::validate(&kafka, pools, inquiry.world, settings);
         let Some(mut cluster) = cluster else { return (None, findings) };
-        (cluster.cluster_ca.is_kept, cluster.clients_ca.is_kept) = (false, false);
-        if let Some(authorization) = &mut cluster.authorization {
-            let subject = |client| format!("CN={}-{client},O={}", kafka.name(), ottla_pki::ORGANIZATION);
-            authorization.super_users.extend(CLIENTS.map(subject));
-        }
+        self.fit_in(&mut cluster);
         addresses::decide(&mut cluster, inquiry, now, &mut findings);
         cluster.recovery = Some(recovery::record::render(&kafka, pools, &cluster));
         let certificates = certificates::decide(&mut cluster, inquiry, now, &mut findings);
@@ -52,9 +50,29 @@ impl Adoption<'_> {
         metrics::decide(&mut cluster, inquiry, &mut findings);
         let all = render::objects(&cluster, &certificates, inquiry.world, settings, now);
         let objects: Vec<Object> = all.iter().filter_map(|object| self.beside_strimzi(object)).collect();
-        self.check(&cluster, &objects, &mut findings);
+        self.check(&cluster, &all, &mut findings);
         let pods: Option<Vec<Value>> = self.members.iter().map(|member| render_pod(member, &all)).collect();
         (pods.map(|pods| Rendered { objects, pods }), findings)
+    }
+
+    /// Changes the model so that its nodes get along with Strimzi's.
+    fn fit_in(&self, cluster: &mut Cluster) {
+        (cluster.cluster_ca.is_kept, cluster.clients_ca.is_kept) = (false, false);
+        if let Some(authorization) = &mut cluster.authorization {
+            let subject = |client| format!("CN={}-{client},O={}", self.kafka.name(), ottla_pki::ORGANIZATION);
+            authorization.super_users.extend(CLIENTS.map(subject));
+        }
+        if self.kafka.spec["kafka"]["config"][SESSION_TIMEOUT].is_null() {
+            // Apache's brokers send heartbeats too rarely for the operator's short default.
+            cluster.config.remove(SESSION_TIMEOUT);
+        }
+        // A node learns its machine's address only after it has started, and clients must trust it from the start.
+        let inner = format!("{}-kafka-", cluster.name);
+        for listener in cluster.listeners.iter_mut().filter(|listener| listener.kind == ListenerType::NodePort) {
+            let certificates = self.members.iter().filter_map(|member| self.certificate(member.name, member.name));
+            let names = certificates.flat_map(|certificate| certificate.names).map(|name| name.to_string());
+            listener.alternative_names.extend(names.filter(|name| !name.contains(&inner)));
+        }
     }
 
     /// Returns an object of the ordinary plan as a mixed cluster needs it, if it does.
@@ -101,11 +119,13 @@ impl Adoption<'_> {
         let authorities = [Role::Cluster, Role::Clients].map(|role| (names::authority(cluster, role)[1].clone(), "ca"));
         let nodes = self.members.iter().map(|member| (member.name.to_owned(), member.name));
         let all = nodes.chain(authorities).chain([(names::operator_certificates(cluster), names::OPERATOR_IDENTITY)]);
-        all.filter_map(|(secret, holder)| {
-            let secret = certificates::stored(self.inquiry, &secret)?.ok()?;
-            Some(Certificate::read_all(secret.data.get(&format!("{holder}.crt"))?).ok()?.first()?.expires)
-        })
-        .min()
+        all.filter_map(|(secret, holder)| Some(self.certificate(&secret, holder)?.expires)).min()
+    }
+
+    /// Returns a certificate from one of Strimzi's Secrets.
+    fn certificate(&self, secret: &str, holder: &str) -> Option<Certificate> {
+        let secret = certificates::stored(self.inquiry, secret)?.ok()?;
+        Certificate::read_all(secret.data.get(&format!("{holder}.crt"))?).ok()?.into_iter().next()
     }
 }
 
@@ -123,11 +143,17 @@ fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
     }
     metadata["labels"][names::POD_NAME] = member.name.into();
     // If the pause is removed, Strimzi refuses to touch pods whose version it does not know.
-    metadata["annotations"][super::obstacles::VERSION] =
-        original["metadata"]["annotations"][super::obstacles::VERSION].clone();
+    metadata["annotations"][VERSION] = original["metadata"]["annotations"][VERSION].clone();
     metadata["annotations"][ORIGINAL] = original.to_string().into();
     let spec = &mut pod["spec"];
     (spec["hostname"], spec["subdomain"]) = (member.name.into(), set["spec"]["serviceName"].clone());
+    // Strimzi's Services refer to ports by name.
+    let theirs = || original["spec"]["containers"][0]["ports"].as_array().into_iter().flatten();
+    for port in spec["containers"][0]["ports"].as_array_mut()? {
+        if let Some(same) = theirs().find(|other| other["containerPort"] == port["containerPort"]) {
+            port["name"] = same["name"].clone();
+        }
+    }
     for claim in set["spec"]["volumeClaimTemplates"].as_array()? {
         let name = claim["metadata"]["name"].as_str()?;
         let source = json!({"claimName": names::claim(name, member.name)});

@@ -9,8 +9,9 @@ use super::members::{Member, ORIGINAL};
 use super::{Adoption, PAUSED};
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, VolumeSource};
-use crate::object::Object;
-use crate::{names, render, status, validate, world};
+use crate::object::{Object, ObjectKey, ObjectKind};
+use crate::settings::WATCHED_NAMESPACES;
+use crate::{inspect, names, ownership, pool_size, render, status, validate, world};
 
 /// The annotation in which Strimzi records a pod's Kafka version.
 pub(super) const VERSION: &str = "strimzi.io/kafka-version";
@@ -47,13 +48,15 @@ impl Adoption<'_> {
         let closed = findings.warnings.extract_if(.., |warning| warning.reason == Reason::ListenerNotOpened);
         findings.refusals.extend(closed);
         crate::kafka::judge_configuration(self.kafka, cluster, findings);
-        let is_foreign = |object: &&Object| {
-            self.inquiry.object(&object.key).is_some_and(|found| !world::has_our_labels(found, &cluster.name))
-        };
-        let foreign = objects.iter().filter(is_foreign);
-        let foreign = foreign.map(|object| format!("{} exists, and Ottla needs its name; rename it", object.key));
+        // Whatever the ordinary plan would refuse must show now, while the cluster can still return.
+        pool_size::check(cluster, self.pools, objects, findings);
+        let is_replaced = |key: &ObjectKey| matches!(key.kind, ObjectKind::Pod | ObjectKind::StrimziPodSet);
+        let foreign = ownership::foreign(cluster, objects, self.inquiry).into_iter().filter(|key| !is_replaced(key));
+        let foreign = foreign.map(|key| format!("{key} is not Strimzi's, and Ottla needs its name; rename it"));
         let of_nodes = || self.members.iter().try_for_each(|member| self.check_node(cluster, member));
-        for why in foreign.chain(self.check_cluster(cluster).and_then(|()| of_nodes()).err()) {
+        for why in
+            foreign.chain(inspect::inspect(objects)).chain(self.check_cluster(cluster).and_then(|()| of_nodes()).err())
+        {
             findings.refuse_as(&Subject::Kafka, Reason::NotSupported, why);
         }
     }
@@ -70,6 +73,11 @@ impl Adoption<'_> {
             format!("a pool has ephemeral storage, which a new pod cannot take over; {MIRROR}")
         } else if cluster.cluster_ca.cert_manager.is_some() || cluster.clients_ca.cert_manager.is_some() {
             format!("cert-manager issues the certificates, which a mixed cluster does not support; {MIRROR}")
+        } else if let Some(other) = self.unserved_namespace() {
+            format!(
+                "spec.entityOperator watches namespace {other}, which nobody would serve; let Ottla's operator watch it, \
+                 and set its {WATCHED_NAMESPACES} to true"
+            )
         } else if let Some(pod) = wanted.symmetric_difference(&present).next() {
             format!(
                 "pod {pod} is not both in a pool and in a StrimziPodSet; the ids of each pool must be consecutive, and \
@@ -80,6 +88,14 @@ impl Adoption<'_> {
         })
     }
 
+    /// Returns another namespace whose topics or users Strimzi serves, and Ottla would not.
+    fn unserved_namespace(&self) -> Option<&str> {
+        let watched = |part| self.kafka.spec["entityOperator"][part]["watchedNamespace"].as_str();
+        let is_served = |other: &str| self.settings.watched_namespaces && self.settings.serves(other);
+        let mut all = ["topicOperator", "userOperator"].into_iter().filter_map(watched);
+        all.find(|other| *other != self.kafka.namespace() && !is_served(other))
+    }
+
     fn check_node(&self, cluster: &Cluster, member: &Member<'_>) -> Result<(), String> {
         let pod = member.name;
         let original = member.original().ok_or_else(|| format!("the entry of pod {pod} has lost {ORIGINAL}"))?;
@@ -88,6 +104,13 @@ impl Adoption<'_> {
             let newest = validate::METADATA_VERSION;
             return Err(format!(
                 "pod {pod} must run Kafka 4.3 to {newest} (got {version}); upgrade with Strimzi, or {MIRROR}"
+            ));
+        }
+        if original["spec"]["containers"][0]["image"] == cluster.image {
+            return Err(format!(
+                "spec.kafka.image is {}, which holds no Ottla broker; remove the field, and name the image in Strimzi's \
+                 STRIMZI_KAFKA_IMAGES instead",
+                cluster.image
             ));
         }
         let mut nodes = cluster.pools.iter().flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node)));

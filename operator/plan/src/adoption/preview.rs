@@ -8,8 +8,8 @@ use crate::finding::{Findings, Reason, Subject};
 use crate::object::ObjectKind;
 use crate::question::{Inquiry, Question};
 use crate::settings::Settings;
-use crate::validate;
 use crate::world::World;
+use crate::{names, validate};
 
 /// The outcome of a check. It is provisional while it has questions.
 #[derive(Debug)]
@@ -49,8 +49,7 @@ pub fn preview(
         adoption.check_rest(&mut findings);
     }
     if !kafka.spec["cruiseControl"].is_null() {
-        let message =
-            "spec.cruiseControl gets no metrics from Ottla's nodes; start no KafkaRebalance until you confirm";
+        let message = "spec.cruiseControl gets no metrics from Ottla's nodes; let running KafkaRebalances finish, and start none until you confirm";
         findings.warn(&Subject::Kafka, Reason::CruiseControl, message.to_owned());
     }
     let mut changes = Vec::new();
@@ -71,6 +70,10 @@ pub fn preview(
             ObjectKind::StrimziPodSet => add(true, key, "replaced by a StatefulSet; its pods restart once more"),
             _ => add(true, key, "taken over"),
         }
+    }
+    let policy = ObjectKind::NetworkPolicy.named(names::network_policy(kafka.name()));
+    if settings.network_policies && world.get(&policy).is_none() {
+        add(true, &policy, "created; it admits everyone to listeners without networkPolicyPeers");
     }
     inquiry.withdraw_key_requests();
     Some(Preview { questions: inquiry.questions(), changes, findings })

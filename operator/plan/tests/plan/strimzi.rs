@@ -52,6 +52,12 @@ fn a_number_holds_the_cluster_mixed_and_brokers_go_first() {
     assert_eq!(cluster.adopted(), ["my-cluster-b-3"]);
     let pod = cluster.namespace.world.named(ObjectKind::Pod, "my-cluster-b-3").unwrap();
     assert_eq!(world::label(pod, "strimzi.io/pod-name"), Some("my-cluster-b-3"), "its Service selects it");
+    assert!(pod["spec"]["containers"][0]["ports"].to_string().contains("tcp-theirs"), "its Service finds the port");
+    assert!(!configuration(&cluster).contains("broker.session.timeout.ms"), "Apache's brokers need the default");
+
+    cluster.kafka.metadata.annotations.as_mut().unwrap().remove(PAUSE);
+    assert!(cluster.ask("1").contains("Strimzi takes the nodes back"));
+    assert_eq!(cluster.kafka.annotation(PAUSE), None);
 }
 
 #[test]
@@ -133,15 +139,23 @@ fn an_obstacle_is_named_by_the_check_and_by_the_operator_and_nothing_changes() {
     let refuses = |change: fn(&mut Strimzi), why: &str| {
         let mut cluster = start.clone();
         change(&mut cluster);
+        let before = cluster.namespace.world.clone();
         let progress = cluster.ask("true");
         assert!(progress.starts_with("Blocked") && progress.contains(why), "{progress}");
         assert!(check(&cluster).findings.refusals.iter().any(|refusal| refusal.message.contains(why)));
-        assert_eq!(cluster.namespace.world, start.namespace.world);
+        assert_eq!(cluster.namespace.world, before);
         assert_eq!(cluster.kafka.annotation("ottla.io/adoption-stage"), None);
     };
     refuses(|it| it.kafka = with(&it.kafka, "/kafka/tieredStorage", json!({"type": "custom"})), "tiered topic");
     refuses(|it| it.kafka = with(&it.kafka, "/kafka/listeners/0/tls", json!(true)), "would lose PLAIN-9092:PLAINTEXT");
     refuses(|it| it.pools[1].spec["replicas"] = json!(3), "pod my-cluster-b-5");
     refuses(|it| it.pools[1].spec["storage"] = json!({"type": "ephemeral"}), "ephemeral storage");
+    refuses(|it| it.kafka = with(&it.kafka, "/kafka/image", json!("example.com/kafka")), "holds no Ottla broker");
+    refuses(|it| it.kafka.spec["entityOperator"] = json!({"userOperator": {"watchedNamespace": "x"}}), "namespace x");
+    let own_budget = |it: &mut Strimzi| {
+        let key = ObjectKind::PodDisruptionBudget.named("my-cluster-kafka");
+        it.namespace.world.insert(ottla_plan::Object { key, body: json!({}) });
+    };
+    refuses(own_budget, "PodDisruptionBudget my-cluster-kafka is not Strimzi's");
     refuses(|it| it.annotate(PAUSE, "true"), "remove it");
 }

@@ -52,6 +52,7 @@ impl Link {
         compact: Arc<CompactAny>,
         resource: &WorkerResource,
         plan: &WorkersPlan,
+        is_strimzis: bool,
         earlier: Option<&Link>,
     ) -> Link {
         let unready = condition(&plan.plan.status, "NotReady");
@@ -60,7 +61,7 @@ impl Link {
         let is_paused = condition(&plan.plan.status, "ReconciliationPaused").is_some();
         let is_conflicting = plan.is_conflicting();
         let service = match &plan.api {
-            _ if is_paused || is_unready_for(Reason::ForeignObject) => Service::Suspended,
+            _ if is_paused || is_strimzis || is_unready_for(Reason::ForeignObject) => Service::Suspended,
             Some(api) if !api.manages_connectors => Service::Unserved(Unserved::NotEnabled),
             Some(api) if api.replicas == 0 => Service::Unserved(Unserved::NoWorkers),
             _ if is_conflicting => Service::Unserved(Unserved::Conflict),

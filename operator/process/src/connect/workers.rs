@@ -39,19 +39,23 @@ impl Connect<'_> {
             self.forget(id);
             return Ok(None);
         };
+        let is_strimzis = ottla_plan::adoption::is_run_by_strimzi(&world);
         // Connectors are served even if actions fail.
-        self.learn(id, Link::new(compact, &resource, &plan, self.link(id).as_deref()));
+        self.learn(id, Link::new(compact, &resource, &plan, is_strimzis, self.link(id).as_deref()));
         let (client, owner) = (&self.context.client, Owner::from(&resource));
         let applied = apply(self.context, owner, &plan.plan, &world).await;
         plan.conclude(&resource, &applied.progress, now());
-        if !ottla_plan::adoption::has_strimzi_pods(&world) {
+        if !is_strimzis {
             report::status(client, owner, &self.status(id, &resource, &plan)).await?;
         }
         if let Some(error) = applied.error {
             return Err(error);
         }
         report::answered(client, owner, &plan.answered.iter().cloned().collect()).await?;
-        self.watched(id).expect(id, &plan.plan, &world);
+        // The caches lack Strimzi's objects.
+        if !is_strimzis {
+            self.watched(id).expect(id, &plan.plan, &world);
+        }
         Ok(Some(kafka::requeue_delay(self.context, &plan.plan)))
     }
 

@@ -152,6 +152,9 @@ fn entry((name, pod): (&str, &Value)) -> Value {
     (labels[names::MANAGED_BY], labels["strimzi.io/pod-name"]) = (names::STRIMZI_OPERATOR.into(), name.into());
     json!({
         "metadata": {"name": name, "labels": labels, "annotations": {"strimzi.io/kafka-version": "4.3.1"}},
-        "spec": {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": format!("data-{name}")}}]},
+        "spec": {
+            "containers": [{"image": "example.com/kafka", "ports": [{"name": "tcp-theirs", "containerPort": 9095}]}],
+            "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": format!("data-{name}")}}],
+        },
     })
 }
