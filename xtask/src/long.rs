@@ -90,6 +90,8 @@ enum Run {
         #[arg(long, default_value = EARLIER)]
         from: String,
     },
+    /// Adopt a reproduction of a Strimzi cluster and return it three times, under load and while the operator is killed.
+    Strimzi,
     /// Cause each problem that has an alert in a cluster that Prometheus scrapes, and run its runbook.
     Monitoring,
     /// Fuzz the decoders with cargo-fuzz, which is installed if it is missing.
@@ -171,6 +173,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Connect { scenarios, only, seed } => connect(scenarios, only.as_deref(), *seed)?,
         Run::ConnectDemo => connect_demo(),
         Run::Upgrade { from } => upgrade(from)?,
+        Run::Strimzi => strimzi()?,
         Run::Monitoring => monitoring()?,
         Run::Fuzz { minutes } => hostile::fuzz(*minutes)?,
         Run::HostileFrames => hostile::attack("hostile-frames", "frames")?,
@@ -334,6 +337,15 @@ fn connect_demo() -> Finding {
         Err(error) => (String::new(), Some(format!("{error:#}"))),
     };
     Finding { name: "connect-demo", seeds: "one example".to_owned(), figures, failure }
+}
+
+fn strimzi() -> Result<Finding> {
+    program::run(&mut cargo(&["build", "--package", "ottla-cli"]))?;
+    let mut command = cargo(&["test", "--package", "ottla-test-end-to-end", "--test", "workloads"]);
+    command.args(["--", "adoption::", "--ignored", "--nocapture"]);
+    let (figures, failure) =
+        listen(&mut command, "strimzi", "adoptions and returns", |line| line.contains("records arrived"))?;
+    Ok(Finding { name: "strimzi", seeds: "three round trips each".to_owned(), figures: figures.join("; "), failure })
 }
 
 fn upgrade(from: &str) -> Result<Finding> {

@@ -3,7 +3,8 @@
 //!
 //! [`kubernetes`] is the cluster with the operator, set up once per run. [`namespace`] isolates one test, and runs the
 //! scripts of `tests/scenarios` ([`driver`]). [`load`] produces records during a test. [`edge`] provides the load
-//! balancers and routers that the local Kubernetes lacks, using [`proxy`].
+//! balancers and routers that the local Kubernetes lacks, using [`proxy`]. [`strimzi`] reproduces a cluster that Strimzi
+//! runs, and [`pipeline`] keeps clients connected while it is adopted.
 //!
 //! On a machine that cannot run Kubernetes, the tests fail; nothing is skipped.
 
@@ -12,7 +13,10 @@ pub mod edge;
 pub mod kubernetes;
 pub mod load;
 pub mod namespace;
+pub mod pipeline;
 pub mod proxy;
+mod repeater;
+pub mod strimzi;
 
 pub use kubernetes::Kubernetes;
 pub use namespace::Namespace;

@@ -66,10 +66,10 @@ pub fn writing(namespace: &Namespace, bootstrap: &str, act: impl FnOnce()) -> BT
     })
 }
 
-/// Waits until all pods resolve. The cluster's DNS caches negative answers for a few seconds.
+/// Waits until all nodes resolve. The cluster's DNS caches negative answers for a few seconds.
 pub fn await_names(namespace: &Namespace) {
     let deadline = Instant::now() + Duration::from_secs(60);
-    for pod in pods(namespace).keys() {
+    for (pod, _) in pods(namespace).iter().filter(|(_, pod)| pod["spec"]["subdomain"].is_string()) {
         let name = format!("{pod}.{CLUSTER}-kafka-brokers.{}.svc", namespace.name());
         let mut lookup = Command::new("getent");
         lookup.args(["hosts", &name]);

@@ -5,6 +5,7 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+mod adoption;
 mod connect;
 mod disruptions;
 mod hibernation_and_recovery;

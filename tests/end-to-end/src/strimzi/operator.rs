@@ -1,0 +1,67 @@
+//! Plays the two controllers of Strimzi that matter to an adoption. One creates the pods of the StrimziPodSet, also during
+//! a pause. The other acknowledges a pause, and answers any foreign status of the Kafka resource with its own.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+
+use super::objects::{create, kubectl, references_to, set_status};
+use super::{PAUSE, POD_SET, is_ready};
+use crate::load;
+use crate::repeater::Repeater;
+
+/// The time between two reconciliations.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// Starts reconciling. `ready` is the status of the Kafka resource once all pods are ready.
+pub(super) fn start(namespace: String, ready: Value) -> Repeater {
+    Repeater::start(INTERVAL, move || reconcile(&namespace, &ready).context("act as Strimzi's operator"))
+}
+
+fn reconcile(namespace: &str, ready: &Value) -> Result<()> {
+    let list: Value =
+        serde_json::from_str(&kubectl(namespace, &["get", "kafka,pod,strimzipodset", "--output=json"], &[])?)?;
+    let objects = list["items"].as_array().context("a list has items")?;
+    let of_kind = |kind: &'static str| objects.iter().filter(move |object| object["kind"] == kind);
+    let are_ready = match of_kind("StrimziPodSet").find(|set| set["metadata"]["deletionTimestamp"].is_null()) {
+        Some(set) => reconcile_pods(namespace, set, &Vec::from_iter(of_kind("Pod")))?,
+        None => false,
+    };
+    let kafka = of_kind("Kafka").next().context("find the Kafka resource")?;
+    let status = if kafka["metadata"]["annotations"][PAUSE] == "true" {
+        // The listeners and the versions disappear during a pause.
+        json!({
+            "clusterId": ready["clusterId"],
+            "clusterSecurity": ready["clusterSecurity"],
+            "conditions": [{"type": "ReconciliationPaused", "status": "True"}],
+            "observedGeneration": ready["observedGeneration"],
+        })
+    } else if are_ready {
+        ready.clone()
+    } else {
+        return Ok(());
+    };
+    if kafka["status"] == status { Ok(()) } else { set_status(namespace, &load::kafka(), &status) }
+}
+
+/// Creates the missing pods, and returns whether all are ready. A pod that differs from its entry is left alone.
+fn reconcile_pods(namespace: &str, set: &Value, pods: &[&Value]) -> Result<bool> {
+    let entries = set["spec"]["pods"].as_array().context("a StrimziPodSet has pods")?;
+    let mut ready = 0;
+    for entry in entries {
+        if let Some(pod) = pods.iter().find(|pod| pod["metadata"]["name"] == entry["metadata"]["name"]) {
+            ready += usize::from(is_ready(pod));
+        } else {
+            let mut pod = entry.clone();
+            pod["metadata"]["ownerReferences"] = references_to(set);
+            create(namespace, &[pod])?;
+        }
+    }
+    let status =
+        json!({"observedGeneration": set["metadata"]["generation"], "pods": entries.len(), "readyPods": ready});
+    if set["status"] != status {
+        set_status(namespace, POD_SET, &status)?;
+    }
+    Ok(ready == entries.len())
+}

@@ -1,0 +1,163 @@
+//! A running Strimzi cluster is adopted in place and returned, while its clients keep working.
+
+#![allow(clippy::print_stdout)] // the long run reads its figures from the output
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+
+use ottla_harness::process;
+use ottla_test_end_to_end::Namespace;
+use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, kubernetes, run};
+use ottla_test_end_to_end::load::{kafka, pods};
+use ottla_test_end_to_end::namespace::CLUSTER;
+use ottla_test_end_to_end::pipeline::Pipeline;
+use ottla_test_end_to_end::strimzi::{
+    CLUSTER_ID, KAFKA_4_3, KAFKA_4_4, PAUSE, POD_SET, PODS, Release, Strimzi, is_ready,
+};
+use serde_json::{Value, json};
+
+/// An adoption whose progress changes more often than this after one request is going in circles.
+const STEPS_MAX: usize = 200;
+
+#[test]
+fn a_strimzi_cluster_is_adopted_in_part_returned_and_adopted_for_good() {
+    Trial::new("adoption", false).run(KAFKA_4_4, &[("1", 1), ("false", 0), ("true", 3)]);
+}
+
+#[test]
+#[ignore = "it takes long, and kills the shared operator: cargo xtask long strimzi"]
+fn a_cluster_changes_hands_repeatedly_while_the_operator_is_killed() {
+    let mut requests = [("true", 3), ("false", 0)].repeat(3);
+    requests.push(("true", 3));
+    for release in [KAFKA_4_4, KAFKA_4_3] {
+        Trial::new(&format!("adoption-{}", release.version.replace('.', "-")), true).run(release, &requests);
+    }
+}
+
+struct Trial {
+    namespace: Namespace,
+    /// Whether the operator is killed whenever it reports a new step.
+    is_killing: bool,
+    kills: Cell<usize>,
+}
+
+impl Trial {
+    fn new(name: &str, is_killing: bool) -> Trial {
+        // The namespace of a failed run cannot be deleted until Strimzi's finalizer is removed from its topic.
+        Trial { namespace: Namespace::new(&format!("{name}-{}", std::process::id())), is_killing, kills: Cell::new(0) }
+    }
+
+    /// Makes each request, expects that number of Ottla's nodes, and finally confirms.
+    fn run(&self, release: Release, requests: &[(&str, usize)]) {
+        let namespace = &self.namespace;
+        let strimzi = Strimzi::start(namespace, release).unwrap();
+        let pipeline = Pipeline::start(namespace, &strimzi.authority).unwrap();
+        let (identity, entries) = (self.identity(), namespace.get(POD_SET).unwrap()["spec"].take());
+        pipeline.await_progress().unwrap();
+        self.check();
+
+        for &(request, count) in requests {
+            if count == 0 {
+                self.ask(request, str::is_empty);
+                assert_eq!(namespace.wait_ready(&kafka()).unwrap()["metadata"]["annotations"].get(PAUSE), None);
+                assert_eq!(namespace.get(POD_SET).unwrap()["spec"], entries);
+            } else {
+                self.ask(request, |progress| progress.starts_with(&format!("Adopted {count} of 3 nodes")));
+            }
+            self.expect_pods(count, "StrimziPodSet");
+            pipeline.await_progress().unwrap();
+        }
+
+        self.ask("confirm", |progress| progress.starts_with("Confirmed"));
+        drop(strimzi);
+        namespace.ask(&["annotate", &kafka(), &format!("{PAUSE}-")]).unwrap();
+        namespace.wait(&kafka(), "adopted for good", |found| progress(found).is_empty()).unwrap();
+        self.expect_ottla_in_charge();
+        assert_eq!(self.identity(), identity);
+        pipeline.await_progress().unwrap();
+        let (records, kills) = (pipeline.finish().unwrap(), self.kills.get());
+        println!("Kafka {}: {records} records arrived once, with {kills} kills of the operator", release.version);
+        namespace.discard().unwrap();
+    }
+
+    fn check(&self) {
+        let program = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+        let mut ottla = kubernetes().command(program.to_str().unwrap());
+        let report = run(ottla.args(["adopt", CLUSTER, "-n", self.namespace.name(), "--check"])).unwrap();
+        assert!(PODS.iter().all(|pod| report.contains(pod)), "{report}");
+    }
+
+    /// Makes a request and follows its progress. Each step has its own timeout.
+    fn ask(&self, request: &str, is_done: impl Fn(&str) -> bool) {
+        let namespace = &self.namespace;
+        let mut steps = vec![progress(&namespace.get(&kafka()).unwrap()).to_owned()];
+        namespace.ask(&["annotate", "--overwrite", &kafka(), &format!("ottla.io/adopt={request}")]).unwrap();
+        while let Some(last) = steps.last().filter(|last| !is_done(last)) {
+            let has_moved = |found: &Value| progress(found) != last;
+            let step = progress(&namespace.wait(&kafka(), "at the next step", has_moved).unwrap()).to_owned();
+            println!("adopt={request}: {step}");
+            assert!(steps.len() < STEPS_MAX, "the adoption does not end");
+            let pods = pods(namespace);
+            // On a busy machine, a pod that nobody replaces can fail its probe.
+            let present = PODS.iter().filter_map(|name| pods.get(*name));
+            let running = present
+                .filter(|pod| pod["metadata"]["deletionTimestamp"].is_null() && pod["status"]["phase"] == "Running");
+            assert!(running.count() >= PODS.len() - 1, "two pods are replaced at once");
+            if self.is_killing && !steps.contains(&step) {
+                self.kill_operator();
+            }
+            steps.push(step);
+        }
+    }
+
+    fn kill_operator(&self) {
+        let mut kubectl = kubernetes().command("kubectl");
+        kubectl.args(["delete", "pods", "--namespace", OPERATOR_NAMESPACE, "--grace-period=1"]);
+        let deleted = run(kubectl.args(["--selector=strimzi.io/kind=cluster-operator", "--output=name"])).unwrap();
+        self.kills.set(self.kills.get() + deleted.lines().count());
+    }
+
+    /// Checks that the pods are ready and have an owner of this kind, and that `count` of them run Ottla's broker.
+    fn expect_pods(&self, count: usize, owner: &str) {
+        let pods = PODS.map(|pod| self.namespace.wait(&format!("pod/{pod}"), "ready", is_ready).unwrap());
+        let images = pods.each_ref().map(|pod| pod["spec"]["containers"][0]["image"].as_str().unwrap());
+        assert_eq!(images.iter().filter(|image| image.contains("broker:")).count(), count, "{images:?}");
+        assert_eq!(pods.each_ref().map(|pod| &pod["metadata"]["ownerReferences"][0]["kind"]), [owner; 3]);
+    }
+
+    fn expect_ottla_in_charge(&self) {
+        let namespace = &self.namespace;
+        assert_eq!(namespace.wait_ready(&kafka()).unwrap()["status"]["clusterId"], CLUSTER_ID);
+        self.expect_pods(PODS.len(), "StatefulSet");
+        assert_eq!(namespace.ask(&["get", "strimzipodsets,deployments", "--output=name"]).unwrap(), "");
+        // Strimzi left both ready, so only a change shows that they are still managed.
+        for (resource, spec) in [
+            ("kafkatopic/my-topic", json!({"config": {"retention.ms": 86_400_000}})),
+            ("kafkauser/my-user", json!({"quotas": {"consumerByteRate": 1_000_000}})),
+        ] {
+            namespace.patch(resource, &json!({"spec": spec})).unwrap();
+            namespace.wait_ready(resource).unwrap();
+        }
+    }
+
+    /// Returns the values that an adoption must keep.
+    fn identity(&self) -> BTreeMap<&'static str, String> {
+        let fields = [
+            ("secret/my-cluster-cluster-ca-cert", r".data.ca\.crt"),
+            ("secret/my-cluster-clients-ca-cert", r".data.ca\.crt"),
+            ("secret/my-user", ".data.password"),
+            ("kafkatopic/my-topic", ".status.topicId"),
+            ("service/my-cluster-kafka-bootstrap", ".spec.clusterIP"),
+            ("persistentvolumeclaims", ".items[*].metadata.uid"),
+        ];
+        let read = |(resource, path)| {
+            let output = format!("--output=jsonpath={{{path}}}");
+            (resource, self.namespace.ask(&["get", resource, &output, "--allow-missing-template-keys=false"]).unwrap())
+        };
+        fields.map(read).into()
+    }
+}
+
+fn progress(kafka: &Value) -> &str {
+    kafka["metadata"]["annotations"]["ottla.io/adoption"].as_str().unwrap_or_default()
+}
