@@ -90,7 +90,11 @@ impl Handle {
         if let Some(file) = &*self.slot.file.lock() {
             return Ok(file.clone());
         }
-        self.open_with(OpenOptions::new().read(true).write(true), act)
+        self.open_with(OpenOptions::new().read(true).write(true), act).or_else(|error| {
+            // Apache Kafka makes its metadata snapshots read-only.
+            let is_read_only = self.path().metadata().is_ok_and(|found| found.permissions().readonly());
+            if is_read_only { self.open_with(OpenOptions::new().read(true), act) } else { Err(error) }
+        })
     }
 
     fn open_with(&self, options: &OpenOptions, act: FileOperation) -> Result<Arc<File>, FileError> {
