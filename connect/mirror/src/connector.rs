@@ -1,7 +1,8 @@
 //! The three connectors. Each creates the topics that its tasks need, and divides the work among them.
 //!
-//! The source connector also keeps the target's topics in line with the source, in `topics`.
+//! The source connector also keeps the target's topics in line with the source, in `topics`, and runs the `cut_over`.
 
+pub(crate) mod cut_over;
 mod topics;
 
 use std::collections::BTreeSet;
@@ -29,7 +30,7 @@ pub(crate) async fn run(kind: Kind, context: &Context, tasks: &Tasks) -> Result<
     match kind {
         Kind::Source if settings.is_enabled => {
             let syncs = settings.emits_syncs.then(|| InternalTopic::syncs(context)).transpose()?;
-            tokio::try_join!(create(context, syncs), topics::run(context, tasks))?;
+            tokio::try_join!(create(context, syncs), topics::run(context, tasks), Box::pin(cut_over::run(context)))?;
         }
         Kind::Checkpoint if settings.is_enabled => {
             let topic = InternalTopic::checkpoints(context)?;

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use ottla_records::{BatchView, Codec, Decompressor};
 use ottla_vocabulary::{Offset, Timestamp};
 
-use crate::batches::{CopyError, Outgoing, Packer, SMALL_BYTES_MAX, is_intact, records};
+use crate::batches::{CopyError, Outgoing, Packer, SMALL_BYTES_MAX, records};
 use crate::progress::{Cursor, Progress};
 use crate::runs::{Page, Run};
 
@@ -26,6 +26,8 @@ pub struct Copier {
     progress: Progress,
     /// The codec that all batches must have on the target.
     codec: Option<Codec>,
+    /// Whether records keep their offsets.
+    keeps_offsets: bool,
     queue: VecDeque<Outgoing>,
     queued_bytes: usize,
     /// The source offset to fetch next.
@@ -57,7 +59,26 @@ impl Copier {
         let cursor = progress.cursor();
         let (queue, fetch_offset, latest) = (VecDeque::new(), cursor.position, saved);
         let saved = (saved == Some(cursor)).then_some(0);
-        Copier { progress, codec, queue, queued_bytes: 0, fetch_offset, written: 0, saved, latest, acknowledged: None }
+        Copier {
+            progress,
+            codec,
+            keeps_offsets: false,
+            queue,
+            queued_bytes: 0,
+            fetch_offset,
+            written: 0,
+            saved,
+            latest,
+            acknowledged: None,
+        }
+    }
+
+    /// Like [`Copier::new`], for [identical offsets](crate::identical).
+    pub fn identical(progress: Progress, saved: Option<Cursor>, codec: Option<Codec>) -> Copier {
+        let mut copier = Copier { keeps_offsets: true, ..Copier::new(progress, saved, codec) };
+        // The target must reach the start of the source even if no record follows.
+        copier.accept((&[], copier.fetch_offset), 0, &mut Decompressor::new()).expect("there is no batch to rebuild");
+        copier
     }
 
     /// Returns the cursor after the acknowledged records.
@@ -100,7 +121,8 @@ impl Copier {
     ) -> Result<(), CopyError> {
         let cursor = &self.progress.cursor;
         let sequence = self.queue.back().map_or(cursor.sequence, |last| last.sequence.plus(last.count));
-        let mut packer = Packer::new((cursor.producer, cursor.epoch), sequence);
+        let follows = self.keeps_offsets.then(|| self.queue.back().map_or(cursor.target_end, Outgoing::source_end));
+        let mut packer = Packer::new((cursor.producer, cursor.epoch), sequence, follows);
         let is_small = |index: usize| batches.get(index).is_some_and(|batch| batch.bytes().len() < SMALL_BYTES_MAX);
         let (mut bytes, mut counted) = (self.queued_bytes, 0);
         for (index, batch) in batches.iter().enumerate() {
@@ -114,18 +136,19 @@ impl Copier {
             let own_codec = header.attributes.codec()?;
             let codec = self.codec.unwrap_or(own_codec);
             let is_merged = is_small(index) && (is_small(index + 1) || index.checked_sub(1).is_some_and(is_small));
-            if is_intact(header) && self.fetch_offset <= header.base_offset && codec == own_codec && !is_merged {
+            if packer.can_forward(header) && self.fetch_offset <= header.base_offset && codec == own_codec && !is_merged
+            {
                 packer.forward(batch)?;
                 continue;
             }
             for record in records(batch, decompressor)? {
                 let record = record?;
                 if self.fetch_offset <= record.offset {
-                    packer.add(&record, record.offset, codec)?;
+                    packer.add(&record, header, codec)?;
                 }
             }
         }
-        packer.close()?;
+        packer.close_at(next)?;
         self.queued_bytes += packer.packed.iter().map(|batch| batch.bytes.len()).sum::<usize>();
         self.queue.extend(packer.packed);
         self.fetch_offset = self.fetch_offset.max(next);
@@ -156,7 +179,10 @@ impl Copier {
     pub fn acknowledge(&mut self, mut target: Offset) -> Outgoing {
         let batch = self.queue.pop_front().expect("only a queued batch is sent");
         for (source, count) in &batch.sources {
-            let run = Run { source: *source, target, count: i64::from(*count) };
+            // With identical offsets, the gap before the batch is part of the run.
+            let gap = if self.keeps_offsets { source.0 - self.progress.cursor.target_end.0 } else { 0 };
+            let run =
+                Run { source: Offset(source.0 - gap), target: Offset(target.0 - gap), count: gap + i64::from(*count) };
             self.progress.advance(run);
             target = run.target_end();
         }

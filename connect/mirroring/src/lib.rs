@@ -7,12 +7,14 @@
 //! | [`batches`], [`copier`] | the way of a batch from the source to the target |
 //! | [`progress`], [`offsets`], [`recovery`] | continuing after a restart without losing or repeating a record |
 //! | [`runs`], [`translation`], [`formats`] | translating the offsets of groups |
+//! | [`identical`] | keeping the offsets of the source, and the cut-over |
 
 pub mod batches;
 pub mod client;
 pub mod copier;
 pub mod filter;
 pub mod formats;
+pub mod identical;
 pub mod kind;
 pub mod offsets;
 pub mod policy;
@@ -25,4 +27,6 @@ pub mod translation;
 pub mod worker;
 
 pub use kind::{Kind, PartitionName};
-pub use settings::{Config, Definition, START_FROM_GROUP, SettingError, Settings, unsupported, validate};
+pub use settings::{
+    CUT_OVER, Config, Definition, IDENTICAL_OFFSETS, START_FROM_GROUP, SettingError, Settings, unsupported, validate,
+};

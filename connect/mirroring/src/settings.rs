@@ -24,6 +24,10 @@ pub type Config = BTreeMap<String, String>;
 
 /// The setting that names a source group at whose committed offsets partitions without a stored offset start.
 pub const START_FROM_GROUP: &str = "ottla.initial.offsets.group";
+/// The setting with which records keep their offsets.
+pub const IDENTICAL_OFFSETS: &str = "ottla.identical.offsets";
+/// The setting that names the source topics whose identical copies are opened for producers.
+pub const CUT_OVER: &str = "ottla.cutover.topics";
 
 const IDENTITY_POLICY: &str = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 
@@ -77,6 +81,10 @@ pub struct Settings {
     pub starts_at_end: bool,
     /// See [`START_FROM_GROUP`].
     pub start_group: Option<String>,
+    /// See [`IDENTICAL_OFFSETS`].
+    pub keeps_offsets: bool,
+    /// See [`CUT_OVER`].
+    pub cut_over: Option<Patterns>,
     /// Whether runs and offset syncs are written.
     pub emits_syncs: bool,
     /// Whether the offset syncs are on the target cluster.
@@ -116,6 +124,11 @@ impl Settings {
         is_mirrored.then(|| self.policy.remote_topic(topic))
     }
 
+    /// Returns whether the user has asked to cut a source topic over.
+    pub fn is_cut_over(&self, topic: &str) -> bool {
+        self.cut_over.as_ref().is_some_and(|topics| topics.matches(topic))
+    }
+
     /// Returns the name of MirrorMaker's offset syncs topic.
     pub fn syncs_topic(&self) -> String {
         let other = if self.has_syncs_on_target { &self.policy.source } else { &self.policy.target };
@@ -135,6 +148,14 @@ pub fn validate(kind: Kind, config: &Config) -> Vec<SettingError> {
             let message = "must be true; to turn the connector off, stop or delete it";
             errors.push(SettingError::new("emit.checkpoints.enabled", message));
         }
+    }
+    if settings.keeps_offsets && (settings.starts_at_end || settings.start_group.is_some()) {
+        let message = format!("copies all records; remove auto.offset.reset=latest and {START_FROM_GROUP}");
+        errors.push(SettingError::new(IDENTICAL_OFFSETS, message));
+    }
+    if settings.cut_over.is_some() && !(settings.keeps_offsets && kind == Kind::Source) {
+        let message = format!("applies only to a source connector with {IDENTICAL_OFFSETS}=true; remove it");
+        errors.push(SettingError::new(CUT_OVER, message));
     }
     errors.extend(support::all_unsupported(config));
     errors.sort_by(|one, other| one.key.cmp(&other.key));
@@ -188,6 +209,8 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         reads_committed: !consumer_has("isolation.level", "read_uncommitted"),
         starts_at_end: consumer_has("auto.offset.reset", "latest"),
         start_group: Some(reader.text(START_FROM_GROUP).to_owned()).filter(|group| !group.is_empty()),
+        keeps_offsets: reader.boolean(IDENTICAL_OFFSETS),
+        cut_over: (!reader.text(CUT_OVER).is_empty()).then(|| reader.patterns(CUT_OVER)),
         emits_syncs: reader.boolean("emit.offset-syncs.enabled"),
         has_syncs_on_target: reader.is_target("offset-syncs.topic.location"),
         syncs_replication_factor: reader.replication_factor("offset-syncs.topic.replication.factor"),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 
+use crate::identical::IMPORT;
 use crate::settings::Settings;
 
 /// Where the value of a source topic's configuration key comes from.
@@ -21,7 +22,7 @@ pub enum Origin {
 /// it, and `None` leaves it alone.
 fn decide_key<'a>(settings: &Settings, key: &str, value: &'a str, origin: Origin) -> Option<Option<&'a str>> {
     match origin {
-        _ if settings.excluded_configs.matches(key) => None,
+        _ if key == IMPORT || settings.excluded_configs.matches(key) => None,
         Origin::Static => None,
         Origin::Default if !settings.uses_source_defaults => Some(None),
         Origin::Default | Origin::Dynamic => Some(Some(value)),

@@ -8,7 +8,9 @@ use std::time::Duration;
 use ottla_authorization::{Filter, PatternType, ResourceType};
 use ottla_client::admin::{acls, configs};
 use ottla_client::{Admin, ClientError, ConfigChange, ConfigSource, ErrorCode, NewTopic};
+use ottla_mirroring::IDENTICAL_OFFSETS;
 use ottla_mirroring::client::Role;
+use ottla_mirroring::identical::IMPORT;
 use ottla_mirroring::kind::source_tasks;
 use ottla_mirroring::topics::{Origin, mirrored_rule, plan_config};
 use tokio::sync::watch;
@@ -124,6 +126,13 @@ impl Clusters<'_> {
                 // The broker that described the topic was behind.
                 Err(error)
                     if matches!(error.code(), Some(ErrorCode::TopicAlreadyExists | ErrorCode::InvalidPartitions)) => {}
+                Err(error) if error.code() == Some(ErrorCode::InvalidConfig) && error.to_string().contains(IMPORT) => {
+                    failures.push(Failure::lasting(format!(
+                        "{IDENTICAL_OFFSETS}: needs an Ottla cluster as the target, but {} does not know the topic \
+                         configuration {IMPORT}; remove the setting to have offsets translated instead",
+                        context.target()
+                    )));
+                }
                 Err(error) => failures.push(of_topic(&topic, error)),
             }
         }
@@ -210,7 +219,10 @@ async fn new_topic(context: &Context, source: &mut LazyAdmin, topic: &Mirrored) 
     let config = async { source_config(source.get().await?, topic).await }.await.map_err(|error| {
         Failure::of(format_args!("read the configuration of topic {} in {}", topic.source, context.source()), &error)
     })?;
-    let changes = plan_config(&context.settings, &config, &BTreeMap::new());
+    let mut changes = plan_config(&context.settings, &config, &BTreeMap::new());
+    if context.settings.keeps_offsets {
+        changes.insert(IMPORT.to_owned(), Some("true".to_owned()));
+    }
     Ok(NewTopic {
         name: topic.target.clone(),
         partitions: Some(topic.partitions),

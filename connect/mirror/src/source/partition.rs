@@ -357,13 +357,19 @@ impl Partition {
         report.wrote(&self.target.name.0, batch.count as u64);
         report.measure(self.meters.records, batch.count.into());
         report.measure(self.meters.bytes, batch.bytes.len() as f64);
-        report.measure(self.meters.latency, now().0.saturating_sub(batch.max_timestamp.0) as f64);
+        if 0 < batch.count {
+            report.measure(self.meters.latency, now().0.saturating_sub(batch.max_timestamp.0) as f64);
+        }
     }
 
     pub(super) fn on_produce_error(&mut self, context: &Context, error: &ClientError) {
         use ErrorCode::{DuplicateSequenceNumber, InvalidProducerEpoch, OutOfOrderSequenceNumber, UnknownProducerId};
         match error.code() {
             Some(OutOfOrderSequenceNumber | DuplicateSequenceNumber) => self.on_conflict(context),
+            // The topic no longer imports. The recovery reports why that is a problem.
+            Some(ErrorCode::PolicyViolation) if context.settings.keeps_offsets => {
+                self.recover(Reason::Uncertain, Duration::ZERO);
+            }
             Some(UnknownProducerId) => self.recover(Reason::ProducerRejected, Duration::ZERO),
             // A successor has fenced this task, whose worker should notice and drop it during the pause.
             Some(InvalidProducerEpoch) => self.recover(Reason::ProducerRejected, PROBLEM_PAUSE),
@@ -434,7 +440,8 @@ impl Partition {
             Ok(progress) => {
                 self.source.resolve(context);
                 self.session += 1;
-                self.state = State::Copying(Box::new(Copier::new(progress, self.saved, codec)));
+                let start = if context.settings.keeps_offsets { Copier::identical } else { Copier::new };
+                self.state = State::Copying(Box::new(start(progress, self.saved, codec)));
                 self.check_ids();
             }
             Err(failure) => {

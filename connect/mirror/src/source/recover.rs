@@ -7,10 +7,11 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use ottla_client::relay::{FetchLimits, Found, Position, Relay, Route};
-use ottla_client::{ClientError, Edge, ErrorCode, Isolation, Offsets};
+use ottla_client::{Answers, ClientError, Edge, ErrorCode, Isolation, Offsets};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::client::Role;
 use ottla_mirroring::copier::UNSAVED_RECORDS_MAX;
+use ottla_mirroring::identical::{Standing, decide_start};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
 use ottla_mirroring::recovery::{Logs, Recovery, Tail, abandon_tail, decide_recovery};
@@ -19,6 +20,7 @@ use ottla_records::{BatchError, BatchView, Decompressor};
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerId};
 
 use super::isolation;
+use crate::connector::cut_over::imports;
 use crate::endpoint::LazyAdmin;
 use crate::report::Failure;
 use crate::{Context, Endpoint, SettingError};
@@ -61,6 +63,7 @@ pub(super) struct Recoverer {
     target: Relay,
     /// For cleanup policies, and for the offsets of the group that new partitions start from.
     admin: LazyAdmin,
+    target_admin: LazyAdmin,
 }
 
 /// What the clusters have said about all requested partitions.
@@ -71,6 +74,8 @@ struct Facts {
     group_offsets: Offsets,
     /// The source topics from which compaction may remove records.
     compacted: BTreeSet<String>,
+    /// For identical offsets, whether each target topic accepts imports.
+    importing: Answers<bool>,
     producer: ProducerId,
 }
 
@@ -83,6 +88,7 @@ impl Recoverer {
             source: Relay::new(&source.bootstrap, source.settings.clone()),
             target: Relay::new(&target.bootstrap, target.settings.clone()),
             admin: LazyAdmin::new(context.endpoint(Role::SourceAdmin)?),
+            target_admin: LazyAdmin::new(context.endpoint(Role::TargetAdmin)?),
         })
     }
 
@@ -125,11 +131,20 @@ impl Recoverer {
                 policies.get(*topic).and_then(|config| config.as_ref().ok()?.get("cleanup.policy")?.value.as_ref());
             policy.is_none_or(|policy| policy.contains("compact"))
         };
+        // A copy that an earlier task still extends must not appear to be ahead of the source, so it is read first.
+        let target_ends = self.target.edges(targets.clone(), Edge::End, Isolation::ReadUncommitted).await;
+        let mut importing = Answers::new();
+        if context.settings.keeps_offsets {
+            let admin = self.target_admin.get().await.map_err(on_target)?;
+            let configs = admin.topic_configs(&topics(&targets)).await.map_err(on_target)?;
+            importing.extend(configs.into_iter().map(|(topic, config)| (topic, config.map(|config| imports(&config)))));
+        }
         Ok(Facts {
             compacted: names.into_iter().filter(is_compacted).map(str::to_owned).collect(),
             source_starts: self.source.edges(sources.clone(), Edge::Beginning, isolation(context)).await,
             source_ends: self.source.edges(sources, Edge::End, isolation(context)).await,
-            target_ends: self.target.edges(targets, Edge::End, Isolation::ReadUncommitted).await,
+            target_ends,
+            importing,
             group_offsets,
             producer: self.target.new_producer_id().await.map_err(on_target)?,
         })
@@ -149,6 +164,20 @@ impl Recoverer {
         let committed = facts.group_offsets.get(&request.source).filter(|_| request.stored == Stored::Nothing);
         let ids = TopicIds { source: source.topic_id, target: target.topic_id };
         let logs = Logs { ids, source_start, initial: committed.copied().or(reset), target_end };
+        if self.context.settings.keeps_offsets {
+            let imports = facts.importing.get(&request.target.0).map_or(Ok(&false), Result::as_ref);
+            let standing = Standing {
+                imports: *imports.map_err(|error| Failure::of(&writing, error))?,
+                is_cut_over: self.context.settings.is_cut_over(topic),
+                source_end,
+                truncated: if let Reason::Truncated(end) = request.reason { Some(end) } else { None },
+            };
+            if standing.imports && Offset::ZERO < target_end && target_end < source_start {
+                tracing::warn!(topic, partition, from = %target_end, to = %source_start, "the source has deleted records that were not copied");
+            }
+            let start = decide_start(request.stored, logs, standing, facts.producer);
+            return start.map_err(|obstacle| Failure::lasting(format!("cannot {writing}: {obstacle}")));
+        }
         let mut progress = match decide_recovery(request.stored, logs, facts.producer) {
             Recovery::Ready(progress, None) => progress,
             Recovery::Ready(progress, Some(warning)) => {

@@ -3,6 +3,7 @@
 // In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
+mod identical;
 mod pair;
 
 use std::collections::BTreeMap;

@@ -1,10 +1,13 @@
 //! Two brokers, and the little of a worker that connectors and tasks need.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client::{Admin, Consumer, ConsumerSettings, Edge, Isolation, NewTopic, Record, Settings};
+use ottla_harness::apache_kafka::Setup;
+use ottla_harness::{ApacheKafka, OttlaBroker};
 use ottla_mirror::{Commit, Config, Kind, Report, Task, run_connector, run_task};
 use ottla_mirroring::offsets::source_partition;
 use ottla_test_clients::Broker;
@@ -21,7 +24,7 @@ pub(crate) struct Pair {
     pub(crate) source: Cluster,
     pub(crate) target: Cluster,
     pub(crate) store: Store,
-    config: Config,
+    pub(crate) config: Config,
     worker: Config,
 }
 
@@ -67,7 +70,11 @@ pub(crate) async fn until<T>(what: &str, mut attempt: impl AsyncFnMut() -> Optio
 impl Pair {
     /// Starts both brokers. `settings` are lines of `key=value` for all connectors.
     pub(crate) async fn start(settings: &str) -> Pair {
-        let (source, target) = (Cluster::start().await, Cluster::start().await);
+        let start = |folder: &Path, properties: Vec<String>| Broker::start_configured(folder, &properties).unwrap();
+        Pair::of(Cluster::start(start).await, Cluster::start(start).await, settings)
+    }
+
+    pub(crate) fn of(source: Cluster, target: Cluster, settings: &str) -> Pair {
         let text = format!(
             "source.cluster.alias=a\ntarget.cluster.alias=b\nreplication.factor=1\noffset-syncs.topic.replication.factor=1
             checkpoints.topic.replication.factor=1\nheartbeats.topic.replication.factor=1
@@ -131,9 +138,22 @@ impl Pair {
 }
 
 impl Cluster {
-    async fn start() -> Cluster {
+    pub(crate) async fn ottla() -> Cluster {
+        Cluster::start(|folder, properties| Broker::Ottla(OttlaBroker::start_configured(folder, &properties).unwrap()))
+            .await
+    }
+
+    pub(crate) async fn apache() -> Cluster {
+        Cluster::start(|folder, mut properties| {
+            properties.push("log.cleaner.backoff.ms=200".to_owned());
+            Broker::Apache(ApacheKafka::start(folder, &Setup { properties, ..Setup::default() }).unwrap())
+        })
+        .await
+    }
+
+    async fn start(broker: impl FnOnce(&Path, Vec<String>) -> Broker) -> Cluster {
         let folder = tempfile::tempdir().unwrap();
-        let broker = Broker::start_configured(folder.path(), &["auto.create.topics.enable=false".to_owned()]).unwrap();
+        let broker = broker(folder.path(), vec!["auto.create.topics.enable=false".to_owned()]);
         let bootstrap = [broker.bootstrap().to_owned()];
         let admin = Admin::connect(&bootstrap, Settings { timeout: TIMEOUT, ..Settings::default() }).await.unwrap();
         Cluster { bootstrap, admin, _broker: broker, _folder: folder }
@@ -197,6 +217,10 @@ impl Running {
     pub(crate) async fn stop(self) {
         self.stop.send_replace(true);
         self.futures.join_all().await;
+    }
+
+    pub(crate) async fn wait_for_problem(&self, text: &str) {
+        until(text, async || self.report.problem().borrow().clone().filter(|problem| problem.contains(text))).await;
     }
 
     pub(crate) async fn problem(&self) -> String {

@@ -1,6 +1,6 @@
 //! The table of connector settings. Names and defaults are those of MirrorMaker 4.3, except that intervals are shorter.
 
-use super::START_FROM_GROUP;
+use super::{CUT_OVER, IDENTICAL_OFFSETS, START_FROM_GROUP};
 use crate::kind::Kind;
 
 /// One connector setting, as Connect's REST API describes it.
@@ -150,6 +150,20 @@ pub const DEFINITIONS: &[Definition] = &[
         "BOOLEAN",
         Some("true"),
         "Whether heartbeats are mirrored regardless of the filter.",
+    ),
+    define(
+        IDENTICAL_OFFSETS,
+        SOURCE,
+        "BOOLEAN",
+        Some("false"),
+        "Whether records keep their offsets. The target must be an Ottla cluster.",
+    ),
+    define(
+        CUT_OVER,
+        SOURCE,
+        "LIST",
+        None,
+        "Regular expressions of the topics whose identical copies are opened for producers once they are complete.",
     ),
     define(
         START_FROM_GROUP,

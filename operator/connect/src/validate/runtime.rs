@@ -2,6 +2,7 @@
 //! Apache's worker. `docs/decisions/0054-two-runtimes-for-connect.md` has the reasoning.
 
 use ottla_crds::WorkerResource;
+use ottla_mirroring::IDENTICAL_OFFSETS;
 use ottla_plan::finding::{Findings, Reason};
 
 use super::{Role, WORKERS};
@@ -55,6 +56,14 @@ pub(super) fn decide(
             (Runtime::Java, forced)
         }
     };
+    let mut identical = role.connectors.iter().filter_map(|connector| connector.config.get(IDENTICAL_OFFSETS));
+    if runtime == Runtime::Java && identical.any(|value| !value.trim().eq_ignore_ascii_case("false")) {
+        let message = format!(
+            "the setting {IDENTICAL_OFFSETS} needs the native mirror, but Apache's Java worker would be used, because \
+             {why}; remove one of the two"
+        );
+        findings.refuse_as(WORKERS, Reason::NotSupported, message);
+    }
     let program = if runtime == Runtime::Native { "the native mirror" } else { "Apache's Java worker" };
     (runtime, format!("{program} is used, because {why}"))
 }

@@ -55,3 +55,15 @@ fn a_change_of_runtime_keeps_the_group_the_topics_and_the_connectors() {
         ["native", "java"].map(|name| mirror(&format!("metadata: {{annotations: {{ottla.io/runtime: {name}}}}}")));
     assert_eq!((native.group_id, native.topics, native.connectors), (java.group_id, java.topics, java.connectors));
 }
+
+#[test]
+fn identical_offsets_are_refused_on_java() {
+    assert_eq!(
+        mirror(&with_setting("ottla.identical.offsets: true, ottla.cutover.topics: a")).runtime,
+        Runtime::Native
+    );
+    let fragment = with_setting("ottla.identical.offsets: true, transforms: rename");
+    let (workers, findings) = support::workers(&minimal(Kind::KafkaMirrorMaker2, &fragment));
+    let said = lines(&findings);
+    assert!(workers.is_none() && said.contains("needs the native mirror") && said.contains("transforms"), "{said}");
+}

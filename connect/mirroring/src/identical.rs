@@ -1,0 +1,171 @@
+//! The decisions of a mirror with identical offsets: where a partition continues, and when a topic is cut over.
+//!
+//! The end of the target is the position, so nothing is compared after a kill. The stored cursor only proves that the
+//! target's records came from this source. A partition has a single run from offset 0, which includes the gaps.
+//! [Translation](crate::translation) therefore leaves an offset unchanged, unless the target has not reached it.
+
+use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence};
+
+use crate::offsets::Stored;
+use crate::progress::{Cursor, Progress};
+use crate::recovery::Logs;
+use crate::runs::Run;
+use crate::settings::CUT_OVER;
+
+/// The topic configuration key with which an Ottla topic keeps the offsets of batches, and rejects producers.
+pub const IMPORT: &str = "ottla.import";
+
+/// What is known about a partition in addition to its [`Logs`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Standing {
+    /// Whether the target topic has [`IMPORT`].
+    pub imports: bool,
+    /// Whether the user has asked to cut the topic over.
+    pub is_cut_over: bool,
+    /// The end of the source.
+    pub source_end: Offset,
+    /// The offset from which the source has lost records that were fetched.
+    pub truncated: Option<Offset>,
+}
+
+/// Why a partition cannot have identical offsets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Obstacle {
+    /// The target topic is an ordinary one.
+    #[error(
+        "identical offsets need an Ottla topic with {IMPORT}=true; set that if the topic is empty, or add the topic \
+         to {CUT_OVER} if producers have moved to it"
+    )]
+    NotImporting,
+    /// The target has records of another origin.
+    #[error(
+        "it has records that this mirror has not copied from the current source topic; delete the target topic to \
+         have it copied again"
+    )]
+    Foreign,
+    /// The source has lost records that the target has.
+    #[error("the source has lost its records from offset {0} on; delete the target topic to have it copied again")]
+    Diverged(Offset),
+    /// The source has grown after the cut-over.
+    #[error(
+        "the topic was cut over, and the source's records from offset {0} on were not copied; stop their producer, \
+         send them to the target again, and exclude the topic from the mirror"
+    )]
+    LeftBehind(Offset),
+}
+
+/// Decides where a partition continues. The unused `producer` is needed only if identical offsets are turned off later.
+///
+/// # Errors
+/// If copying on would give the two clusters different records at one offset.
+pub fn decide_start(
+    stored: Stored,
+    logs: Logs,
+    standing: Standing,
+    producer: ProducerId,
+) -> Result<Progress, Obstacle> {
+    let known = match stored {
+        Stored::Cursor(cursor) if cursor.ids.agree(logs.ids) && cursor.run.source == cursor.run.target => {
+            Some(cursor.target_end)
+        }
+        Stored::Position(position) => Some(position),
+        Stored::Cursor(_) | Stored::Nothing => None,
+    };
+    let begin = |position, target_end: Offset| {
+        let run = Run { source: Offset::ZERO, target: Offset::ZERO, count: target_end.0 };
+        let (ids, epoch, sequence) = (logs.ids, ProducerEpoch(0), Sequence(0));
+        Progress::begin(Cursor { ids, position, target_end, producer, epoch, sequence, page: 0, run })
+    };
+    if !standing.imports {
+        // The end of the target now belongs to its producers. The source is only watched for late records.
+        return match known.unwrap_or(Offset::ZERO) {
+            _ if !standing.is_cut_over => Err(Obstacle::NotImporting),
+            end if end < standing.source_end => Err(Obstacle::LeftBehind(end)),
+            end => Ok(begin(end, end)),
+        };
+    }
+    if known.is_none() && Offset::ZERO < logs.target_end {
+        return Err(Obstacle::Foreign);
+    }
+    let common = standing.truncated.unwrap_or(standing.source_end);
+    if common < logs.target_end {
+        return Err(Obstacle::Diverged(common));
+    }
+    // A user can skip records by altering the connector's offsets.
+    let asked = if let Stored::Position(position) = stored { position.min(standing.source_end) } else { Offset::ZERO };
+    Ok(begin(logs.target_end.max(logs.source_start).max(asked), logs.target_end))
+}
+
+/// Why a topic is not cut over yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Delay {
+    /// The source has not been seen idle.
+    #[error("waiting until the source gets no more records; stop its producers")]
+    Busy,
+    /// A partition has different ends.
+    #[error(
+        "partition {0} ends at offset {1} on the source and at {2} on the target; wait until the mirror has caught \
+         up and open transactions have ended"
+    )]
+    Behind(usize, Offset, Offset),
+}
+
+/// Decides whether producers may write to a target topic, given the ends of its partitions: on the source a while ago,
+/// on the source now, and on the target.
+///
+/// # Errors
+/// If records might be left behind.
+pub fn decide_cut_over(earlier: &[Offset], source: &[Offset], target: &[Offset]) -> Result<(), Delay> {
+    if earlier != source {
+        return Err(Delay::Busy);
+    }
+    let different = source.iter().zip(target).position(|(source, target)| source != target);
+    different.map_or(Ok(()), |index| Err(Delay::Behind(index, source[index], target[index])))
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_vocabulary::TopicId;
+
+    use super::*;
+    use crate::runs::TopicIds;
+
+    const COPYING: Standing = Standing { imports: true, is_cut_over: false, source_end: Offset(90), truncated: None };
+
+    fn start(stored: Stored, target_end: i64, standing: Standing) -> Result<Cursor, Obstacle> {
+        let id = TopicId("AAAAAAAAAAAAAAAAAAAABA".parse().unwrap());
+        let ids = TopicIds { source: id, target: id };
+        let logs = Logs { ids, source_start: Offset(10), initial: None, target_end: Offset(target_end) };
+        decide_start(stored, logs, standing, ProducerId(1)).map(|progress| progress.cursor())
+    }
+
+    #[test]
+    fn a_partition_continues_at_the_end_of_its_own_copy() {
+        let position = |stored, target_end, standing| start(stored, target_end, standing).map(|one| one.position.0);
+        let mut cursor = start(Stored::Position(Offset(50)), 50, COPYING).unwrap();
+        let ours = Stored::Cursor(cursor);
+        assert_eq!([0, 30, 70].map(|end| position(ours, end, COPYING)), [Ok(10), Ok(30), Ok(70)]);
+        assert_eq!(position(Stored::Position(Offset(60)), 50, COPYING), Ok(60));
+        assert_eq!(position(ours, 91, COPYING), Err(Obstacle::Diverged(Offset(90))));
+        let truncated = Standing { truncated: Some(Offset(40)), ..COPYING };
+        assert_eq!(position(ours, 50, truncated), Err(Obstacle::Diverged(Offset(40))));
+
+        cursor.ids.source = TopicId("AAAAAAAAAAAAAAAAAAAACA".parse().unwrap());
+        for other in [Stored::Nothing, Stored::Cursor(cursor)] {
+            assert_eq!([0, 50].map(|end| position(other, end, COPYING)), [Ok(10), Err(Obstacle::Foreign)]);
+        }
+
+        let open = Standing { imports: false, is_cut_over: true, ..COPYING };
+        assert_eq!(position(ours, 99, Standing { source_end: Offset(50), ..open }), Ok(50));
+        assert_eq!(position(ours, 99, open), Err(Obstacle::LeftBehind(Offset(50))));
+        assert_eq!(position(ours, 50, Standing { is_cut_over: false, ..open }), Err(Obstacle::NotImporting));
+    }
+
+    #[test]
+    fn a_cut_over_needs_an_idle_source_and_equal_ends() {
+        let (old, new) = ([Offset(3), Offset(5)], [Offset(3), Offset(6)]);
+        assert_eq!(decide_cut_over(&old, &new, &new), Err(Delay::Busy));
+        assert_eq!(decide_cut_over(&new, &new, &old), Err(Delay::Behind(1, Offset(6), Offset(5))));
+        assert_eq!(decide_cut_over(&new, &new, &new), Ok(()));
+    }
+}
