@@ -7,6 +7,7 @@
 
 pub(crate) mod batches;
 pub(crate) mod fetch;
+mod legacy;
 pub(crate) mod offsets;
 mod reader;
 

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use ottla_client::relay::{Relay, import};
 use ottla_client::{
@@ -12,7 +13,7 @@ use ottla_client::{
 };
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_test_clients::Client;
-use ottla_test_cluster::{Cluster, Shape};
+use ottla_test_cluster::{Cluster, Shape, TIMEOUT};
 
 const TOPIC: &str = "flights";
 const FAR: i64 = 1 << 40;
@@ -69,8 +70,9 @@ async fn imports_keep_their_offsets_and_producers_continue_after_them() {
     admin.alter_topic_configs(&[(TOPIC, &changes)]).await.unwrap().remove(TOPIC).unwrap().unwrap();
     let mut producer = Producer::connect(&bootstrap, Default::default()).await.unwrap();
     // The leader learns of the change a moment later.
+    let deadline = Instant::now() + TIMEOUT;
     while let Err(error) = producer.send(TOPIC, &record).await {
-        assert!(error.to_string().contains("ottla.import=true"), "{error}");
+        assert!(error.to_string().contains("ottla.import=true") && Instant::now() < deadline, "{error}");
     }
 
     let offsets = [7, 9, 10, FAR, FAR + 5, FAR + 9];

@@ -70,13 +70,15 @@ impl Admin {
     pub async fn config(&mut self, kind: ResourceType, name: &str) -> Result<BTreeMap<String, Config>, ClientError> {
         let resource =
             DescribeConfigsResource { resource_type: kind as i8, resource_name: name.into(), configuration_keys: None };
+        let mut owner = self.owner(kind, name).await?;
+        let connection = &mut owner.as_mut().unwrap_or(self).connection;
         let request = DescribeConfigsRequest {
             resources: vec![resource].into(),
             include_synonyms: true,
-            include_documentation: true,
+            // Brokers before Kafka 2.6 do not know this field.
+            include_documentation: connection.socket().await?.serves::<DescribeConfigsRequest<'_>>(3),
         };
-        let mut owner = self.owner(kind, name).await?;
-        let answer = owner.as_mut().unwrap_or(self).connection.call(&request).await?;
+        let answer = connection.call(&request).await?;
         let response: DescribeConfigsResponse<'_> = answer.read()?;
         let mut configs = BTreeMap::new();
         for result in &response.results {

@@ -56,13 +56,16 @@ pub(super) async fn call(
     settings: &ConsumerSettings,
     turn: usize,
 ) -> Result<Answers, ClientError> {
+    /// The first version that has the epoch of the last fetched batch, from Kafka 2.7.
+    const VERSION_WITH_EPOCHS: i16 = 12;
+    let has_epochs = connection.socket().await?.serves::<FetchRequest<'_>>(VERSION_WITH_EPOCHS);
     let request = FetchRequest {
         replica_id: NodeId::NONE.0,
         max_wait_ms: millis(settings.fetch_wait_max),
         min_bytes: i32::try_from(settings.fetch_bytes_min).unwrap_or(i32::MAX),
         max_bytes: i32::try_from(settings.fetch_bytes_max).unwrap_or(i32::MAX),
         isolation_level: settings.isolation as i8,
-        topics: topics(positions, turn).into(),
+        topics: topics(positions, turn, has_epochs).into(),
         rack_id: settings.rack.as_deref().unwrap_or_default().into(),
         ..FetchRequest::default()
     };
@@ -100,7 +103,11 @@ fn answers<'a>(
 
 /// Lists the partitions, rotated by `turn`. A broker fills its response in request order, so without rotation busy
 /// partitions would starve the last ones.
-fn topics(positions: &BTreeMap<PartitionName, (Position, LeaderEpoch)>, turn: usize) -> Vec<FetchTopic<'_>> {
+fn topics(
+    positions: &BTreeMap<PartitionName, (Position, LeaderEpoch)>,
+    turn: usize,
+    has_epochs: bool,
+) -> Vec<FetchTopic<'_>> {
     let mut topics: Vec<_> = by_topic(positions).into_iter().collect();
     let count = topics.len().max(1);
     topics.rotate_left(turn % count);
@@ -111,7 +118,7 @@ fn topics(positions: &BTreeMap<PartitionName, (Position, LeaderEpoch)>, turn: us
             partition,
             current_leader_epoch: leader_epoch.0,
             fetch_offset: position.offset.0,
-            last_fetched_epoch: position.last_epoch.0,
+            last_fetched_epoch: if has_epochs { position.last_epoch.0 } else { -1 },
             partition_max_bytes: PARTITION_BYTES_MAX,
             ..FetchPartition::default()
         });
@@ -125,10 +132,11 @@ pub(crate) fn found(partition: &PartitionData<'_>) -> Found {
     if 0 <= cut.end_offset {
         return Found::Truncated(Position { offset: Offset(cut.end_offset), last_epoch: LeaderEpoch(cut.epoch) });
     }
-    let bytes = match partition.records {
+    let mut bytes = match partition.records {
         Some(Records::Bytes(bytes)) => bytes.to_vec(),
         _ => Vec::new(),
     };
+    super::legacy::upgrade(&mut bytes);
     let aborted = partition.aborted_transactions.iter().flatten();
     let aborted = aborted.map(|one| (ProducerId(one.producer_id), Offset(one.first_offset)));
     // Only a response for `read_committed` has a list of aborted transactions.
@@ -147,7 +155,7 @@ mod tests {
         let begin = (Position { offset: Offset::ZERO, last_epoch: LeaderEpoch::NONE }, LeaderEpoch(0));
         let positions = names.iter().map(|name| (name.clone(), begin)).collect();
         let first = |turn| {
-            let topics = topics(&positions, turn);
+            let topics = topics(&positions, turn, true);
             (topics[0].topic.to_string(), topics[0].partitions.iter().next().unwrap().partition)
         };
         let mut seen: Vec<PartitionName> = (0..4).map(first).collect();

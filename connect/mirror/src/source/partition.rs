@@ -286,7 +286,9 @@ impl Partition {
                 context.report.on_record_failure();
                 let (attempt, offset) = (&self.source.attempt, copier.fetch_offset());
                 let remedy = match error {
-                    CopyError::Read(BatchError::Legacy { .. }) => "use the Java runtime for such old records",
+                    CopyError::Read(BatchError::Legacy { .. }) => {
+                        "it cannot be converted; use the Java runtime, or alter the connector's offsets to skip it"
+                    }
                     _ => "to skip the batch, stop the connector and alter its offsets",
                 };
                 self.source.report(
