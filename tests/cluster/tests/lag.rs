@@ -27,7 +27,7 @@ struct Fixture {
     cluster: Cluster,
     running: Vec<i32>,
     _members: Vec<GroupConsumer>,
-    _runtime: Runtime,
+    runtime: Runtime,
 }
 
 impl Fixture {
@@ -36,6 +36,7 @@ impl Fixture {
         let properties = format!(
             "ottla.lag.enable=true ottla.lag.interval.ms=200 ottla.lag.show.all.offsets={shows_all_offsets} \
              ottla.lag.topic.exclude.regex=idde ottla.lag.group.regex=^g- ottla.lag.group.exclude.regex=secret \
+             share.coordinator.state.topic.num.partitions=3 \
              offsets.topic.num.partitions=3 group.initial.rebalance.delay.ms=0 broker.session.timeout.ms=9000"
         );
         let shape = Shape::Separate { controllers: 1, brokers: 3 };
@@ -45,7 +46,7 @@ impl Fixture {
         }
         let runtime = Runtime::new().unwrap();
         let members = runtime.block_on(Box::pin(fill(&cluster.brokers().into_values().collect::<Vec<_>>()))).unwrap();
-        Fixture { running: cluster.ids(), cluster, _members: members, _runtime: runtime }
+        Fixture { running: cluster.ids(), cluster, _members: members, runtime }
     }
 
     fn of_node(&self, id: i32) -> Result<Series> {
@@ -191,6 +192,18 @@ fn each_series_comes_from_one_node_and_survives_its_loss() {
          kafka_topic_partition_leader_is_preferred 2 orders 1
          kafka_topic_partition_under_replicated_partition 2 orders 0
          kafka_consumergroup_lag g-ahead 0 single -5",
+    );
+
+    let brokers: Vec<String> = fixture.cluster.brokers().into_values().collect();
+    let starts = [0, 1].map(|number| (("orders".to_owned(), number), Offset(6))).into();
+    let create = async || {
+        Admin::connect(&brokers, Default::default()).await?.set_offsets_of_group("g-queue", true, &starts).await
+    };
+    until("the share group exists", || Ok(Some(fixture.runtime.block_on(Box::pin(create()))?))).unwrap();
+    fixture.expect(
+        "kafka_consumergroup_current_offset g-queue 1 orders 6
+         kafka_consumergroup_lag_sum g-queue orders 8
+         ottla_group_last_commit_age_seconds g-queue -",
     );
 
     let coordinates = |id: &i32| fixture.of_node(*id).unwrap().contains_key("kafka_consumergroup_members g-gone");

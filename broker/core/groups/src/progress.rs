@@ -6,7 +6,7 @@ use ottla_metadata::image::Topic;
 use ottla_vocabulary::{GroupId, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 
 use crate::consumer::PROTOCOL_TYPE;
-use crate::consumer::change::Partitions;
+use crate::consumer::change::{Partitions, by_topic};
 use crate::shard::Shard;
 
 /// How far a group has read.
@@ -16,7 +16,7 @@ pub struct GroupProgress {
     pub id: GroupId,
     /// The number of members.
     pub members: usize,
-    /// The existing topics on which it has committed, sorted by name.
+    /// The existing topics on which it has committed or, as a share group, has a state; sorted by name.
     pub topics: Vec<TopicProgress>,
 }
 
@@ -29,8 +29,12 @@ pub struct TopicProgress {
     pub id: TopicId,
     /// The number of its partitions.
     pub partition_count: usize,
-    /// The committed offsets, none of which is negative, each with the time of its commit.
+    /// The committed offsets, none of which is negative, each with the time of its commit. A share group has its start
+    /// offsets here, without times.
     pub commits: BTreeMap<PartitionIndex, (Offset, Timestamp)>,
+    /// For each partition of a share group, the number of finished records after the start offset. A shard knows only
+    /// the partitions: the numbers and the start offsets come from the share coordinators.
+    pub finished: BTreeMap<PartitionIndex, i64>,
     /// The partitions that are assigned to a member.
     pub assigned: BTreeSet<PartitionIndex>,
 }
@@ -52,7 +56,18 @@ impl<To> Shard<To> {
             .streams
             .iter()
             .map(|(id, group)| self.progress_of(id, group.members().len(), &group.assigned_partitions(&self.cluster)));
-        classic.chain(simple).chain(consumers).chain(streams).collect()
+        let shares = self.shares.iter().map(|(id, group)| {
+            let (members, assigned) = group.stored.assignment();
+            let initialized = by_topic(group.stored.inventory().initialized.iter().copied());
+            let topics = initialized.into_iter().filter_map(|(topic, indexes)| {
+                let finished = indexes.into_iter().map(|index| (PartitionIndex(index), 0)).collect();
+                Some(TopicProgress { finished, ..without_commits(self.cluster.image().topics.get(topic)?, &assigned) })
+            });
+            let mut topics: Vec<_> = topics.collect();
+            topics.sort_by(|one, other| one.name.cmp(&other.name));
+            GroupProgress { id: id.clone(), members, topics }
+        });
+        classic.chain(simple).chain(consumers).chain(streams).chain(shares).collect()
     }
 
     fn progress_of(&self, id: &GroupId, members: usize, assigned: &Partitions) -> GroupProgress {
@@ -79,6 +94,7 @@ fn without_commits(topic: &Topic, assigned: &Partitions) -> TopicProgress {
         id: topic.id,
         partition_count: topic.partitions.len(),
         commits: BTreeMap::new(),
+        finished: BTreeMap::new(),
         assigned: assigned.map(|(_, index)| *index).collect(),
     }
 }

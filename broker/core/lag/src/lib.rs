@@ -11,6 +11,7 @@ mod timeline;
 mod tracker;
 mod trend;
 
+pub use ottla_groups::progress::GroupProgress;
 pub use report::{GroupLag, PartitionLag, Report, Status, TopicLag};
 pub use timeline::Timeline;
 pub use tracker::{Answer, Lookup, Tracker};

@@ -44,6 +44,7 @@ impl Bench {
             id: TopicId(Uuid([1; 16])),
             partition_count: self.partition_count,
             commits: BTreeMap::new(),
+            finished: BTreeMap::new(),
             assigned: BTreeSet::new(),
         };
         let group = GroupProgress { id: GroupId::new(id), members: 0, topics: vec![topic] };
@@ -303,4 +304,17 @@ fn groups_beyond_the_limit_are_counted_and_excluded_ones_are_not() {
     bench.groups.clear();
     bench.round();
     assert_eq!(bench.tracker.timeline_sizes().len(), 0);
+}
+
+#[test]
+fn a_share_group_lags_by_its_unfinished_records() {
+    let mut bench = Bench::new(&[]);
+    bench.records = vec![-3600; 10];
+    let topic = &mut bench.commit(0).topics[0];
+    topic.commits.insert(PartitionIndex(0), (Offset(2), Timestamp::NONE));
+    topic.finished.insert(PartitionIndex(0), 3);
+    let report = bench.round();
+    assert_eq!((first(&report).records, report.groups[0].last_commit_age), (Some(5), None));
+    assert_eq!(report.groups[0].status, Some(Status::Ok), "it has not been seen standing");
+    assert_eq!(bench.status_after(30, |_| {}), Status::Stopped);
 }

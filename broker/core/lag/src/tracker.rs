@@ -181,10 +181,14 @@ impl Tracker {
                 let Some((committed, at)) = topic.commits.get(&index).copied() else {
                     return PartitionLag { index, committed: None, records: None, age: None };
                 };
-                let commit_age = Duration::from_millis(now.wall.0.saturating_sub(at.0).max(0) as u64);
-                lag.last_commit_age = Some(lag.last_commit_age.map_or(commit_age, |age| age.min(commit_age)));
+                let finished = topic.finished.get(&index);
+                let commit_age =
+                    finished.is_none().then(|| Duration::from_millis(now.wall.0.saturating_sub(at.0).max(0) as u64));
+                lag.last_commit_age = lag.last_commit_age.into_iter().chain(commit_age).min();
                 let id = (topic.id, index);
                 let (records, age) = self.measure(id, committed, now).unzip();
+                let records = records
+                    .map(|records| finished.map_or(records, |finished| records.saturating_sub(*finished).max(0)));
                 if let Some(records) = records {
                     let reading =
                         Reading { committed, commit_age, records, age: age.flatten(), has_members: 0 < members };

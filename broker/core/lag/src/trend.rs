@@ -8,7 +8,8 @@ use crate::report::Status;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Reading {
     pub(crate) committed: Offset,
-    pub(crate) commit_age: Duration,
+    /// `None` for a share group, which does not commit.
+    pub(crate) commit_age: Option<Duration>,
     /// The lag in records.
     pub(crate) records: i64,
     /// How long the oldest uncommitted record has waited, if that is known.
@@ -49,9 +50,9 @@ impl Trend {
     /// Returns the status over the last `window`.
     pub(crate) fn status(&self, reading: &Reading, now: Instant, window: Duration) -> Status {
         // The age of the commit covers the time before this coordinator took over.
-        let has_stood = window <= now.since(self.moved).max(reading.commit_age);
+        let has_stood = window <= now.since(self.moved).max(reading.commit_age.unwrap_or_default());
         if 0 < reading.records && has_stood && reading.age.is_some_and(|age| window <= age) {
-            let is_alive = reading.has_members || reading.commit_age < window;
+            let is_alive = reading.has_members || reading.commit_age.is_some_and(|age| age < window);
             return if is_alive { Status::Stalled } else { Status::Stopped };
         }
         if window <= self.moved.since(self.growing_since) {

@@ -8,7 +8,7 @@ use ottla_commit_log::Files;
 use ottla_config::lag::LagConfig;
 use ottla_controller::METADATA_DISK;
 use ottla_coordinators::OFFSETS_TOPIC;
-use ottla_lag::{Answer, GroupLag, Lookup, Report, Tracker};
+use ottla_lag::{Answer, GroupLag, GroupProgress, Lookup, Report, Tracker};
 use ottla_metadata::Image;
 use ottla_peers::{PeerError, Peers};
 use ottla_replicas::partition::{Isolation, OffsetSpec};
@@ -26,6 +26,9 @@ const WAIT_MAX: Duration = Duration::from_secs(5);
 /// The partitions in one request, which keeps it far below a leader's limits.
 const PARTITIONS_MAX: usize = 2000;
 
+/// The share groups whose states are read at the same time.
+const SHARE_GROUPS_MAX: usize = 16;
+
 /// The timestamp by which ListOffsets asks for the high watermark.
 const LATEST: i64 = -1;
 
@@ -35,9 +38,9 @@ impl<F: Files> Node<F> {
     /// Measures lag until the future is dropped, and publishes the report of each round.
     pub async fn measure_lag(&self, config: LagConfig, mut publish: impl FnMut(Report)) {
         let peers = Arc::new(self.broker.heartbeat_peers.another());
-        let (interval, mut tracker) = (config.interval, Box::new(Tracker::new(config)));
+        let (interval, mut tracker) = (config.interval, Box::new(Tracker::new(config.clone())));
         loop {
-            let (next_round, groups) = (self.broker.disks.sleep(interval), self.groups.progress(WAIT_MAX).await);
+            let (next_round, groups) = (self.broker.disks.sleep(interval), self.progress(&config).await);
             let begin = move |tracker: &mut Tracker, now| {
                 tracker.begin(groups);
                 tracker.lookups(now)
@@ -57,6 +60,29 @@ impl<F: Files> Node<F> {
             publish(report);
             next_round.await;
         }
+    }
+
+    /// Returns how far the groups that are coordinated here have read.
+    async fn progress(&self, config: &LagConfig) -> Vec<(PartitionIndex, GroupProgress)> {
+        let groups = self.groups.progress(WAIT_MAX).await.into_iter();
+        let (mut shares, mut groups): (Vec<_>, Vec<_>) =
+            groups.partition(|(_, group)| group.topics.iter().any(|topic| !topic.finished.is_empty()));
+        shares.retain(|(_, group)| config.groups.admits(group.id.as_str()));
+        let deadline = self.runtime().now().instant + WAIT_MAX;
+        let mut completed = shares.into_iter().map(|(shard, mut group)| {
+            let coordinators = Arc::clone(&self.share_groups);
+            group.topics.retain(|topic| config.topics.admits(topic.name.as_str()));
+            Box::pin(async move {
+                for topic in &mut group.topics {
+                    coordinators.complete(&group.id, topic, deadline).await;
+                }
+                (shard, group)
+            }) as BoxFuture<_>
+        });
+        while 0 < completed.len() {
+            groups.extend(all(completed.by_ref().take(SHARE_GROUPS_MAX).collect()).await);
+        }
+        groups
     }
 
     /// Returns the groups of a report that this node still coordinates.

@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_groups::consumer::change::{PartitionId, Partitions, by_topic};
+use ottla_groups::progress::TopicProgress;
 use ottla_peers::accepted;
 use ottla_replicas::partition::{Isolation, OffsetSpec};
 use ottla_share_state::{Request, ShareState};
-use ottla_vocabulary::{Duration, GroupId, Instant, LeaderEpoch, NodeId, Offset, PartitionIndex};
+use ottla_vocabulary::{Duration, GroupId, Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp};
 use ottla_waiting::{BoxFuture, all};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::{ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
@@ -67,6 +68,19 @@ impl<F: Files> ShareGroups<F> {
             .zip(states)
             .map(|(one, state)| (one, state.and_then(|state| progress(one, state))))
             .collect()
+    }
+
+    /// Adds a share group's start offsets and finished records to its progress in a topic. Leaves out the partitions
+    /// that have no start offset yet, or whose coordinator does not answer.
+    pub async fn complete(&self, group: &GroupId, topic: &mut TopicProgress, deadline: Instant) {
+        let requests = topic.finished.keys().map(|index| ((topic.id, *index), Request::Summarize)).collect();
+        let states = self.call_each(group, requests, deadline).await;
+        for ((index, finished), state) in topic.finished.iter_mut().zip(states) {
+            if let Some(state) = state.ok().filter(|state| Offset::ZERO <= state.start_offset) {
+                *finished = state.delivery_complete_count.max(0).into();
+                topic.commits.insert(*index, (state.start_offset, Timestamp::NONE));
+            }
+        }
     }
 
     /// Returns the high watermarks of a leader's partitions, or `None` if it does not answer.

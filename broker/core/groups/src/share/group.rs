@@ -97,7 +97,12 @@ impl Stored {
         self.target_epoch().epoch < self.epoch().epoch
     }
 
-    pub(super) fn inventory(&self) -> Arc<Inventory> {
+    /// Returns the number of members, and the partitions that any of them reads.
+    pub(crate) fn assignment(&self) -> (usize, Partitions) {
+        (self.members.len(), self.currents.values().flat_map(|current| current.assigned.iter().copied()).collect())
+    }
+
+    pub(crate) fn inventory(&self) -> Arc<Inventory> {
         self.inventory.clone().unwrap_or_default()
     }
 
