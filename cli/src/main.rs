@@ -6,6 +6,7 @@
 //! `ottla bridge` and `ottla registry`.
 
 mod acls;
+mod adopt;
 mod balance;
 mod clusters;
 mod configs;
@@ -121,6 +122,8 @@ enum Command {
     Quorum(Administration<quorum::Action>),
     /// Show and change the levels of a cluster's features.
     Features(Administration<features::Action>),
+    /// Check what would change if Ottla took over a running Apache Kafka cluster.
+    Adopt(adopt::Arguments),
     /// Bring a deleted cluster on Kubernetes back from its volumes.
     Recover(recover::Arguments),
     /// Verify and decode the files of a broker, without a cluster.
@@ -188,6 +191,7 @@ fn main() -> ExitCode {
         Command::LogDirs(arguments) => arguments.run(&state, log_dirs::run),
         Command::Quorum(arguments) => arguments.run(&state, quorum::run),
         Command::Features(arguments) => arguments.run(&state, features::run),
+        Command::Adopt(arguments) => adopt::run(&state, &arguments),
         Command::Recover(arguments) => recover::run(&arguments),
         Command::DumpLog(arguments) => dump_log::run(&arguments),
         Command::Perf(arguments) => perf::run(&state, &arguments),
@@ -245,6 +249,7 @@ fn program() -> clap::Command {
             "log-dirs" => log_dirs::EXAMPLES,
             "quorum" => quorum::EXAMPLES,
             "features" => features::EXAMPLES,
+            "adopt" => adopt::EXAMPLES,
             "recover" => recover::EXAMPLES,
             "dump-log" => dump_log::EXAMPLES,
             "perf" => perf::EXAMPLES,

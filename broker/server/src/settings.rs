@@ -11,7 +11,8 @@ use ottla_config::{BrokerConfig, Endpoint, HostPort, Properties, Warnings};
 use crate::listener::resolve;
 use crate::options::{LogFormat, Serve};
 
-const METRICS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9404);
+/// The default address for health and metrics.
+pub const METRICS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9404);
 
 /// How messages refer to the setting for the address of health and metrics.
 pub const METRICS_SETTING: &str = "the option --metrics or the configuration key ottla.metrics.listener";
@@ -54,6 +55,14 @@ pub fn load(options: &Serve) -> Result<(BrokerConfig, Vec<String>)> {
 pub(crate) fn read(path: &Path) -> Result<Properties> {
     let text = fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
     Properties::parse(&text).with_context(|| format!("read {}", path.display()))
+}
+
+/// Reads a `server.properties`, and resolves its placeholders.
+///
+/// # Errors
+/// If the file cannot be read, or a placeholder in it cannot be resolved.
+pub fn read_resolved(path: &Path) -> Result<Properties> {
+    crate::providers::resolve(&read(path)?)
 }
 
 /// Builds the configuration of a node on this machine.

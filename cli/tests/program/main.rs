@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod administration;
+mod adopt;
 mod advice;
 mod balance;
 mod dump_log;
