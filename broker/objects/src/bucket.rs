@@ -1,5 +1,6 @@
 //! A bucket or container in a cloud.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,6 +50,12 @@ impl ObjectStore for Bucket {
             let Some(object) = if_found(client.get(&path).await)? else { return Ok(None) };
             anyhow::ensure!(i32::try_from(object.meta.size).is_ok(), "the object has more than 2 GiB");
             Ok(Some(object.bytes().await?.into()))
+        })
+    }
+
+    fn get_range(&self, key: &str, range: Range<u64>) -> Stored<Option<Vec<u8>>> {
+        self.request("read", key, |client, path| async move {
+            Ok(if_found(client.get_range(&path, range).await)?.map(Vec::from))
         })
     }
 

@@ -1,7 +1,8 @@
 //! A directory that all brokers share, as a store. Every write is synced, because the brokers then delete their copies.
 
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -83,6 +84,16 @@ impl ObjectStore for Directory {
 
     fn get(&self, key: &str) -> Stored<Option<Vec<u8>>> {
         self.request("read", key, |path| if_found(fs::read(path)))
+    }
+
+    fn get_range(&self, key: &str, range: Range<u64>) -> Stored<Option<Vec<u8>>> {
+        self.request("read", key, move |path| {
+            let Some(mut file) = if_found(File::open(path))? else { return Ok(None) };
+            file.seek(SeekFrom::Start(range.start))?;
+            let mut bytes = Vec::new();
+            file.take(range.end - range.start).read_to_end(&mut bytes)?;
+            Ok(Some(bytes))
+        })
     }
 
     fn list(&self, folder: &str) -> Stored<Vec<String>> {

@@ -209,7 +209,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
             "tiering",
         ],
     ),
-    ("tiering", &["vocabulary", "commit-log", "waiting"]),
+    ("tiering", &["vocabulary", "records", "commit-log", "waiting"]),
     ("objects", &["config", "keystores", "tiering"]),
     ("external", &["vocabulary", "config", "authorization"]),
     ("client", &["vocabulary", "wire", "records", "authorization", "sasl"]),

@@ -21,6 +21,7 @@ mod failure;
 pub mod files;
 pub mod flush;
 mod import;
+pub mod inherit;
 pub mod layout;
 mod leftovers;
 pub mod log;

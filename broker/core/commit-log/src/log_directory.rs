@@ -28,7 +28,7 @@ pub struct LogDirectory<F: Files> {
     files: F,
     path: PathBuf,
     meta: Option<MetaProperties>,
-    clean_stop: Option<CleanShutdown>,
+    pub(crate) clean_stop: Option<CleanShutdown>,
     past_incarnations: PastIncarnations,
     partitions: Vec<FoundPartition>,
     others: Vec<(String, PartitionFolder)>,
@@ -70,19 +70,28 @@ impl<F: Files> LogDirectory<F> {
     pub fn open(files: F, path: &Path) -> Result<LogDirectory<F>, DirectoryError> {
         create_synced(&files, path)?;
         let lock = files.lock(&path.join(LOCK))?;
-        let meta = meta_properties::read(&files, path)?;
+        let meta = meta_properties::read_with_mark(&files, path)?;
         let clean_stop = clean_shutdown::read(&files, path)?;
         let mut past_incarnations = past_incarnations::read(&files, path)?;
         past_incarnations.stopped = clean_stop.and_then(|stop| stop.broker_epoch).or(past_incarnations.stopped);
         let checkpoints = Checkpoints::read(files.clone(), path)?;
         let (partitions, others) = find_partitions(&files, path)?;
+        let is_local = |found: &FoundPartition| {
+            matches!(files.facts(&path.join(found.partition.to_string()).join(crate::offload::FILE)), Ok(None))
+        };
+        if let Some((meta, true)) = &meta
+            && partitions.iter().all(is_local)
+        {
+            // This allows a rollback again. A full disk keeps the mark, and must still open.
+            let _refused = meta_properties::write(&files, path, meta);
+        }
         if clean_stop.is_some() {
             clean_shutdown::remove(&files, path)?;
         }
         Ok(LogDirectory {
             files,
             path: path.to_owned(),
-            meta,
+            meta: meta.map(|(meta, _)| meta),
             clean_stop,
             past_incarnations,
             partitions,

@@ -1,15 +1,23 @@
 //! The owner of a log directory (`meta.properties`, version 1): the cluster, the node, and the directory's own id. A
 //! broker rejects a directory of another cluster or node, and a copy of a directory that it already uses.
+//!
+//! While a directory has offloaded records, the version is `1-tiered`. Kafka and earlier releases refuse that. They
+//! would start each partition at its first local record, and the other replicas would then delete the earlier ones.
 
+use std::io::IoSlice;
 use std::path::Path;
 
 use ottla_vocabulary::{NodeId, Uuid};
 
-use crate::files::{Durability, FileError, Files, read_whole, replace_whole};
+use crate::files::{Durability, FileError, Files, LogFile, read_whole, replace_whole};
 use crate::layout::META_PROPERTIES;
+use crate::offload;
 
 /// Four short lines and a comment.
 const BYTES_MAX: u64 = 64 << 10;
+
+const VERSION: &str = "\nversion=1\n";
+const TIERED_VERSION: &str = "\nversion=1-tiered\n";
 
 /// The content of the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,10 +51,18 @@ pub enum MetaPropertiesError {
 /// # Errors
 /// On an I/O error, or if the file is malformed.
 pub fn read<F: Files>(files: &F, directory: &Path) -> Result<Option<MetaProperties>, MetaPropertiesError> {
+    Ok(read_with_mark(files, directory)?.map(|(properties, _)| properties))
+}
+
+/// Like [`read`], and also returns whether the directory is marked as tiered.
+pub(crate) fn read_with_mark(
+    files: &impl Files,
+    directory: &Path,
+) -> Result<Option<(MetaProperties, bool)>, MetaPropertiesError> {
     let path = directory.join(META_PROPERTIES);
     let Some(text) = read_whole(files, &path, BYTES_MAX)? else { return Ok(None) };
     let malformed = |what| MetaPropertiesError::Malformed { path: path.display().to_string(), what };
-    parse(&text).map(Some).map_err(malformed)
+    Ok(Some((parse(&text).map_err(malformed)?, String::from_utf8_lossy(&text).contains(TIERED_VERSION))))
 }
 
 /// Durably writes the file of a log directory.
@@ -57,10 +73,29 @@ pub fn write<F: Files>(files: &F, directory: &Path, properties: &MetaProperties)
     replace_whole(files, &directory.join(META_PROPERTIES), render(properties).as_bytes(), Durability::Synced)
 }
 
+/// Durably marks the directory of a partition's folder as tiered.
+pub(crate) fn mark_tiered(files: &impl Files, folder: &Path) -> Result<(), FileError> {
+    let directory = folder.parent().unwrap_or(folder);
+    let properties = match read_with_mark(files, directory) {
+        Ok(Some((properties, false))) => properties,
+        Err(MetaPropertiesError::File(error)) => return Err(error),
+        // No broker without tiered storage starts on such a directory.
+        Ok(Some((_, true)) | None) | Err(MetaPropertiesError::Malformed { .. }) => return Ok(()),
+    };
+    // Several partitions may do this at once, so each has its own temporary file.
+    let unique = offload::crc(folder.as_os_str().as_encoded_bytes());
+    let temporary = directory.join(format!("{META_PROPERTIES}.{unique:08x}.tmp"));
+    let file = files.create(&temporary)?;
+    file.write_at(0, &[IoSlice::new(render(&properties).replacen(VERSION, TIERED_VERSION, 1).as_bytes())])?;
+    file.sync()?;
+    files.rename(&temporary, &directory.join(META_PROPERTIES))?;
+    files.sync_folder(directory)
+}
+
 fn render(properties: &MetaProperties) -> String {
     let MetaProperties { cluster_id, node_id, directory_id } = properties;
     let directory = directory_id.map_or(String::new(), |id| format!("directory.id={id}\n"));
-    format!("#\nversion=1\ncluster.id={}\nnode.id={node_id}\n{directory}", escape(cluster_id))
+    format!("#{VERSION}cluster.id={}\nnode.id={node_id}\n{directory}", escape(cluster_id))
 }
 
 /// Escapes a property value as Java does.
@@ -89,7 +124,7 @@ fn parse(text: &[u8]) -> Result<MetaProperties, String> {
     let needed = |key: &str| properties.get(key).ok_or_else(|| format!("has no {key}"));
     let version = needed("version")?;
     let node_key = match version.as_str() {
-        "1" => "node.id",
+        "1" | "1-tiered" => "node.id",
         "0" => "broker.id", // written by a ZooKeeper-based cluster
         _ => return Err(format!("has the unknown version {version}")),
     };

@@ -17,6 +17,7 @@ use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
 use crate::epoch_history::EpochHistory;
 use crate::files::{Durability, FileError, FileFault, FileOperation, Files, read_whole, replace_whole};
 use crate::log::Log;
+use crate::meta_properties;
 use crate::producer_snapshot;
 use crate::producer_state::ProducerState;
 
@@ -86,6 +87,7 @@ impl Offloaded {
     }
 
     pub(crate) fn write(&self, files: &impl Files, folder: &Path) -> Result<(), FileError> {
+        meta_properties::mark_tiered(files, folder)?;
         replace_whole(files, &folder.join(FILE), &self.render(), Durability::Synced)
     }
 

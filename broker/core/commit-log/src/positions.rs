@@ -254,6 +254,11 @@ impl<F: Files> Checkpoints<F> {
         }
     }
 
+    /// Returns the log start offset of a partition, if the checkpoint has one.
+    pub(crate) fn log_start(&self, partition: &TopicPartition) -> Option<Offset> {
+        self.written.lock().log_starts.get(partition).copied()
+    }
+
     /// Removes a partition from the files, so that the offsets of a deleted partition are not applied to a new one with
     /// the same name. Also removes all other deleted partitions, so that a topic with many partitions costs one write.
     pub(crate) fn forget(&self, partition: &TopicPartition) -> Result<(), FileError> {

@@ -39,6 +39,12 @@ pub fn append_all(file: &impl LogFile, length: u64, aborted: &[AbortedTransactio
     file.write_at(whole(length), &[IoSlice::new(&bytes)])
 }
 
+/// Parses a whole file, unless an entry is torn or of a newer version.
+pub fn parse_all(bytes: &[u8]) -> Option<Vec<AbortedTransaction>> {
+    let (entries, []) = bytes.as_chunks() else { return None };
+    entries.iter().map(parse).collect()
+}
+
 /// Returns the length of a file, excluding a torn entry at its end.
 pub fn whole(length: u64) -> u64 {
     length - length % ENTRY_BYTES as u64

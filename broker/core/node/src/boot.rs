@@ -47,6 +47,12 @@ pub enum BootError {
     /// No directory of `log.dirs` can be opened.
     #[error("none of the log directories can be opened: {0}")]
     NoDirectory(String),
+    /// Kafka has offloaded records of the partition in this folder, and the broker has no store.
+    #[error(
+        "remote.log.storage.system.enable: must be true, because Kafka has moved records of {0} to tiered storage (got false); \
+         keep Kafka's settings for tiered storage"
+    )]
+    TieredByKafka(String),
     /// Formatting was refused.
     #[error("{0}")]
     Format(String),

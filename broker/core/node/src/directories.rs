@@ -33,11 +33,14 @@ pub(crate) async fn open_directories<F: Files>(
     let (paths, metadata) = (directory_paths(config), metadata_directory(config));
     let open = |(place, path): (usize, &PathBuf)| {
         let (files, path) = (files.clone(), path.clone());
-        disks.later(disk_of(place), Work::Arrange, move || LogDirectory::open(files, &path))
+        disks.later(disk_of(place), Work::Arrange, move || -> Result<_, DirectoryError> {
+            let directory = LogDirectory::open(files, &path)?;
+            Ok(((disk_of(place), directory.find_inheritance()?), directory))
+        })
     };
     let opening: Vec<_> = paths.iter().enumerate().map(open).collect();
     let deadline = disks.runtime().now().instant + SILENCE_MAX;
-    let (mut directories, mut identity) = (Vec::new(), None);
+    let (mut directories, mut inheritances, mut identity) = (Vec::new(), Vec::new(), None);
     for (path, opening) in paths.into_iter().zip(opening) {
         let is_metadata = path == metadata;
         let opened = match is_metadata {
@@ -45,7 +48,8 @@ pub(crate) async fn open_directories<F: Files>(
             false => before(disks.runtime().sleep_until(deadline), opening).await,
         };
         let opened = match opened {
-            Some(Ok(directory)) => {
+            Some(Ok((inheritance, directory))) => {
+                inheritances.push(inheritance);
                 identity = Some(owner(&directory, config, identity.as_ref())?);
                 Ok(directory)
             }
@@ -62,6 +66,8 @@ pub(crate) async fn open_directories<F: Files>(
         let reasons = directories.iter().filter_map(|directory| directory.opened.as_ref().err());
         return Err(BootError::NoDirectory(reasons.cloned().collect::<Vec<_>>().join("; ")));
     }
+    let is_complete = inheritances.len() == directories.len();
+    crate::inherit::accept(files, config, disks, inheritances, is_complete).await?;
     Ok((directories, identity))
 }
 

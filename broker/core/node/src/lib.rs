@@ -17,6 +17,7 @@ pub mod client_usage;
 mod directories;
 mod follow;
 pub mod format;
+mod inherit;
 mod lag;
 pub mod metrics;
 mod node;

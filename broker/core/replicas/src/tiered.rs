@@ -2,11 +2,12 @@
 //!
 //! In each round of `upkeep`, leaders `copy` closed segments and delete expired ones, and every replica offloads what
 //! it has seen in the store. Consumers `read` and `search` through the `cache`. A new replica skips to the end of a
-//! remote segment (`follow`). `sweep` deletes the objects of deleted topics.
+//! remote segment (`follow`). `sweep` deletes the objects of deleted topics. Leaders `inherit` the segments of Kafka's plug-in.
 
 mod cache;
 mod copy;
 mod follow;
+mod inherit;
 mod read;
 mod search;
 mod sweep;
@@ -20,7 +21,7 @@ use ottla_commit_log::{FileError, Files, Log, ReadError};
 use ottla_config::broker::tiered::TieredConfig;
 use ottla_peers::{ClusterView, PeerError};
 use ottla_tiering::{Catalog, Folder, Index, Lineage, ObjectStore, Segment, StoreError};
-use ottla_vocabulary::{Duration, LeaderEpoch, Now, PartitionIndex, Timestamp, TopicId};
+use ottla_vocabulary::{Duration, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId};
 use ottla_waiting::{Disks, Work};
 use parking_lot::Mutex;
 
@@ -59,6 +60,8 @@ pub(crate) struct Remote<F: Files> {
     catalog: ArcSwap<Catalog>,
     /// The leader epoch in which this replica last listed the store as the leader.
     listed_in: Mutex<Option<LeaderEpoch>>,
+    /// The leader epoch in which this replica found that no segment of Kafka's plug-in needs an index.
+    inherited_in: Mutex<Option<LeaderEpoch>>,
     /// A copy of the log's offloaded part, for readers that must not wait for the log.
     offloaded: ArcSwap<Lineage>,
     is_skipping: AtomicBool,
@@ -79,6 +82,12 @@ enum Failure {
     Outdated,
     #[error("{0} is missing or corrupt")]
     Damaged(String),
+    #[error("{0} cannot be used: {1}")]
+    Unreadable(String, &'static str),
+    #[error(
+        "offset {0} is in neither {1} nor {2}; check the bucket and key.prefix, restore the objects, or delete the records"
+    )]
+    Absent(Offset, String, String),
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
@@ -154,6 +163,7 @@ impl<F: Files> Remote<F> {
             folder: Folder(format!("{}/{topic}/{}", tier.root, index.0)),
             catalog: ArcSwap::default(),
             listed_in: Mutex::default(),
+            inherited_in: Mutex::default(),
             offloaded: ArcSwap::default(),
             is_skipping: AtomicBool::new(false),
         })

@@ -1,13 +1,16 @@
 //! The index of a remote segment: its chunks by offset and time, its aborted transactions, and the log's state at its end.
 //!
-//! The encoding has rows of four big-endian 64-bit numbers: a header, the chunks and the transactions. The state and a
-//! CRC-32C follow.
+//! The encoding has rows of four big-endian 64-bit numbers: a header, the chunks and the transactions. The source, if
+//! any, the state and a CRC-32C follow.
 
 use ottla_commit_log::AbortedTransaction;
 use ottla_commit_log::offload::{Offloaded, crc};
 use ottla_vocabulary::{Offset, ProducerId, Timestamp};
 
+use crate::plugin::Source;
+
 const VERSION: i64 = 0;
+const VERSION_WITH_SOURCE: i64 = 1;
 
 /// The index of a remote segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,6 +19,8 @@ pub struct Index {
     pub chunks: Vec<Chunk>,
     /// The aborted transactions that overlap the segment, wherever their markers are.
     pub aborted: Vec<AbortedTransaction>,
+    /// Where the chunks are, if they are parts of a segment that Kafka's plug-in wrote.
+    pub source: Option<Source>,
     /// The leader epochs and the producers at its end.
     pub state: Offloaded,
 }
@@ -29,7 +34,7 @@ pub struct Chunk {
     pub bytes: u32,
     /// Its highest timestamp.
     pub latest: Timestamp,
-    /// Its CRC-32C.
+    /// Its CRC-32C. In an index with a source, its number of offsets, so that its key still determines its content.
     pub crc: u32,
 }
 
@@ -39,9 +44,18 @@ impl Index {
         &self.chunks[self.chunks.partition_point(|chunk| chunk.end <= offset)..]
     }
 
+    /// Estimates the memory that it needs without its state.
+    pub fn memory_bytes(&self) -> usize {
+        let source =
+            self.source.as_ref().map_or(0, |one| size_of_val(&*one.positions) + size_of_val(&*one.framing.frames));
+        size_of_val(&*self.chunks) + size_of_val(&*self.aborted) + source
+    }
+
     /// Encodes the index.
     pub fn render(&self) -> Vec<u8> {
-        let header = [VERSION, self.chunks.len() as i64, self.aborted.len() as i64, 0];
+        let (version, source) =
+            self.source.as_ref().map_or((VERSION, Vec::new()), |one| (VERSION_WITH_SOURCE, one.render()));
+        let header = [version, self.chunks.len() as i64, self.aborted.len() as i64, source.len() as i64];
         let chunks = self.chunks.iter().map(|one| [one.end.0, one.bytes.into(), one.latest.0, one.crc.into()]);
         let aborted = self
             .aborted
@@ -49,6 +63,7 @@ impl Index {
             .map(|one| [one.producer.0, one.first_offset.0, one.last_offset.0, one.last_stable_offset.0]);
         let mut bytes: Vec<u8> =
             [header].into_iter().chain(chunks).chain(aborted).flatten().flat_map(i64::to_be_bytes).collect();
+        bytes.extend(source);
         bytes.extend(self.state.render());
         bytes.extend(crc(&bytes).to_be_bytes());
         bytes
@@ -61,7 +76,7 @@ impl Index {
             let (numbers, _) = rest.split_off(..32)?.as_chunks();
             Some(std::array::from_fn(|place| i64::from_be_bytes(numbers[place])))
         };
-        let [VERSION, chunks, aborted, _] = row()? else { return None };
+        let [VERSION | VERSION_WITH_SOURCE, chunks, aborted, source] = row()? else { return None };
         let chunk = |[end, bytes, latest, crc]: [i64; 4]| Chunk {
             end: Offset(end),
             bytes: bytes as u32,
@@ -74,8 +89,12 @@ impl Index {
             last_offset: Offset(last),
             last_stable_offset: Offset(stable),
         };
-        let chunks = (0..chunks).map(|_| row().map(chunk)).collect::<Option<_>>()?;
+        let chunks: Vec<Chunk> = (0..chunks).map(|_| row().map(chunk)).collect::<Option<_>>()?;
         let aborted = (0..aborted).map(|_| row().map(transaction)).collect::<Option<_>>()?;
-        Some(Index { chunks, aborted, state: Offloaded::parse(rest)? })
+        let source = match rest.split_off(..usize::try_from(source).ok()?)? {
+            [] => None,
+            bytes => Some(Source::parse(bytes).filter(|source| source.positions.len() == chunks.len())?),
+        };
+        Some(Index { chunks, aborted, source, state: Offloaded::parse(rest)? })
     }
 }

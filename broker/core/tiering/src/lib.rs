@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! <key prefix><cluster id>/<topic id>/exists                       a metadata offset at which the topic existed
+//!                                    /inherited                    the topic's name, if Kafka's plug-in has a folder for it
 //!                                    /<partition>/chunks/<run>/…   record batches, as in a log
 //!                                    /<partition>/segments/<run>_… the index, written after the chunks
 //!                                    /<partition>/segments/deleted_<epoch>_<offset>
@@ -10,10 +11,11 @@
 //! A leader epoch and an offset identify a record, and the name of an object says which records it holds. So any
 //! number of leaders may write at once, and one listing tells a replica which of its records are stored.
 //!
-//! Reading order: [`ObjectStore`], [`Segment`], [`Index`], [`Catalog`].
+//! Reading order: [`ObjectStore`], [`Segment`], [`Index`], [`Catalog`], [`plugin`].
 
 mod catalog;
 mod index;
+pub mod plugin;
 mod segment;
 mod store;
 

@@ -1,5 +1,7 @@
 //! The seam to an object store. `objects` implements it for real stores, and `simulation` in memory.
 
+use std::ops::Range;
+
 use ottla_waiting::BoxFuture;
 
 /// The outcome of a request. It arrives within a bounded time. A write that failed may still take effect, even later.
@@ -17,6 +19,13 @@ pub trait ObjectStore: std::fmt::Debug + Send + Sync + 'static {
 
     /// Reads an object, if it exists.
     fn get(&self, key: &str) -> Stored<Option<Vec<u8>>>;
+
+    /// Reads a non-empty range of an object, if that exists. Beyond the object's end, it fails or returns fewer bytes.
+    /// By default, it transfers the whole object.
+    fn get_range(&self, key: &str, range: Range<u64>) -> Stored<Option<Vec<u8>>> {
+        let (whole, range) = (self.get(key), range.start as usize..range.end as usize);
+        Box::pin(async move { Ok(whole.await?.map(|bytes| bytes.get(range).unwrap_or_default().to_vec())) })
+    }
 
     /// Returns the names of the objects and folders directly in a folder, in any order.
     fn list(&self, folder: &str) -> Stored<Vec<String>>;

@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_commit_log::{FileError, Log, LogDirectory, LogSettings, ReadLimits};
+use ottla_commit_log::files::{Durability, read_whole, replace_whole};
+use ottla_commit_log::{FileError, Files, Log, LogDirectory, LogSettings, MetaProperties, ReadLimits};
 use ottla_records::{BatchBuilder, BatchOptions, batches};
 use ottla_simulation::SimulatedDisk;
 use ottla_simulation::disk::Fault;
@@ -22,6 +23,9 @@ fn settings() -> Arc<LogSettings> {
 /// Creates a synced log with two records for each segment and five for each epoch. Each has its own producer.
 fn filled(disk: &SimulatedDisk, end: i64) -> Opened {
     let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
+    directory
+        .write_meta(MetaProperties { cluster_id: "c".to_owned(), node_id: NodeId(1), directory_id: None })
+        .unwrap();
     let mut log = directory.create_log(&name(), TopicId(Uuid::ONE), settings(), Now::default()).unwrap();
     for offset in 0..end {
         let mut builder = BatchBuilder::new(BatchOptions {
@@ -42,10 +46,12 @@ fn filled(disk: &SimulatedDisk, end: i64) -> Opened {
 }
 
 /// Recovers a log, checks it, and returns the start of the partition and the bounds of the log.
-fn recovered(disk: SimulatedDisk) -> [i64; 3] {
-    let mut directory = LogDirectory::open(disk, Path::new("/data")).unwrap();
+fn recovered(disk: &SimulatedDisk) -> [i64; 3] {
+    let mut directory = LogDirectory::open(disk.clone(), Path::new("/data")).unwrap();
     let (mut log, _) = directory.open_log(&name(), settings(), Now::default()).unwrap();
     let [start, local, end] = [log.partition_start().0, log.log_start().0, log.log_end().0];
+    let meta = String::from_utf8(read_whole(disk, Path::new("/data/meta.properties"), 1000).unwrap().unwrap()).unwrap();
+    assert_eq!(meta.contains("version=1\n"), !log.has_offloaded(), "older brokers must refuse offloaded records");
     for offset in start..end {
         assert_eq!(log.epoch_of(Offset(offset)), Some(LeaderEpoch(offset as i32 / 5)), "{:?}", [start, local, end]);
         assert!(log.producers().get(ProducerId(offset)).is_some(), "{offset} of {:?}", [start, local, end]);
@@ -71,7 +77,7 @@ fn check(
         disk.plan(disk.operations() + operation, Fault::PowerLoss);
         let is_done = change(&mut opened).is_ok() && disk.has_power();
         for seed in 0..40 {
-            let found = recovered(disk.after_power_loss(seed));
+            let found = recovered(&disk.after_power_loss(seed));
             assert!(found == after || (!is_done && is_between(found)), "{found:?} at operation {operation}");
         }
         if is_done {
@@ -109,7 +115,7 @@ fn a_full_disk_can_offload() {
     let _may_lack_space = log.offload(Offset(8), Now::default());
     assert_eq!((log.segment_count(), log.failure()), (4, None));
     disk.set_capacity(None);
-    assert_eq!(recovered(disk.after_kill(0)), [0, 4, 12]);
+    assert_eq!(recovered(&disk.after_kill(0)), [0, 4, 12]);
 }
 
 #[test]
@@ -123,4 +129,31 @@ fn a_moved_log_keeps_the_producers_of_its_offloaded_records() {
     copy.append(&span.unwrap().unwrap().read().unwrap(), now).unwrap();
     copy.replace(&mut log, Uuid([3; 16]), now).unwrap();
     assert_eq!((log.partition_start(), log.producers().producers().len()), (Offset::ZERO, 3));
+}
+
+#[test]
+fn records_that_kafka_offloaded_are_inherited_whenever_the_power_fails() {
+    let inherit = |disk: &SimulatedDisk| {
+        let found = LogDirectory::open(disk.clone(), Path::new("/data")).ok()?.find_inheritance().ok()?;
+        found.partitions.iter().try_for_each(|partition| partition.accept(disk)).ok()
+    };
+    for operation in 0.. {
+        let (disk, folder) = (SimulatedDisk::new(operation), Path::new("/data/flights-0"));
+        drop(filled(&disk, 12));
+        for base in [0, 2, 4] {
+            disk.remove(&folder.join(format!("{base:020}.log"))).unwrap();
+        }
+        disk.sync_folder(folder).unwrap();
+        let starts = Path::new("/data/log-start-offset-checkpoint");
+        replace_whole(&disk, starts, b"0\n1\nflights 0 1\n", Durability::Synced).unwrap();
+        disk.plan(disk.operations() + operation, Fault::PowerLoss);
+        let is_done = inherit(&disk).is_some() && disk.has_power();
+        for after in (0..10).map(|seed| disk.after_power_loss(seed)) {
+            inherit(&after).unwrap();
+            assert_eq!(recovered(&after), [1, 6, 12], "at operation {operation}");
+        }
+        if is_done {
+            return;
+        }
+    }
 }

@@ -124,7 +124,7 @@ impl<F: Files> Cache<F> {
     fn insert(&mut self, key: String, loaded: Loaded<F>, now: Instant) -> Vec<Entry<F>> {
         let share = match &loaded {
             Loaded::Chunk(chunk) => self.share(chunk.positions[chunk.headers.len()], size_of_val(&*chunk.headers)),
-            Loaded::Index(index) => self.share(0, size_of_val(&*index.chunks) + size_of_val(&*index.aborted)),
+            Loaded::Index(index) => self.share(0, index.memory_bytes()),
             Loaded::Nothing => self.share(0, 0),
         };
         let mut evicted = Vec::new();

@@ -57,6 +57,7 @@ impl<F: Files> Tiered<F> {
         let index = Index {
             chunks: Vec::new(),
             aborted: log.aborted_transactions(from, run.end)?,
+            source: None,
             state: log.state_at(run.end)?,
         };
         Ok(Some((run, segment.latest, index)))
@@ -111,7 +112,7 @@ impl<F: Files> Tiered<F> {
 }
 
 /// Returns a batch that leads readers to the end of a run whose last records an earlier compaction removed.
-fn empty_batch(run: Run) -> Option<Vec<u8>> {
+pub(super) fn empty_batch(run: Run) -> Option<Vec<u8>> {
     let options = BatchOptions {
         base_offset: Offset(run.end.0 - 1),
         partition_leader_epoch: run.epoch,

@@ -52,7 +52,7 @@ impl<F: Files> Tiered<F> {
         let Piece { segment, offsets } = self.piece(&offloaded, offset, notify)?;
         let index = self.index(segment, Some(notify))?;
         let stored = *index.chunks_from(offset).first().ok_or(Miss::UNAVAILABLE)?;
-        let chunk = self.chunk(segment.run, stored, Some(notify));
+        let chunk = self.chunk(segment.run, &index, stored, Some(notify));
         self.read_ahead(&offloaded, stored.end.min(offsets.end));
         let chunk = chunk?;
         let (headers, positions) = (&chunk.headers, &chunk.positions);
@@ -86,7 +86,7 @@ impl<F: Files> Tiered<F> {
                 continue;
             };
             for chunk in index.chunks_from(offsets.start) {
-                let _loading = self.chunk(segment.run, *chunk, None);
+                let _loading = self.chunk(segment.run, &index, *chunk, None);
                 left = left.saturating_sub(cost_min.max(chunk.bytes.into()));
                 if left == 0 || offsets.end <= chunk.end {
                     break;
@@ -123,15 +123,21 @@ impl<F: Files> Tiered<F> {
     pub(super) fn chunk(
         &self,
         run: Run,
+        index: &Arc<Index>,
         chunk: Chunk,
         notify: Option<Notify<'_>>,
     ) -> Result<Arc<CachedChunk<F>>, Miss> {
+        let index = Arc::clone(index);
         let loaded = self.cached(self.remote.folder.chunk(run, &chunk), chunk.bytes, notify, |this| async move {
             let (tier, key) = (Arc::clone(&this.tier), this.remote.folder.chunk(run, &chunk));
             tier.pace(&tier.fetching, |config| config.fetch_rate_max, chunk.bytes).await;
-            let bytes = tier.store.get(&key).await?;
+            let bytes = match &index.source {
+                Some(source) => Some(this.read_inherited(run, &index.chunks, source, chunk).await?),
+                None => tier.store.get(&key).await?,
+            };
             let saved = tier.disks.later(this.partition.disk(), Work::Serve, move || {
-                let bytes = bytes.filter(|bytes| bytes.len() == chunk.bytes as usize && crc(bytes) == chunk.crc);
+                let is_intact = |bytes: &[u8]| bytes.len() == chunk.bytes as usize && crc(bytes) == chunk.crc;
+                let bytes = bytes.filter(|bytes| index.source.is_some() || is_intact(bytes));
                 this.save(&format!("{run}_{}_{}", chunk.end, chunk.crc), &bytes.ok_or(Failure::Damaged(key))?)
             });
             Ok(Loaded::Chunk(Arc::new(saved.await?)))

@@ -117,7 +117,7 @@ impl<F: Files> Tiered<F> {
             for (first, chunk) in chunks {
                 if first < offsets.end && search.may_improve(chunk.latest, first) {
                     let (chunk, offsets) =
-                        (loaded(|notify| self.chunk(segment.run, chunk, Some(notify))).await?, offsets.clone());
+                        (loaded(|notify| self.chunk(segment.run, &index, chunk, Some(notify))).await?, offsets.clone());
                     let scan = move || search.scan(&chunk, &offsets, record_bytes_max);
                     search = self.tier.disks.run_cancellable(self.partition.disk(), Work::Serve, scan).await?;
                 }

@@ -5,11 +5,12 @@
 
 use ottla_commit_log::Files;
 use ottla_tiering::{StoreError, Stored};
-use ottla_vocabulary::{Offset, TopicId};
+use ottla_vocabulary::{Offset, TopicId, TopicName};
 
 use super::Tier;
 
 const MARK: &str = "exists";
+const INHERITED: &str = "inherited";
 
 impl<F: Files> Tier<F> {
     /// Returns a function that writes the mark of an existing topic.
@@ -17,33 +18,49 @@ impl<F: Files> Tier<F> {
         let image = self.view.image();
         let end = image.topics.get(topic).map(|_| image.end)?;
         let key = format!("{}/{topic}/{MARK}", self.root);
-        // It is read first, because Google Cloud Storage allows only one write per second to a key.
-        Some(move || -> Stored<()> {
-            let (store, key) = (self.store.clone(), key.clone());
-            Box::pin(async move {
-                match store.get(&key).await? {
-                    Some(_) => Ok(()),
-                    None => store.put(&key, end.0.to_string().into_bytes()).await,
-                }
-            })
+        Some(move || self.put_once(key.clone(), end.0.to_string()))
+    }
+
+    /// Notes the name of a topic, without which a sweep would not find the folder of Kafka's plug-in.
+    pub(super) fn mark_inherited(&self, topic: TopicId, name: &str) -> Stored<()> {
+        self.put_once(format!("{}/{topic}/{INHERITED}", self.root), name.to_owned())
+    }
+
+    /// Returns the folder in which Kafka's plug-in keeps a topic.
+    pub(super) fn plugin_folder(&self, name: &str, topic: TopicId) -> String {
+        self.config(|config| format!("{}{name}-{topic}", config.store.key_prefix))
+    }
+
+    /// Writes an object unless it exists, because Google Cloud Storage allows only one write per second to a key.
+    fn put_once(&self, key: String, text: String) -> Stored<()> {
+        let store = self.store.clone();
+        Box::pin(async move {
+            match store.get(&key).await? {
+                Some(_) => Ok(()),
+                None => store.put(&key, text.into_bytes()).await,
+            }
         })
     }
 
     pub(super) async fn sweep(&self) -> Result<(), StoreError> {
         let image = self.view.image();
         for name in self.store.list(&self.root).await? {
-            if !name.parse().is_ok_and(|id| image.topics.get(TopicId(id)).is_none()) {
+            let Some(id) = name.parse().ok().map(TopicId).filter(|id| image.topics.get(*id).is_none()) else {
                 continue;
-            }
+            };
             let folder = format!("{}/{name}", self.root);
             let mark = self.store.get(&format!("{folder}/{MARK}")).await?;
             let existed = mark.and_then(|bytes| String::from_utf8(bytes).ok()?.parse().ok());
             if existed.is_none_or(|existed| image.end < Offset(existed)) {
                 continue;
             }
+            let inherited = self.store.get(&format!("{folder}/{INHERITED}")).await?;
+            if let Some(topic) = inherited.and_then(|bytes| TopicName::new(str::from_utf8(&bytes).ok()?).ok()) {
+                self.store.delete_folder(&self.plugin_folder(topic.as_str(), id)).await?;
+            }
             // The mark goes last, so that an interrupted sweep is repeated.
             for partition in self.store.list(&folder).await? {
-                if partition != MARK {
+                if partition != MARK && partition != INHERITED {
                     self.store.delete_folder(&format!("{folder}/{partition}")).await?;
                 }
             }

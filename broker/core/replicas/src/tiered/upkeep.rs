@@ -70,7 +70,7 @@ impl<F: Files> Replicas<F> {
 }
 
 impl<F: Files> Tiered<F> {
-    /// Does the work that is due, and returns whether a segment was copied. The steps fail separately, so a store
+    /// Does the work that is due, and returns whether more may be waiting. The steps fail separately, so a store
     /// that forbids deletions can still be filled.
     async fn take_turn(&self, wall: Option<Timestamp>) -> bool {
         let (status, tiering) = (self.partition.status(), self.partition.settings.load().tiering);
@@ -80,16 +80,19 @@ impl<F: Files> Tiered<F> {
         let succeeds = |attempted, result: Result<(), Failure>| {
             result.inspect_err(|failure| self.report(attempted, failure)).is_ok()
         };
-        let (epoch, mut has_copied) = (status.role.epoch, false);
+        let (epoch, mut has_more) = (status.role.epoch, false);
         let leads = status.role.is_leader && succeeds("list", self.list_once_in(epoch).await);
+        if leads && (tiering.is_enabled || !tiering.deletes_on_disable) {
+            succeeds("find the records in", self.inherit(epoch).await.map(|more| has_more = more));
+        }
         succeeds(
             "apply retention to",
             self.on_disk(move |this| this.with_log(|log| this.advance_start(log, wall))).await,
         );
         if leads {
             succeeds("delete from", self.delete_before_start().await);
-            if tiering.is_enabled && !tiering.is_copy_disabled {
-                succeeds("copy to", self.copy_next(epoch).await.map(|copied| has_copied = copied));
+            if tiering.is_enabled && !tiering.is_copy_disabled && !has_more {
+                succeeds("copy to", self.copy_next(epoch).await.map(|copied| has_more = copied));
             }
         }
         if tiering.is_enabled && !tiering.is_copy_disabled {
@@ -98,7 +101,7 @@ impl<F: Files> Tiered<F> {
                 self.offload(Retention { ms: tiering.local_ms, bytes: tiering.local_bytes }, wall).await,
             );
         }
-        has_copied
+        has_more
     }
 
     async fn list_once_in(&self, epoch: LeaderEpoch) -> Result<(), Failure> {
@@ -141,6 +144,7 @@ impl<F: Files> Tiered<F> {
                 store.delete_folder(&format!("{}/{name}", folder.runs())).await?;
             }
         }
+        self.delete_inherited(deletion.before).await?;
         for earlier in catalog.deletions() {
             if *earlier < deletion && earlier.before <= deletion.before {
                 store.delete(&folder.deletion(*earlier)).await?;
@@ -205,6 +209,6 @@ impl<F: Files> Tiered<F> {
     }
 }
 
-fn committed<F: Files>(log: &Log<F>) -> Lineage {
+pub(super) fn committed<F: Files>(log: &Log<F>) -> Lineage {
     Lineage { epochs: log.epochs_before(log.high_watermark()), end: log.high_watermark() }
 }

@@ -1,0 +1,187 @@
+//! The segments that Kafka wrote with Aiven's plug-in: indexing, reading and deleting them (decision 0096).
+//!
+//! A leader indexes them from the newest to the oldest, because an index also lists the transactions that were aborted
+//! after its segment. All progress is in the store, so the next leader continues there.
+
+use ottla_commit_log::offload::Offloaded;
+use ottla_commit_log::{AbortedTransaction, Files};
+use ottla_tiering::plugin::{self, INDEXES, Indexes, LOG, Listed, MANIFEST, Manifest, Source};
+use ottla_tiering::{Chunk, Index, Lineage, Run};
+use ottla_vocabulary::{LeaderEpoch, Offset};
+use ottla_waiting::Work;
+
+use super::copy::empty_batch;
+use super::upkeep::committed;
+use super::{Failure, Tiered};
+
+/// The most segments that one turn indexes, so that other partitions get theirs.
+const SEGMENTS_MAX: usize = 64;
+
+impl<F: Files> Tiered<F> {
+    /// Indexes some of the plug-in's segments as the leader of an epoch, and returns whether more are waiting.
+    pub(super) async fn inherit(&self, epoch: LeaderEpoch) -> Result<bool, Failure> {
+        if *self.remote.inherited_in.lock() == Some(epoch) {
+            return Ok(false);
+        }
+        let listed = self.list_inherited().await?;
+        let lineage = self.on_disk(|this| this.with_log(|log| Ok(committed(log)))).await?;
+        let offloaded = self.remote.offloaded();
+        // No record from here on needs an index. Local ones get one too, which saves copying them again.
+        let mut done = listed.last().map_or(Offset::ZERO, |last| last.base.next()).min(lineage.end).max(offloaded.end);
+        let (mut segments, mut failure) = (0, None);
+        for one in listed.iter().rev().filter(|one| one.is_complete) {
+            let base = one.base.max(lineage.start());
+            if segments < SEGMENTS_MAX && !self.is_stored(&lineage, base, done) {
+                match self.inherit_segment(&one.name, &lineage, epoch).await {
+                    Ok(is_new) => segments += usize::from(is_new),
+                    // Another segment may have the same records.
+                    Err(found @ (Failure::Damaged(_) | Failure::Unreadable(..))) => failure = failure.or(Some(found)),
+                    Err(found) => return Err(found),
+                }
+            }
+            if self.is_stored(&lineage, base, done) {
+                done = done.min(base);
+            }
+        }
+        if 0 < segments {
+            let left = listed.partition_point(|one| one.base.max(lineage.start()) < done);
+            tracing::info!(partition = %self.partition.name, segments, "indexed segments of Kafka's plug-in; {left} remain");
+            return Ok(true);
+        }
+        let missing = self.remote.catalog().stored_end(&offloaded, offloaded.start());
+        if missing < offloaded.end {
+            return Err(
+                failure.unwrap_or_else(|| Failure::Absent(missing, self.remote.folder.0.clone(), self.plugin_folder()))
+            );
+        }
+        *self.remote.inherited_in.lock() = Some(epoch);
+        Ok(false)
+    }
+
+    fn is_stored(&self, lineage: &Lineage, base: Offset, end: Offset) -> bool {
+        end <= base || self.remote.catalog().pieces(lineage, base).any(|piece| end <= piece.offsets.end)
+    }
+
+    /// Writes an index for each run of a segment that needs one, and returns whether there was any.
+    async fn inherit_segment(&self, name: &str, lineage: &Lineage, epoch: LeaderEpoch) -> Result<bool, Failure> {
+        let (tier, manifest) = (&self.tier, self.read_manifest(name).await?);
+        let mut runs = manifest.runs(lineage);
+        runs.retain(|run| !self.is_stored(lineage, run.base, run.end));
+        let Some(end) = runs.last().map(|last| last.end) else { return Ok(false) };
+        let (key, described) = (self.plugin_key(name, INDEXES), manifest.clone());
+        let bytes = tier.store.get(&key).await?;
+        let parse = move |_: &Tiered<F>| {
+            bytes.and_then(|bytes| Indexes::parse(&described, &bytes)).ok_or(Failure::Damaged(key))
+        };
+        let mut indexes = self.on_disk(parse).await?;
+        // The log may have lost the rest of the segment, with its markers.
+        indexes.aborted.retain(|one| one.last_offset < end);
+        if indexes.has_open_transaction || end < manifest.offsets.end {
+            indexes.aborted.extend(self.aborted_across(end, lineage).await?);
+        }
+        self.check_leads(epoch)?;
+        let mark = tier.mark_of(self.remote.topic).ok_or(Failure::Outdated)?;
+        mark().await?;
+        tier.mark_inherited(self.remote.topic, self.partition.name.topic.as_str()).await?;
+        for run in runs.into_iter().rev() {
+            let (chunks, positions) = indexes.chunks(&manifest, run, tier.config(|config| config.store.chunk_bytes));
+            let overlaps = |one: &AbortedTransaction| run.base <= one.last_offset && one.first_offset < run.end;
+            let has_producers = run.end == manifest.offsets.end;
+            let producers = if has_producers { indexes.producers.clone() } else { Vec::new() };
+            let mut state = Offloaded { epochs: lineage.epochs.clone(), end: run.end, producers };
+            state.epochs.truncate_from_end(run.end);
+            let source = Some(Source { name: name.to_owned(), framing: manifest.framing.clone(), positions });
+            let index =
+                Index { chunks, aborted: indexes.aborted.iter().copied().filter(overlaps).collect(), source, state };
+            let segment = manifest.segment(run, has_producers);
+            tier.store.put(&self.remote.folder.index(&segment), index.render()).await?;
+            self.remote.change_catalog(|catalog| catalog.insert(segment));
+        }
+        // If the topic was deleted and swept meanwhile, this has the new objects swept too.
+        mark().await?;
+        Ok(true)
+    }
+
+    /// Returns the transactions that began before an offset, and were aborted at or after it.
+    async fn aborted_across(&self, offset: Offset, lineage: &Lineage) -> Result<Vec<AbortedTransaction>, Failure> {
+        let piece = self.remote.catalog().pieces(lineage, offset).next();
+        let mut aborted = if let Some(piece) = piece {
+            self.remote.read_index(&piece.segment).await?.aborted
+        } else {
+            let unknown = Failure::Damaged(format!("the end of a transaction that is open at offset {offset}"));
+            let local = self.on_disk(move |this| {
+                this.with_log(|log| {
+                    let first_open = log.producers().first_unstable();
+                    if offset < log.log_start() || first_open.is_some_and(|first| first < offset) {
+                        return Err(unknown);
+                    }
+                    Ok(log.aborted_transactions(offset, offset.next())?)
+                })
+            });
+            local.await?
+        };
+        aborted.retain(|one| one.first_offset < offset && offset <= one.last_offset);
+        Ok(aborted)
+    }
+
+    /// Reads and verifies the batches of a chunk in one of the plug-in's segments.
+    pub(super) async fn read_inherited(
+        &self,
+        run: Run,
+        chunks: &[Chunk],
+        source: &Source,
+        chunk: Chunk,
+    ) -> Result<Vec<u8>, Failure> {
+        let place = chunks.partition_point(|one| one.end < chunk.end);
+        let offsets = chunks[..place].last().map_or(run.base, |previous| previous.end)..chunk.end;
+        let span = source.positions[place]..source.positions[place].saturating_add(chunk.bytes);
+        let (key, framing) = (self.plugin_key(&source.name, LOG), source.framing.clone());
+        let stored = match span.is_empty() {
+            true => Some(Vec::new()),
+            false => self.tier.store.get_range(&key, framing.stored(&span)).await?,
+        };
+        let extracted = self.tier.disks.later(self.partition.disk(), Work::Serve, move || {
+            let (mut bytes, end) = framing.extract(&stored?, &span, &offsets)?;
+            if end < chunk.end {
+                bytes.extend(empty_batch(Run { end: chunk.end, ..run })?);
+            }
+            Some(bytes)
+        });
+        extracted.await.ok_or(Failure::Damaged(key))
+    }
+
+    /// Deletes the plug-in's segments that end at or before an offset. Those without a readable manifest stay.
+    pub(super) async fn delete_inherited(&self, before: Offset) -> Result<(), Failure> {
+        for one in self.list_inherited().await?.iter().take_while(|one| one.base < before) {
+            match self.read_manifest(&one.name).await {
+                Ok(manifest) if manifest.offsets.end <= before => {
+                    for suffix in [LOG, INDEXES, MANIFEST] {
+                        self.tier.store.delete(&self.plugin_key(&one.name, suffix)).await?;
+                    }
+                }
+                Err(failure @ Failure::Store(_)) => return Err(failure),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    async fn list_inherited(&self) -> Result<Vec<Listed>, Failure> {
+        Ok(plugin::parse_listing(&self.tier.store.list(&self.plugin_folder()).await?))
+    }
+
+    async fn read_manifest(&self, name: &str) -> Result<Manifest, Failure> {
+        let key = self.plugin_key(name, MANIFEST);
+        let Some(bytes) = self.tier.store.get(&key).await? else { return Err(Failure::Damaged(key)) };
+        Manifest::parse(&bytes).map_err(|why| Failure::Unreadable(key, why))
+    }
+
+    fn plugin_folder(&self) -> String {
+        let name = &self.partition.name;
+        format!("{}/{}", self.tier.plugin_folder(name.topic.as_str(), self.remote.topic), name.partition)
+    }
+
+    fn plugin_key(&self, name: &str, suffix: &str) -> String {
+        format!("{}/{name}{suffix}", self.plugin_folder())
+    }
+}
