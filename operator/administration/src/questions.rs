@@ -35,6 +35,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         Question::Members(access) => Answer::Members(members(access).await.map_err(text)),
         Question::Directories(access) => Answer::Directories(directories(access).await.map_err(text)),
         Question::DefaultQuotas(access) => Answer::DefaultQuotas(default_quotas(access).await.map_err(text)),
+        Question::TieredTopics(access) => Answer::TieredTopics(tiered_topics(access).await.map_err(text)),
         Question::Login { access, name, with_rules } => {
             Answer::Login(login(access, name, *with_rules).await.map_err(text))
         }
@@ -133,6 +134,15 @@ async fn directories(access: &Access) -> Result<Vec<ObservedDirectory>, ClientEr
 /// Returns the default user quotas.
 async fn default_quotas(access: &Access) -> Result<Quotas, ClientError> {
     Ok(connect_for_plan(access).await?.quotas().await?.remove(&user_entity(None)).unwrap_or_default())
+}
+
+/// Returns the names of the topics that use tiered storage.
+async fn tiered_topics(access: &Access) -> Result<Vec<String>, ClientError> {
+    let mut admin = connect_for_plan(access).await?;
+    let topics = admin.topics().await?;
+    let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
+    let values = admin.topic_values(&names, "remote.storage.enable").await?;
+    Ok(values.into_iter().filter(|(_, value)| value.eq_ignore_ascii_case("true")).map(|(name, _)| name).collect())
 }
 
 /// Returns a broker's effective values for `keys`.

@@ -46,6 +46,7 @@ use crate::services;
 use crate::settings::Settings;
 use crate::status::{self, Report};
 use crate::suspended;
+use crate::tiered;
 use crate::upkeep;
 use crate::validate;
 use crate::world::{self, World};
@@ -265,6 +266,7 @@ fn decide_for_pods(
 fn check(kafka: &Kafka, cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'_>, findings: &mut Findings) {
     refuse_foreign(cluster, objects, inquiry, findings);
     judge_configuration(kafka, cluster, findings);
+    tiered::check_removal(cluster, inquiry, findings);
     for fault in inspect(objects) {
         findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, fault);
     }

@@ -82,6 +82,7 @@ mod services;
 pub mod settings;
 pub mod status;
 mod suspended;
+mod tiered;
 pub mod topics;
 mod upgrade;
 pub mod upkeep;

@@ -42,6 +42,8 @@ pub enum Question {
     Directories(Access),
     /// The default quotas of users.
     DefaultQuotas(Access),
+    /// The topics that use tiered storage.
+    TieredTopics(Access),
     /// The state of one user.
     Login {
         /// Where the brokers are reached.
@@ -101,6 +103,8 @@ pub enum Answer {
     Directories(Result<Vec<ObservedDirectory>, String>),
     /// To [`Question::DefaultQuotas`]: the quotas, or why the brokers gave no answer.
     DefaultQuotas(Result<Quotas, String>),
+    /// To [`Question::TieredTopics`]: their names, or why the brokers gave no answer.
+    TieredTopics(Result<Vec<String>, String>),
     /// To [`Question::Login`]: the user, or why the brokers gave no answer.
     Login(Result<ObservedLogin, String>),
     /// To [`Question::Password`]: a newly generated password.
@@ -411,7 +415,7 @@ impl<'a> Inquiry<'a> {
         open.into_iter().collect()
     }
 
-    fn ask(&self, question: Question) {
+    pub(crate) fn ask(&self, question: Question) {
         self.open.borrow_mut().insert(question);
     }
 }
@@ -430,6 +434,7 @@ impl Question {
                 | Question::Members(_)
                 | Question::Directories(_)
                 | Question::DefaultQuotas(_)
+                | Question::TieredTopics(_)
                 | Question::Login { .. }
                 | Question::Settings { .. }
         )
@@ -444,6 +449,7 @@ impl Question {
             Question::Assignments(_) => Some(Answer::Assignments(Err(SILENCE.to_owned()))),
             Question::Members(_) => Some(Answer::Members(Err(SILENCE.to_owned()))),
             Question::Directories(_) => Some(Answer::Directories(Err(SILENCE.to_owned()))),
+            Question::TieredTopics(_) => Some(Answer::TieredTopics(Err(SILENCE.to_owned()))),
             Question::DefaultQuotas(_) => Some(Answer::DefaultQuotas(Err(SILENCE.to_owned()))),
             Question::Login { .. } => Some(Answer::Login(Err(SILENCE.to_owned()))),
             Question::Settings { .. } => Some(Answer::Settings(Err(SILENCE.to_owned()))),
@@ -470,6 +476,7 @@ impl fmt::Display for Question {
             Question::Members(access) => write!(f, "which brokers and voters exist, as {access} sees it?"),
             Question::Directories(access) => write!(f, "which replicas are in the log directories of {access}?"),
             Question::DefaultQuotas(access) => write!(f, "which default quotas do the brokers at {access} have?"),
+            Question::TieredTopics(access) => write!(f, "which topics are tiered, as {access} sees it?"),
             Question::Login { access, name, .. } => write!(f, "which rights does {name} have, as {access} sees it?"),
             Question::Password(purpose) => write!(f, "which new password is there for {purpose}?"),
             Question::MachineLabel { machine, key } => write!(f, "what is the label {key} of node {machine}?"),

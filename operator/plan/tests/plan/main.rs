@@ -33,6 +33,7 @@ mod status;
 mod storage;
 mod strimzi;
 mod support;
+mod tiered;
 mod topics;
 mod upgrade;
 mod users;

@@ -100,6 +100,8 @@ pub struct Namespace {
     pub world: World,
     /// How many milliseconds have passed since [`NOW`].
     pub clock: i64,
+    /// The topics that use tiered storage.
+    pub tiered_topics: Vec<String>,
     /// Why brokers do not answer, if they do not.
     pub silence: Option<String>,
     /// A mutating webhook for StatefulSets.
@@ -197,6 +199,9 @@ impl Namespace {
             }),
             Question::DefaultQuotas(_) => {
                 Answer::DefaultQuotas(self.silence.clone().map_or(Ok(self.default_quotas.clone()), Err))
+            }
+            Question::TieredTopics(_) => {
+                Answer::TieredTopics(self.silence.clone().map_or(Ok(self.tiered_topics.clone()), Err))
             }
             Question::Login { with_rules, .. } => {
                 let rules = with_rules.then(|| self.console_user.rules.clone().unwrap_or_default());

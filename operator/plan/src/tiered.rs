@@ -1,0 +1,42 @@
+//! Refuses the removal of tiered storage while topics use it, because their remote records would become unreadable.
+
+use crate::finding::{Findings, Reason, Subject};
+use crate::model::Cluster;
+use crate::object::ObjectKind;
+use crate::question::{Answer, Inquiry, Question};
+use crate::{access, world};
+
+const ENABLED: &str = "remote.log.storage.system.enable";
+/// The most topics that a message names.
+const NAMED_MAX: usize = 5;
+
+/// Asks the brokers for their tiered topics, if their files have a store and the resource no longer has.
+pub(crate) fn check_removal(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) {
+    if cluster.config.get(ENABLED).is_some_and(|value| value == "true") {
+        return;
+    }
+    let (world, enabling) = (inquiry.world, format!("{ENABLED}=true"));
+    let configs =
+        world.of_kind(ObjectKind::ConfigMap).filter(|(_, config)| world::has_our_labels(config, &cluster.name));
+    let mut files = configs.filter_map(|(_, config)| config["data"].as_object()).flat_map(|data| data.values());
+    let was_enabled = files.any(|file| file.as_str().is_some_and(|text| text.lines().any(|line| line == enabling)));
+    let mut brokers = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
+    // If no broker is ready, the section itself may be the cause. Removing it deletes nothing.
+    if !was_enabled || !brokers.any(|node| world.named(ObjectKind::Pod, &node.pod).is_some_and(world::is_ready)) {
+        return;
+    }
+    let question = Question::TieredTopics(access::to_cluster(&cluster.name, &cluster.namespace, inquiry));
+    let Some(Answer::TieredTopics(answer)) = world.answer(&question) else { return inquiry.ask(question) };
+    let why = match answer.as_deref() {
+        Ok([]) => return,
+        Ok(topics) => format!(
+            "while topics have remote.storage.enable=true (found {}, such as {}); restore it, or delete these topics \
+             or disable their tiering",
+            topics.len(),
+            topics[..topics.len().min(NAMED_MAX)].join(", ")
+        ),
+        Err(why) => format!("until the brokers confirm that no topic uses it ({why}); restore it, or wait"),
+    };
+    let message = format!("spec.kafka.tieredStorage cannot be removed {why}");
+    findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message);
+}
