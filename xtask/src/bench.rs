@@ -51,6 +51,9 @@ pub struct Arguments {
     /// Instead, how long three nodes on Kubernetes take to wake from hibernation. Needs root.
     #[arg(long, exclusive = true)]
     waking: bool,
+    /// Instead, how fast a consumer reads from S3 on a link of 1 Gbit/s.
+    #[arg(long, exclusive = true)]
+    tiered: bool,
 }
 
 /// Runs the benchmarks.
@@ -62,6 +65,9 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         return waking();
     }
     let broker = build::broker_to_measure()?;
+    if arguments.tiered {
+        return tiered(&broker);
+    }
     if let Some(filter) = &arguments.operator_at_scale {
         return operator_at_scale(&broker, filter);
     }
@@ -121,6 +127,18 @@ fn operator_at_scale(broker: &Path, filter: &str) -> Result<()> {
     let status = tests.status().context("start the measurements")?;
     kubernetes::control_plane_down()?;
     ensure!(status.success(), "a measurement failed or missed its goal");
+    Ok(())
+}
+
+/// Runs the measurement of `tests/cluster/tests/tiered` with a release broker.
+fn tiered(broker: &Path) -> Result<()> {
+    let mut tests = Command::new(env!("CARGO"));
+    tests
+        .args(["test", "--package", "ottla-test-cluster", "--test", "tiered"])
+        .args(["--", "measure_", "--ignored", "--nocapture"])
+        .env("OTTLA_BROKER", broker)
+        .current_dir(place::checkout());
+    ensure!(tests.status().context("start the measurement")?.success(), "the measurement failed or missed its goal");
     Ok(())
 }
 

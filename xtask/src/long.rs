@@ -108,6 +108,8 @@ enum Run {
     Scanners,
     /// Logins and permissions against a real Keycloak, which is fetched from Maven.
     Keycloak,
+    /// Tiered storage with the clients for Azure and Google Cloud Storage, on Azurite and fake-gcs-server.
+    Stores,
     /// Serializers of five languages exchange records through the schema registry while their schemas evolve.
     Serializers,
     /// The registry tests of AxonOps and Karapace from their checkouts, and Strimzi's bridge beside ours.
@@ -183,6 +185,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             hostile::attack("scanners", "scanners")?
         }
         Run::Keycloak => keycloak()?,
+        Run::Stores => stores()?,
         Run::Serializers => http::serializers()?,
         Run::PublicSuites(suites) => http::public_suites(suites)?,
         Run::Schemathesis { examples, seed } => http::schemathesis(*examples, *seed)?,
@@ -268,6 +271,15 @@ fn keycloak() -> Result<Finding> {
     command.args(["--", "--ignored", "--nocapture"]);
     let (figures, failure) = listen(&mut command, "keycloak", "a real Keycloak", |line| line.starts_with("Keycloak "))?;
     Ok(Finding { name: "keycloak", seeds: "one realm".to_owned(), figures: figures.join(", "), failure })
+}
+
+fn stores() -> Result<Finding> {
+    packages::ensure(packages::CLIENTS)?;
+    program::run(&mut cargo(&["test", "--quiet", "--no-run", "--package", "ottla-server"]))?;
+    let mut command =
+        cargo(&["test", "--package", "ottla-test-cluster", "--test", "tiered", "--", "clouds::", "--ignored"]);
+    let (figures, failure) = listen(&mut command, "stores", "object stores", |line| line.starts_with("test result"))?;
+    Ok(Finding { name: "stores", seeds: "two stores".to_owned(), figures: figures.join(", "), failure })
 }
 
 fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {

@@ -176,9 +176,7 @@ pub fn rust_program(name: &str, version: &str) -> Result<PathBuf> {
         fs::remove_dir_all(&folder).with_context(|| format!("clear {}", folder.display()))?;
     }
     let step = progress::step(format!("install {name} {version}"));
-    let mut download = Command::new("micromamba");
-    download.args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", "--prefix"]);
-    download.arg(&folder).arg(format!("{name}=={version}"));
+    let mut download = ottla_harness::conda::install(&folder, &[name], version);
     // Downloading takes seconds and compiling takes minutes, but not every machine has micromamba.
     if program::run(&mut download).is_err() {
         let mut compile = Command::new(env!("CARGO"));

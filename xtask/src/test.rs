@@ -171,6 +171,7 @@ fn check_and_install(report: &Report) -> Result<Running> {
         Jars::Streams.class_path().map(drop),
         Jars::ConnectTestPlugins.class_path().map(drop),
         Jars::Mirror.class_path().map(drop),
+        Jars::TieredPlugin.class_path().map(drop),
         Jars::Formats.class_path().map(drop),
         Jars::Debezium.class_path().map(drop),
     ];

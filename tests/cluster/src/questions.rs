@@ -126,7 +126,8 @@ pub fn send(peer: &mut Peer, topic: &str, partition: usize, batch: &[u8]) -> Res
     Ok(peer.stream.write_all(&frame)?)
 }
 
-fn produce_request<'a>(topic: &'a str, partition: usize, acks: Acks, batch: &'a [u8]) -> ProduceRequest<'a> {
+/// Returns the request that appends a batch.
+pub fn produce_request<'a>(topic: &'a str, partition: usize, acks: Acks, batch: &'a [u8]) -> ProduceRequest<'a> {
     let data = produce_request::PartitionProduceData { index: partition as i32, records: Some(Records::Bytes(batch)) };
     let topic = produce_request::TopicProduceData {
         name: topic.into(),

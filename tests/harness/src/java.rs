@@ -45,6 +45,8 @@ pub enum Jars {
     JmxExporter,
     /// Apache Kafka with Strimzi's metrics reporter.
     MetricsReporter,
+    /// Apache Kafka 4.3.1 with Aiven's plug-in for tiered storage.
+    TieredPlugin,
     /// The Java libraries of Apache Avro and of Protocol Buffers.
     Formats,
 }
@@ -63,6 +65,7 @@ impl Jars {
             Jars::ConnectTestPlugins => "connect-test-plugins",
             Jars::Mirror => "mirror",
             Jars::Formats => "formats",
+            Jars::TieredPlugin => "tiered-plugin",
             Jars::Debezium => "debezium",
             Jars::Iceberg => "iceberg",
             Jars::JmxExporter => "jmx-exporter",

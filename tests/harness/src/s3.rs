@@ -46,9 +46,7 @@ pub fn install() -> Result<PathBuf> {
     let (_lock, complete) = (cache::fill(&folder)?, folder.join("complete"));
     if !complete.exists() {
         let _absent = fs::remove_dir_all(&folder);
-        let mut create = Command::new("micromamba");
-        create.args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", "--prefix"]);
-        let output = create.arg(&folder).arg(format!("seaweedfs=={VERSION}")).output();
+        let output = crate::conda::install(&folder, &["seaweedfs"], VERSION).output();
         let output = output.context("run micromamba; install it, or set OTTLA_WEED to SeaweedFS's program `weed`")?;
         ensure!(output.status.success(), "install SeaweedFS: {}", String::from_utf8_lossy(&output.stderr));
         fs::write(complete, "")?;

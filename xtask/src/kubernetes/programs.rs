@@ -191,9 +191,7 @@ fn provide(family: &Family) -> Result<()> {
 
 fn install(family: &Family, prebuilt: Prebuilt, directory: &Path) -> Result<()> {
     let step = progress::step(format!("download {family}"));
-    let mut command = Command::new("micromamba");
-    command.args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", "--prefix"]);
-    command.arg(directory).args(prebuilt.packages.iter().map(|package| format!("{package}=={}", prebuilt.version)));
+    let mut command = ottla_harness::conda::install(directory, prebuilt.packages, prebuilt.version);
     program::run(&mut command).with_context(|| format!("install from conda-forge; {COMPILE}=1 compiles instead"))?;
     step.done();
     Ok(())

@@ -2,7 +2,9 @@
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests fail by panicking and print their figures")]
 
+mod clouds;
 mod link;
+mod plugin;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -38,6 +40,24 @@ fn on_s3(port: u16, more: &str) -> Vec<String> {
     ))
 }
 
+fn create_topic(peer: &mut Peer, configs: &str) -> Result<()> {
+    let common = [("remote.storage.enable", "true"), ("retention.ms", "-1")];
+    let configs = configs
+        .split(' ')
+        .filter_map(|pair| pair.split_once('='))
+        .chain(common)
+        .map(|(name, value)| CreatableTopicConfig { name: name.into(), value: Some(value.into()) });
+    let topic = CreatableTopic {
+        name: TOPIC.into(),
+        num_partitions: 1,
+        replication_factor: 1,
+        configs: configs.collect(),
+        ..Default::default()
+    };
+    peer.ask(&CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 15_000, validate_only: false }, 5)?;
+    Ok(())
+}
+
 /// A broker with a topic that keeps nothing on the disk.
 struct Archive {
     broker: OttlaBroker,
@@ -48,18 +68,7 @@ impl Archive {
     fn start(folder: &Path, properties: &[String]) -> Result<Archive> {
         let broker = OttlaBroker::start_configured(folder, properties)?;
         let mut peer = until("the broker serves", || Ok(Some(Peer::connect(&broker.bootstrap)?)))?;
-        let configs = [("remote.storage.enable", "true"), ("local.retention.bytes", "0"), ("retention.ms", "-1")];
-        let configs = configs
-            .into_iter()
-            .map(|(name, value)| CreatableTopicConfig { name: name.into(), value: Some(value.into()) });
-        let topic = CreatableTopic {
-            name: TOPIC.into(),
-            num_partitions: 1,
-            replication_factor: 1,
-            configs: configs.collect(),
-            ..Default::default()
-        };
-        peer.ask(&CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 15_000, validate_only: false }, 5)?;
+        create_topic(&mut peer, "local.retention.bytes=0")?;
         until("the topic exists", || questions::fetch(&mut peer, TOPIC, 0, 0).map(Some))?;
         Ok(Archive { broker, peer })
     }
@@ -115,6 +124,7 @@ async fn check_contract(properties: &[String]) -> Result<()> {
         store.put(key, bytes.into()).await?;
         assert_eq!(store.get(key).await?, Some(bytes.into()));
     }
+    assert_eq!([store.get_range("t/1/a/b", 1..2).await?, store.get_range("u", 1..2).await?], [Some("e".into()), None]);
     let mut names = store.list("t").await?;
     names.sort();
     assert_eq!(names, ["1", "10", "d"]);
@@ -130,6 +140,15 @@ async fn check_contract(properties: &[String]) -> Result<()> {
     Ok(())
 }
 
+/// Checks the contract, and that a broker reads the records that it has offloaded.
+fn check_store(folder: &Path, properties: &[String]) -> Result<()> {
+    check_contract(properties)?;
+    let mut archive = Archive::start(folder, properties)?;
+    (0..10).try_for_each(|offset| archive.write(offset))?;
+    archive.wait_until_offloaded()?;
+    archive.read(0, 10)
+}
+
 #[test]
 fn a_directory_is_a_store_once_it_is_marked() -> Result<()> {
     let folder = tempfile::tempdir()?;
@@ -138,11 +157,7 @@ fn a_directory_is_a_store_once_it_is_marked() -> Result<()> {
     std::fs::create_dir(&root)?;
     assert!(check_contract(&properties).unwrap_err().to_string().contains("ottla-store does not exist"));
     std::fs::write(root.join("ottla-store"), "")?;
-    check_contract(&properties)?;
-    let mut archive = Archive::start(folder.path(), &properties)?;
-    (0..10).try_for_each(|offset| archive.write(offset))?;
-    archive.wait_until_offloaded()?;
-    archive.read(0, 10)
+    check_store(folder.path(), &properties)
 }
 
 #[test]
@@ -206,8 +221,8 @@ fn records_outlive_every_fault_of_s3() -> Result<()> {
 }
 
 #[test]
-#[ignore = "a measurement, which needs an idle machine"]
-fn a_consumer_reaches_most_of_the_rate_of_the_network() -> Result<()> {
+#[ignore = "a measurement: `cargo xtask bench --tiered`"]
+fn measure_the_rate_of_a_consumer() -> Result<()> {
     const RATE: u32 = 125_000_000;
     const RECORDS: i64 = 6000;
     let folder = tempfile::tempdir()?;
