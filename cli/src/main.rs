@@ -7,6 +7,7 @@
 
 mod acls;
 mod adopt;
+mod backup;
 mod balance;
 mod clusters;
 mod configs;
@@ -126,6 +127,10 @@ enum Command {
     Adopt(adopt::Arguments),
     /// Bring a deleted cluster on Kubernetes back from its volumes.
     Recover(recover::Arguments),
+    /// Back up a cluster to an object store; list and verify backups.
+    Backup(backup::Arguments),
+    /// Fill a new cluster from backups, as of a point in time.
+    Restore(backup::RestoreArguments),
     /// Verify and decode the files of a broker, without a cluster.
     DumpLog(dump_log::Arguments),
     /// Measure throughput and latency.
@@ -193,6 +198,8 @@ fn main() -> ExitCode {
         Command::Features(arguments) => arguments.run(&state, features::run),
         Command::Adopt(arguments) => adopt::run(&state, &arguments),
         Command::Recover(arguments) => recover::run(&arguments),
+        Command::Backup(arguments) => backup::run(&state, arguments),
+        Command::Restore(arguments) => backup::run_restore(&state, arguments),
         Command::DumpLog(arguments) => dump_log::run(&arguments),
         Command::Perf(arguments) => perf::run(&state, &arguments),
         Command::Completion { shell } => {
@@ -251,6 +258,8 @@ fn program() -> clap::Command {
             "features" => features::EXAMPLES,
             "adopt" => adopt::EXAMPLES,
             "recover" => recover::EXAMPLES,
+            "backup" => backup::EXAMPLES,
+            "restore" => backup::RESTORE_EXAMPLES,
             "dump-log" => dump_log::EXAMPLES,
             "perf" => perf::EXAMPLES,
             "completion" => &[("Complete in this session of bash", "source <(ottla completion bash)")],

@@ -20,7 +20,7 @@ fn examples(shell: &Shell, command: &str) -> Vec<String> {
         .collect()
 }
 
-fn run_examples(shell: &Shell, command: &str) {
+pub(crate) fn run_examples(shell: &Shell, command: &str) {
     for line in examples(shell, command) {
         shell.run(&line);
     }
@@ -34,7 +34,7 @@ fn every_command_has_examples_that_run() {
     let help = shell.run("ottla --help");
     let listed = help.split_once("Commands:\n").unwrap().1.lines().map_while(|line| line.split_whitespace().next());
     for command in listed {
-        let known = format!("{COMMANDS} acls tokens dump-log {TESTED_ELSEWHERE}");
+        let known = format!("{COMMANDS} acls tokens dump-log backup restore {TESTED_ELSEWHERE}");
         assert!(known.split(' ').any(|one| one == command), "the examples of {command} are not run");
     }
     COMMANDS.split(' ').for_each(|command| run_examples(&shell, command));

@@ -6,6 +6,7 @@
 mod administration;
 mod adopt;
 mod advice;
+mod backup;
 mod balance;
 mod dump_log;
 mod examples;

@@ -1,7 +1,9 @@
 //! The program `ottla-connect`, as a library so that `ottla` can embed it.
 //!
 //! It is everything that runs in the pods of Kafka Connect and MirrorMaker, other than Apache's worker itself.
+//! The Jobs of backups run it too, because the mirror's image is small and already has a client.
 
+mod backup;
 pub mod distribution;
 mod launch;
 mod plugins;
@@ -28,6 +30,9 @@ enum Command {
     /// The variables of Strimzi's images apply, among them KAFKA_HEAP_OPTS, KAFKA_JVM_PERFORMANCE_OPTS and KAFKA_OPTS.
     /// JAVA_HOME selects the JVM, which must be version 17 or later.
     Run(launch::Arguments),
+    /// Back up or restore a cluster for the operator
+    #[command(hide = true)]
+    Backup(backup::Arguments),
     /// Start the native worker, which runs MirrorMaker's connectors without Java
     Mirror {
         /// The worker's properties, with Apache's keys
@@ -74,6 +79,11 @@ pub fn run(arguments: Arguments) -> ExitCode {
 fn execute(command: Command) -> Result<()> {
     match command {
         Command::Run(arguments) => match launch::run(&arguments)? {},
+        Command::Backup(arguments) => {
+            let message = backup::run(arguments)?;
+            termination::write(&message);
+            println!("{message}");
+        }
         Command::Mirror { file, stop_with_stdin } => {
             if stop_with_stdin {
                 stdin::stop_at_end()?;

@@ -214,7 +214,9 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     ("external", &["vocabulary", "config", "authorization"]),
     ("client", &["vocabulary", "wire", "records", "authorization", "sasl"]),
     ("plugins", &[]),
-    ("connect", &["plugins", "worker"]),
+    ("archive", &["vocabulary", "records"]),
+    ("backup", &["archive", "client", "config", "objects", "records", "tiering"]),
+    ("connect", &["backup", "client", "plugins", "worker"]),
     ("mirroring", &["vocabulary", "records", "authorization"]),
     ("mirror", &["mirroring", "client", "endpoint", "vocabulary", "records", "authorization"]),
     ("bridge-api", &["vocabulary"]),
@@ -299,6 +301,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     (
         "cli",
         &[
+            "backup",
             "console",
             "console-cluster",
             "console-kubernetes",

@@ -1,0 +1,182 @@
+//! Selects the records that had been committed at a point in time.
+//!
+//! Outside transactions, a partition ends before its first record with a later timestamp. A transaction counts by its
+//! markers instead, and in all partitions alike, although they receive their markers at slightly different times:
+//!
+//! - Since KIP-890, a marker has a higher producer epoch than the transaction's batches. One marker in time, in any
+//!   partition, therefore proves that all batches of lower epochs had ended.
+//! - Older producers keep their epoch, so nothing links the markers of one transaction. Their cut moves forward to the
+//!   next pause between their markers.
+
+use std::collections::BTreeMap;
+
+use ottla_records::{
+    BatchBuilder, BatchError, BatchHeader, BatchOptions, BatchView, BuildError, Compression, Decompressor, import,
+};
+use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId};
+
+use crate::manifest::Log;
+
+/// How far the cut of an older producer may move. A backup copies this much beyond its own time.
+pub const WINDOW_MS: i64 = 1000;
+/// Markers that are this far apart are taken to end different transactions. They are sent to all leaders at once.
+const PAUSE_MS: i64 = 100;
+/// Bounds the memory for the one batch of a partition that is decompressed.
+const RECORDS_BYTES_MAX: usize = 256 << 20;
+
+/// The transaction markers around a point in time. The caller numbers the logs.
+#[derive(Debug)]
+pub struct Markers {
+    time: i64,
+    producers: BTreeMap<ProducerId, Producer>,
+}
+
+#[derive(Debug, Default)]
+struct Producer {
+    /// The epoch and the time of the last marker in time.
+    last: Option<(ProducerEpoch, i64)>,
+    /// The offset of the last marker in time, by log.
+    ended: BTreeMap<usize, Offset>,
+    /// The markers within the window, with their logs.
+    late: Vec<(usize, BatchHeader)>,
+}
+
+/// The transactions that had ended at a point in time.
+#[derive(Debug)]
+pub struct Transactions(Markers);
+
+/// Turns the batches of one log into imports.
+#[derive(Debug)]
+pub struct Cut<'a> {
+    transactions: &'a Transactions,
+    index: usize,
+    settled: Offset,
+    /// The offset after the last batch that was seen.
+    read: Offset,
+    /// The offset after the last import.
+    written: Offset,
+    /// Whether a record outside a transaction was too late.
+    is_past: bool,
+}
+
+/// Why a batch cannot be shortened.
+#[derive(Debug, thiserror::Error)]
+pub enum CutError {
+    /// Its records cannot be read.
+    #[error(transparent)]
+    Read(#[from] BatchError),
+    /// They cannot be encoded again.
+    #[error(transparent)]
+    Build(#[from] BuildError),
+}
+
+impl Markers {
+    /// Starts without markers.
+    pub fn new(time: i64) -> Markers {
+        Markers { time, producers: BTreeMap::new() }
+    }
+
+    /// Notes a batch if it is a marker. Aborts count like commits, because no aborted batch is in a backup.
+    pub fn on_batch(&mut self, index: usize, header: &BatchHeader) {
+        let time = header.max_timestamp.0;
+        if !header.attributes.is_control() || self.time + WINDOW_MS < time {
+            return;
+        }
+        let producer = self.producers.entry(header.producer_id).or_default();
+        if time <= self.time { producer.accept(index, header) } else { producer.late.push((index, *header)) }
+    }
+
+    /// Decides which late markers belong to a transaction that ended in time.
+    pub fn decide(mut self) -> Transactions {
+        for producer in self.producers.values_mut() {
+            let mut late = std::mem::take(&mut producer.late);
+            let Some((epoch, last)) = producer.last else { continue };
+            late.retain(|(_, marker)| marker.producer_epoch == epoch);
+            late.sort_by_key(|(_, marker)| marker.max_timestamp);
+            let times = late.iter().map(|(_, marker)| marker.max_timestamp.0);
+            let times: Vec<i64> = [last].into_iter().chain(times).chain([self.time + WINDOW_MS]).collect();
+            // The first pause that is long enough, or else the longest.
+            let count = (0..=late.len()).rev().max_by_key(|place| (times[place + 1] - times[*place]).min(PAUSE_MS));
+            late.iter().take(count.unwrap_or(0)).for_each(|(index, marker)| producer.accept(*index, marker));
+        }
+        Transactions(self)
+    }
+}
+
+impl Producer {
+    fn accept(&mut self, index: usize, marker: &BatchHeader) {
+        self.last = self.last.max(Some((marker.producer_epoch, marker.max_timestamp.0)));
+        let ended = self.ended.entry(index).or_default();
+        *ended = marker.base_offset.max(*ended);
+    }
+}
+
+impl Transactions {
+    /// Starts to cut the log with this number.
+    pub fn cut(&self, index: usize, log: &Log) -> Cut<'_> {
+        let settled = Offset(log.settled.max(log.start));
+        Cut { transactions: self, index, settled, read: Offset(log.start), written: Offset::ZERO, is_past: false }
+    }
+
+    fn include(&self, index: usize, batch: &BatchHeader) -> bool {
+        self.0.producers.get(&batch.producer_id).is_some_and(|producer| {
+            producer.last.is_some_and(|(epoch, _)| batch.producer_epoch < epoch)
+                || producer.ended.get(&index).is_some_and(|marker| batch.base_offset < *marker)
+        })
+    }
+}
+
+impl Cut<'_> {
+    /// Continues a restore whose partition has reached `end`. Returns the offset up to which no chunk is needed. Later
+    /// batches are offered again, because any of them may be the first that is too late.
+    pub fn resume(&mut self, end: Offset) -> Offset {
+        self.written = end;
+        end.min(self.settled)
+    }
+
+    /// Returns the import for the next batch, unless none of its records is restored.
+    pub fn on_batch(&mut self, batch: &BatchView<'_>) -> Result<Option<Vec<u8>>, CutError> {
+        let (header, time) = (batch.header(), self.transactions.0.time);
+        if header.next_offset() <= self.read || header.attributes.is_control() {
+            return Ok(None);
+        }
+        self.read = header.next_offset();
+        let is_restored = if header.base_offset < self.settled {
+            true
+        } else if header.attributes.is_transactional() {
+            self.transactions.include(self.index, header)
+        } else if !self.is_past && time < header.max_timestamp.0 {
+            self.is_past = true;
+            let Some(shortened) = until(batch, time)? else { return Ok(None) };
+            return Ok(self.import(&BatchView::parse(&shortened)?));
+        } else {
+            !self.is_past
+        };
+        Ok(if is_restored { self.import(batch) } else { None })
+    }
+
+    /// Returns the import that moves the log's end past trailing gaps, which groups may have passed.
+    pub fn finish(self) -> Option<Vec<u8>> {
+        (self.written < self.settled).then(|| import::encode_end(self.settled, self.written))
+    }
+
+    fn import(&mut self, batch: &BatchView<'_>) -> Option<Vec<u8>> {
+        let follows = self.written;
+        self.written = follows.max(batch.header().next_offset());
+        (follows < self.written).then(|| import::encode(batch.header(), batch.records_bytes(), follows))
+    }
+}
+
+/// Returns a batch with the records before the first one that is later than `time`.
+fn until(batch: &BatchView<'_>, time: i64) -> Result<Option<Vec<u8>>, CutError> {
+    let (base_offset, compression) = (batch.header().base_offset, Compression::new(batch.header().attributes.codec()?));
+    let mut builder = BatchBuilder::new(BatchOptions { base_offset, compression, ..BatchOptions::default() });
+    for record in batch.records(&mut Decompressor::new(), RECORDS_BYTES_MAX)? {
+        let record = record?;
+        if time < record.timestamp.0 {
+            break;
+        }
+        builder.push_record(&record)?;
+    }
+    Ok(if builder.is_empty() { None } else { Some(builder.finish()?) })
+}

@@ -1,0 +1,13 @@
+//! The format of backups, and the rules for what they keep and what a restore writes. `ottla-backup` does the I/O.
+//!
+//! A backup is one [`manifest`], which lists immutable chunks of batches. Later backups list the same chunks again.
+//! [`retain`] decides what is copied anew and what expires. [`point`] combines the two backups around a point in time,
+//! and [`cut`] selects their records. [`document`] adds a checksum to a manifest.
+//!
+//! Offsets and times are plain integers here, as in the stored JSON. Times are milliseconds since the Unix epoch.
+
+pub mod cut;
+pub mod document;
+pub mod manifest;
+pub mod point;
+pub mod retain;

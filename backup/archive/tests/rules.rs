@@ -1,0 +1,148 @@
+//! The rules of backups, without a cluster or a store.
+
+#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
+
+use ottla_archive::cut::Markers;
+use ottla_archive::manifest::{Chunk, Commit, Group, Log, Manifest, Topic};
+use ottla_archive::{document, point, retain};
+use ottla_records::{BatchBuilder, BatchOptions, BatchView, Decompressor, batches, import};
+use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Timestamp};
+
+/// Builds a log. `@5,7` is a batch with two timestamps, `a1@5` a batch of producer a in epoch 1, and `A2@9` its marker.
+fn log(text: &str) -> Vec<u8> {
+    let (mut bytes, mut next) = (Vec::new(), 0);
+    for (producer, times) in text.split(' ').map(|word| word.split_once('@').unwrap()) {
+        let mut options = BatchOptions { base_offset: Offset(next), ..BatchOptions::default() };
+        if let [letter, epoch] = producer.as_bytes() {
+            options.producer_id = ProducerId(letter.to_ascii_lowercase().into());
+            options.producer_epoch = ProducerEpoch((epoch - b'0').into());
+            (options.is_transactional, options.is_control) = (true, letter.is_ascii_uppercase());
+        }
+        let mut builder = BatchBuilder::new(options);
+        for time in times.split(',') {
+            next = builder.push(Timestamp(time.parse().unwrap()), None, None, &[]).0 + 1;
+        }
+        bytes.extend(builder.finish().unwrap());
+    }
+    bytes
+}
+
+/// Checks the offsets and the end of each log at time 1000, and that a restore resumes after every import.
+#[track_caller]
+fn check(settled: i64, texts: &[&str], expected: &str) {
+    // Chunks may overlap, so every batch is offered twice.
+    let logs: Vec<Vec<u8>> = texts.iter().map(|text| log(text).repeat(2)).collect();
+    let mut markers = Markers::new(1000);
+    for (index, log) in logs.iter().enumerate() {
+        batches(log).for_each(|batch| markers.on_batch(index, batch.unwrap().header()));
+    }
+    let transactions = markers.decide();
+    let imports = |index: usize, end| {
+        let mut cut = transactions.cut(index, &Log { settled, ..Log::default() });
+        let skipped = cut.resume(end);
+        let needed = batches(&logs[index]).map(Result::unwrap).filter(|batch| skipped < batch.header().next_offset());
+        let mut imports: Vec<_> = needed.filter_map(|batch| cut.on_batch(&batch).unwrap()).collect();
+        imports.extend(cut.finish());
+        imports
+    };
+    let describe = |index| {
+        let (all, mut end, mut offsets) = (imports(index, Offset::ZERO), Offset::ZERO, Vec::new());
+        for (place, bytes) in all.iter().enumerate() {
+            let batch = BatchView::parse(bytes).unwrap();
+            assert_eq!(import::follows(batch.header()), Some(end));
+            end = batch.header().next_offset();
+            assert_eq!(imports(index, end), all[place + 1..]);
+            offsets.extend(batch.records(&mut Decompressor::new(), 1000).unwrap().map(|one| one.unwrap().offset.0));
+        }
+        format!("{offsets:?}..{}", end.0)
+    };
+    assert_eq!((0..logs.len()).map(describe).collect::<Vec<_>>().join(" "), expected);
+}
+
+#[test]
+fn a_partition_ends_before_its_first_late_record() {
+    check(0, &["@1 @999,1000,1001,2 @3", "@1001 @1"], "[0, 1, 2]..3 []..0");
+}
+
+#[test]
+fn settled_offsets_are_restored_whatever_their_timestamps() {
+    check(3, &["@9000 a1@9000 A2@9000 @9000"], "[0, 1]..3");
+}
+
+#[test]
+fn a_transaction_counts_by_its_first_marker_in_any_partition() {
+    check(0, &["a1@1 A2@1000 a2@2 A3@1001", "@1001 a1@5000 @1 A2@9000", "a1@1"], "[0]..1 [1]..2 [0]..1");
+    check(0, &["a1@1 b1@2 B2@3 @4 A2@1001", "a1@1 A2@1002"], "[1, 3]..4 []..0");
+}
+
+#[test]
+fn an_older_producer_is_cut_in_a_pause_between_its_markers() {
+    check(0, &["a1@1 A1@999 a1@2 A1@1200", "a1@1 A1@1003 a1@2 A1@1201"], "[0]..1 [0]..1");
+    check(0, &["a1@1 A1@500 a1@2 A1@1001", "a1@2 A1@1002"], "[0]..1 []..0");
+}
+
+/// Returns a backup of one partition, whose chunks end at these offsets and start at these times, and of one group.
+fn backup(id: &str, start: i64, chunks: &[(i64, i64)], (group, offset): (&str, i64)) -> Manifest {
+    let end = chunks.last().unwrap().0;
+    let chunks =
+        chunks.iter().map(|(end, time)| Chunk { end: *end, first_time: Some(*time), bytes: 10, ..Chunk::default() });
+    let log = Log { start, settled: end, end, copied_at: 100, chunks: chunks.collect(), ..Log::default() };
+    let commits = vec![Commit { topic: "t".into(), offset, ..Commit::default() }];
+    Manifest {
+        topics: [("t".into(), Topic { id: id.into(), logs: vec![log], ..Topic::default() })].into(),
+        groups: [(group.into(), Group { is_share: false, commits })].into(),
+        ..Manifest::default()
+    }
+}
+
+#[test]
+fn the_later_backup_only_adds_what_was_written_in_time() {
+    let plan = |later| {
+        let plan = point::plan(backup("old", 2, &[(10, 1)], ("g", 12)), Some(later), 1000);
+        let ends: Vec<_> = plan.chunks().map(|chunk| chunk.end).collect();
+        let offsets: Vec<_> = plan.groups.values().map(|group| group.commits[0].offset).collect();
+        format!("{} {ends:?}, groups at {offsets:?}, {} warnings", plan.topics["t"].id, plan.warnings.len())
+    };
+    let mut grown = backup("old", 2, &[(10, 1), (20, 900)], ("h", 20));
+    assert_eq!(plan(grown.clone()), "old [10, 20], groups at [10, 2], 0 warnings");
+    grown.topics.get_mut("t").unwrap().logs[0].truncated_at = Some(5);
+    assert_eq!(plan(grown), "old [10], groups at [10, 2], 1 warnings");
+    assert_eq!(plan(Manifest::default()), "old [10], groups at [10], 0 warnings");
+    assert_eq!(plan(backup("old", 15, &[(20, 900)], ("g", 20))), "old [10, 20], groups at [10], 1 warnings");
+    assert_eq!(plan(backup("new", 0, &[(30, 1001)], ("g", 30))), "old [10], groups at [10], 0 warnings");
+    assert_eq!(plan(backup("new", 0, &[(30, 1000)], ("g", 30))), "new [30], groups at [0], 1 warnings");
+}
+
+#[test]
+fn chunks_are_reused_only_while_they_match_the_partition() {
+    let inherited = |id: &str| {
+        let mut topics = [("t".into(), Topic { id: id.into(), logs: vec![Log::default()], ..Topic::default() })].into();
+        retain::inherit(&mut topics, backup("old", 0, &[(10, 1), (20, 2)], ("g", 0)).topics);
+        topics["t"].logs[0].clone()
+    };
+    assert_eq!((inherited("new").bytes(), inherited("new").start_at(5)), (0, 0));
+    let mut log = inherited("old");
+    assert!(!log.is_outdated(1000, 20, 599));
+    assert!(log.is_outdated(1000, 20, 600), "a tombstone may be missed");
+    assert!(log.is_outdated(1000, 19, 599), "the copy has grown too much");
+    assert_eq!((log.start_at(10), log.bytes(), log.end), (0, 10, 20));
+    assert_eq!((log.start_at(25), log.bytes(), log.end), (5, 0, 25));
+}
+
+#[test]
+fn every_time_within_the_retention_stays_restorable() {
+    assert_eq!([5, 19, 20, 99].map(|oldest| retain::expired(&[10, 20, 30], oldest).len()), [0, 0, 1, 2]);
+}
+
+#[test]
+fn any_damage_to_a_manifest_is_noticed() {
+    let bytes = document::encode(&backup("old", 0, &[(10, 1)], ("g", 0)));
+    assert_eq!(document::decode::<Manifest>(&bytes).unwrap().bytes(), 10);
+    for place in 0..bytes.len() {
+        let mut flipped = bytes.clone();
+        flipped[place] ^= 1;
+        assert!(
+            document::decode::<Manifest>(&flipped).is_err() && document::decode::<Manifest>(&bytes[..place]).is_err()
+        );
+    }
+}

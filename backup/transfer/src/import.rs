@@ -1,0 +1,91 @@
+//! Writes the records of a restore at their original offsets. Each partition continues at its current end.
+
+use std::cell::Cell;
+use std::sync::Arc;
+
+use anyhow::{Context, Result};
+use futures::{StreamExt, stream};
+use ottla_archive::cut::{Markers, Transactions};
+use ottla_archive::manifest::{Log, Manifest};
+use ottla_client::admin::members::PartitionName;
+use ottla_client::relay::Relay;
+use ottla_client::{ClientError, ErrorCode, Offsets};
+use ottla_records::batches;
+
+use crate::cluster::{logs, retry_if};
+use crate::store::Archive;
+use crate::{Cluster, PARALLEL, Progress};
+
+/// The requests that are sent without waiting. Their responses fit into the socket's buffer.
+const BURST_MAX: usize = 64;
+
+/// Imports the records into partitions that have reached `ends`. Returns the size of the chunks that it needed.
+pub(crate) async fn records(
+    cluster: &Cluster,
+    archive: &Archive<'_>,
+    plan: &Manifest,
+    ends: &Offsets,
+    progress: Progress<'_>,
+) -> Result<u64> {
+    let (done, read, total) = (Cell::new(0), Cell::new(0), plan.bytes());
+    let transactions = read_transactions(archive, plan).await?;
+    let work = async |relay: &mut Relay, (index, (name, log)): (usize, (PartitionName, &Log))| {
+        let mut cut = transactions.cut(index, log);
+        let restored = cut.resume(ends[&name]);
+        let importing = async {
+            for chunk in &log.chunks {
+                if restored.0 < chunk.end {
+                    let mut imports = Vec::new();
+                    for batch in batches(&archive.chunk(chunk).await?) {
+                        imports.extend(cut.on_batch(&batch?)?.map(Arc::new));
+                    }
+                    send(relay, &name, &imports).await?;
+                    read.set(read.get() + chunk.bytes);
+                }
+                done.set(done.get() + chunk.bytes);
+                progress(done.get(), total);
+            }
+            send(relay, &name, cut.finish().map(Arc::new).as_slice()).await
+        };
+        importing.await.with_context(|| format!("cannot restore {}-{}", name.0, name.1))
+    };
+    cluster.for_each(logs(&plan.topics).enumerate(), work).await?;
+    Ok(read.get())
+}
+
+/// Reads the markers beyond the settled offsets of all partitions.
+async fn read_transactions(archive: &Archive<'_>, plan: &Manifest) -> Result<Transactions> {
+    let chunks = logs(&plan.topics).enumerate().flat_map(|(index, (_, log))| {
+        log.chunks.iter().filter(|chunk| chunk.has_markers && log.settled < chunk.end).map(move |chunk| (index, chunk))
+    });
+    let mut read = stream::iter(chunks)
+        .map(|(index, chunk)| async move { (index, archive.chunk(chunk).await) })
+        .buffered(PARALLEL);
+    let mut markers = Markers::new(plan.time);
+    while let Some((index, bytes)) = read.next().await {
+        for batch in batches(&bytes?) {
+            markers.on_batch(index, batch?.header());
+        }
+    }
+    Ok(markers.decide())
+}
+
+/// Sends imports in bursts. A burst with any failure is repeated batch by batch; the leader ignores duplicates.
+async fn send(relay: &mut Relay, name: &PartitionName, imports: &[Arc<Vec<u8>>]) -> Result<()> {
+    for burst in imports.chunks(BURST_MAX) {
+        if let Ok(route) = relay.route(name) {
+            let mut link = relay.lend(route.leader);
+            let results = link.produce(&[(route, burst.to_vec())]).await;
+            relay.take_back(link);
+            if results.is_ok_and(|results| results.iter().flatten().all(Result::is_ok)) {
+                continue;
+            }
+        }
+        // The leader learns a moment after the controller that the topic imports.
+        let is_early = |error: &ClientError| error.code() == Some(ErrorCode::PolicyViolation);
+        for batch in burst {
+            retry_if(is_early, async || Ok(relay.import(name, batch.to_vec()).await?)).await?;
+        }
+    }
+    Ok(())
+}

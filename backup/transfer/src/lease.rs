@@ -1,0 +1,97 @@
+//! A run's announcement in the store. It is no lock: runs may overlap, but none deletes objects while another has a lease.
+//!
+//! A lease also lists the chunks uploaded so far, so that the next run continues an interrupted one.
+
+use std::cell::{Cell, RefCell};
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use ottla_archive::manifest::Topics;
+use serde::{Deserialize, Serialize};
+
+use crate::now;
+use crate::store::Archive;
+
+/// The most work that a killed run loses.
+const RENEWAL: Duration = Duration::from_secs(30);
+/// How long after its renewal a lease is relied on.
+const TRUSTED_MS: i64 = 3_600_000;
+/// How long it prevents deletions. The difference allows for wrong clocks and slow requests.
+const HELD_MS: i64 = 2 * TRUSTED_MS;
+
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    renewed_at: i64,
+    topics: Topics,
+}
+
+/// The lease of this run.
+pub(crate) struct Lease<'a> {
+    pub(crate) archive: &'a Archive<'a>,
+    pub(crate) run: String,
+    /// The copies so far. They list only chunks whose upload has succeeded.
+    pub(crate) topics: RefCell<Topics>,
+    renewed_at: Cell<i64>,
+}
+
+impl<'a> Lease<'a> {
+    pub(crate) async fn take(archive: &'a Archive<'a>) -> Result<Lease<'a>> {
+        let run = format!("{:016x}", fastrand::u64(..));
+        let lease = Lease { archive, run, topics: RefCell::default(), renewed_at: now().into() };
+        lease.renew().await?;
+        Ok(lease)
+    }
+
+    /// Returns the copies of the unfinished run that was active last, if that was after `time`.
+    pub(crate) async fn unfinished_after(&self, time: i64) -> Result<Option<Topics>> {
+        let (mut newest, mut topics) = (time.max(now() - TRUSTED_MS), None);
+        for run in self.archive.list("leases").await? {
+            let stored = self.archive.read::<Stored>(&path(&run)).await?;
+            if let Some(stored) = stored.filter(|stored| newest < stored.renewed_at && !stored.topics.is_empty()) {
+                (newest, topics) = (stored.renewed_at, Some(stored.topics));
+            }
+        }
+        Ok(topics)
+    }
+
+    pub(crate) async fn renew(&self) -> Result<()> {
+        let stored = Stored { renewed_at: now(), topics: self.topics.borrow().clone() };
+        ensure!(
+            stored.renewed_at - self.renewed_at.get() < TRUSTED_MS,
+            "the backup was suspended for over an hour, so its objects may have been deleted; run it again"
+        );
+        self.archive.write(&path(&self.run), &stored).await?;
+        self.renewed_at.set(stored.renewed_at);
+        Ok(())
+    }
+
+    /// Renews the lease until that fails.
+    pub(crate) async fn hold(&self) -> anyhow::Error {
+        loop {
+            tokio::time::sleep(RENEWAL).await;
+            if let Err(error) = self.renew().await {
+                return error;
+            }
+        }
+    }
+
+    pub(crate) async fn release(&self) -> Result<()> {
+        self.archive.delete(&path(&self.run)).await
+    }
+}
+
+/// Returns whether any run may still be active, and deletes expired leases.
+pub(crate) async fn is_any_held(archive: &Archive<'_>) -> Result<bool> {
+    for run in archive.list("leases").await? {
+        // A lease that has just vanished may have been continued by a run that is not listed.
+        if archive.read::<Stored>(&path(&run)).await?.is_none_or(|stored| now() - stored.renewed_at < HELD_MS) {
+            return Ok(true);
+        }
+        archive.delete(&path(&run)).await?;
+    }
+    Ok(false)
+}
+
+fn path(run: &str) -> String {
+    format!("leases/{run}")
+}

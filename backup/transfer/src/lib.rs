@@ -1,0 +1,48 @@
+//! Backs up a cluster to an object store, and restores it to a point in time. It is an ordinary client of the cluster.
+//!
+//! [`store`] names and checks the objects. [`create`] takes a backup: `copy` uploads the partitions, and `lease` lets
+//! runs overlap and resume. [`restore`] fills a new cluster, whose records `import` writes. `metadata` reads and writes
+//! everything but records. The format and the rules are in `ottla-archive`.
+
+mod cluster;
+mod copy;
+pub mod create;
+mod import;
+mod lease;
+mod metadata;
+pub mod restore;
+pub mod store;
+
+pub use cluster::Cluster;
+
+/// Receives the work done and the total, in offsets for a backup and in bytes otherwise.
+pub type Progress<'a> = &'a dyn Fn(u64, u64);
+
+/// The result of a backup or a restore.
+#[derive(Debug)]
+pub struct Outcome {
+    /// The point in time, in milliseconds since the Unix epoch.
+    pub time: i64,
+    /// The size of the chunks that were transferred.
+    pub bytes: u64,
+    /// One sentence for people.
+    pub summary: String,
+    /// Messages about everything that was left out or changed.
+    pub warnings: Vec<String>,
+}
+
+/// The number of partitions or objects in transfer. Each needs memory for about four chunks.
+const PARALLEL: usize = 8;
+
+fn now() -> i64 {
+    jiff::Timestamp::now().as_millisecond()
+}
+
+fn shown(time: i64) -> String {
+    jiff::Timestamp::from_millisecond(time).map_or_else(|_| time.to_string(), |time| format!("{time:.3}"))
+}
+
+fn contents(manifest: &ottla_archive::manifest::Manifest) -> String {
+    let (topics, groups, users) = (manifest.topics.len(), manifest.groups.len(), manifest.metadata.users.len());
+    format!("topics: {topics}, groups: {groups}, passwords: {users}")
+}

@@ -1,0 +1,184 @@
+//! `ottla backup` and `ottla restore`. The work is done by `ottla-backup`.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use clap::{Args, Subcommand};
+use ottla_backup::store::Store;
+use ottla_backup::{Cluster, Outcome, Progress, create, restore};
+use ottla_client::Timestamp;
+use serde_json::json;
+
+use crate::clusters::{self, Target};
+use crate::help::Examples;
+use crate::output::{self, Output, Table, Unit};
+use crate::print::print_error;
+use crate::values::{self, shown};
+
+pub(crate) const EXAMPLES: Examples = &[
+    ("Copy everything that is new since the last backup", "ottla backup create --store store.properties"),
+    ("Show the backups", "ottla backup list --store store.properties"),
+    ("Check that they are intact", "ottla backup verify --store store.properties"),
+];
+
+pub(crate) const RESTORE_EXAMPLES: Examples = &[
+    ("Restore the newest backup", "ottla restore --store store.properties"),
+    ("Restore the state before an accident", "ottla restore --store store.properties --to 2026-03-01T14:30:00Z"),
+];
+
+/// The options of `ottla backup`.
+#[derive(Debug, Args)]
+pub(crate) struct Arguments {
+    #[command(subcommand)]
+    action: Action,
+    #[command(flatten)]
+    options: StoreOptions,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    /// Back up records, offsets, settings, ACLs, quotas and users, and delete expired backups.
+    Create {
+        /// How far back a restore must remain possible.
+        #[arg(long, value_name = "DURATION", value_parser = values::duration, default_value = "7d")]
+        keep: Duration,
+        /// Copy all records again, as after `verify` has found damage.
+        #[arg(long)]
+        full: bool,
+        /// How long to wait for open transactions [default: 2m].
+        #[arg(long, value_name = "DURATION", value_parser = values::duration)]
+        transaction_wait: Option<Duration>,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// List the backups of all clusters in the store.
+    List,
+    /// Read all backups and check their checksums.
+    Verify,
+}
+
+/// The options of `ottla restore`.
+#[derive(Debug, Args)]
+pub(crate) struct RestoreArguments {
+    /// The point in time [default: that of the newest backup, or of the restore that is being continued].
+    #[arg(long, value_name = "TIME", value_parser = values::time)]
+    to: Option<Timestamp>,
+    /// The cluster that was backed up, if the store has several.
+    #[arg(long, value_name = "CLUSTER-ID", allow_hyphen_values = true)]
+    source: Option<String>,
+    /// A setting for all topics, such as retention.ms=-1 to keep records that have expired since.
+    #[arg(long, value_name = "KEY=VALUE")]
+    topic_config: Vec<String>,
+    #[command(flatten)]
+    options: StoreOptions,
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Debug, Args)]
+struct StoreOptions {
+    /// A properties file that describes the store with the keys of tiered storage, such as storage.backend.class.
+    #[arg(long, global = true, value_name = "FILE", env = "OTTLA_BACKUP_STORE")]
+    store: Option<PathBuf>,
+    #[command(flatten)]
+    output: Output,
+}
+
+/// Runs `ottla backup`.
+pub(crate) fn run(state: &Path, Arguments { action, options }: Arguments) -> Result<()> {
+    match action {
+        Action::Create { keep, full, transaction_wait, target } => {
+            let transaction_wait = transaction_wait.unwrap_or(create::TRANSACTION_WAIT);
+            let (cluster, wanted) =
+                (cluster(state, &target)?, create::Options { keep, is_full: full, transaction_wait });
+            let outcome = options.with_store(Unit::Items("offsets"), async |store, progress| {
+                create::create(&cluster, store, wanted, progress).await
+            });
+            options.report(&outcome?);
+        }
+        Action::List => {
+            options.output.table(&options.with_store(Unit::Items("backups"), list)?, "the store has no backups")
+        }
+        Action::Verify => {
+            let (table, damaged) = options.with_store(Unit::Bytes, verify)?;
+            ensure!(!table.is_empty(), "the store has no backups");
+            options.output.table(&table, "");
+            ensure!(
+                damaged == 0,
+                "found damage in {}; `ottla backup create --full` takes an independent one",
+                output::count(damaged, "backup")
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Runs `ottla restore`.
+pub(crate) fn run_restore(state: &Path, arguments: RestoreArguments) -> Result<()> {
+    let RestoreArguments { to, source, topic_config, options, target } = arguments;
+    let wanted =
+        restore::Options { source, time: to.map(|time| time.0), topic_config: values::settings(&topic_config)? };
+    let cluster = cluster(state, &target)?;
+    let outcome = options
+        .with_store(Unit::Bytes, async |store, progress| restore::restore(&cluster, store, &wanted, progress).await);
+    options.report(&outcome?);
+    Ok(())
+}
+
+impl StoreOptions {
+    /// Opens the store, and works on it with a progress bar.
+    fn with_store<T>(&self, unit: Unit, work: impl AsyncFnOnce(&Store, Progress<'_>) -> Result<T>) -> Result<T> {
+        let store = Store::open(self.store.as_deref().context("--store must name a file with the store's settings")?)?;
+        warn(&store.warnings);
+        let bar = output::progress(Some(0), unit);
+        let progress = |done, total| {
+            bar.set_length(total);
+            bar.set_position(done);
+        };
+        let result = clusters::runtime()?.block_on(work(&store, &progress));
+        bar.finish_and_clear();
+        result
+    }
+
+    fn report(&self, Outcome { time, bytes, summary, warnings }: &Outcome) {
+        warn(warnings);
+        self.output.done(summary, &json!({"time": shown(Timestamp(*time)), "bytes": bytes, "warnings": warnings}));
+    }
+}
+
+fn warn(warnings: &[String]) {
+    warnings.iter().for_each(|warning| print_error(&format!("warning: {warning}")));
+}
+
+fn cluster(state: &Path, target: &Target) -> Result<Cluster> {
+    target.connection(state, "").map(|(bootstrap, settings)| Cluster { bootstrap, settings })
+}
+
+async fn list(store: &Store, progress: Progress<'_>) -> Result<Table> {
+    let mut rows = Vec::new();
+    for archive in store.archives().await? {
+        let times = archive.times().await?;
+        for (done, time) in (0..).zip(&times) {
+            progress(done, times.len() as u64);
+            let (cluster, shown) = (&archive.cluster, shown(Timestamp(*time)));
+            rows.push(match archive.manifest(*time).await {
+                Ok(it) => json!([cluster, shown, it.topics.len(), it.groups.len(), it.bytes(), it.warnings]),
+                Err(error) => json!([cluster, shown, null, null, null, [format!("{error:#}")]]),
+            });
+        }
+    }
+    Ok(Table::new("cluster time topics groups bytes warnings", rows))
+}
+
+/// Returns a row for each backup, and the number of damaged ones.
+async fn verify(store: &Store, progress: Progress<'_>) -> Result<(Table, usize)> {
+    let (mut rows, mut damaged) = (Vec::new(), 0);
+    for archive in store.archives().await? {
+        for (time, problems) in archive.verify(progress).await? {
+            damaged += usize::from(!problems.is_empty());
+            rows.push(json!([archive.cluster, shown(Timestamp(time)), problems.len(), problems.first()]));
+        }
+    }
+    Ok((Table::new("cluster time damaged-objects first-problem", rows), damaged))
+}
