@@ -42,11 +42,11 @@ rules:
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkaconnects/status, kafkaconnects2is/status, kafkamirrormaker2s/status, kafkamirrormakers/status, kafkaconnectors/status]
     verbs: [patch]
-  # The Job that pushes an image with plugins. It is read by name.
+  {{- end }}
+  # The Jobs that back up and restore a cluster, or push an image with plugins. They are read by name.
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [get, create, patch, delete]
-  {{- end }}
   {{- if dig "kafkaBridge" true .Values.rbac }}
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkabridges]

@@ -11,6 +11,7 @@ use serde_json::Value;
 use crate::access;
 use crate::addresses;
 use crate::adoption;
+use crate::backup;
 use crate::certificates::{self, Certificates};
 use crate::console;
 use crate::cruise_control;
@@ -67,6 +68,7 @@ pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, setting
         users.trust = certificates::carried_by_pods(kafka.name(), Role::Clients, world).into_values().collect();
     }
     plan.is_dormant = hibernation::is_dormant(kafka.name(), &plan.status, world);
+    plan.is_dormant |= backup::is_restoring(kafka, &plan.status, world);
     plan.questions = inquiry.questions();
     if !plan.questions.is_empty() {
         plan.actions.clear();
@@ -91,6 +93,7 @@ pub(crate) fn plan(
     }
     let (mut cluster, mut findings) = validate::validate(kafka, pools, inquiry.world, settings);
     hibernation::warn(kafka, pools, inquiry.world, &mut findings);
+    backup::check(kafka, inquiry.world, &mut findings);
     // Runs in full even after a refusal, so that all errors are reported at once.
     let mut decided = match &mut cluster {
         Some(cluster) => decide(kafka, pools, cluster, inquiry, settings, now, &mut findings),
@@ -102,11 +105,7 @@ pub(crate) fn plan(
     let mut renewal = None;
     if !findings.refusals.is_empty() {
         // The running cluster is left as it is.
-        inquiry.withdraw_key_requests();
-        renewal = suspended::decide_renewal(kafka, inquiry, settings, now, &mut findings);
-        if renewal.is_none() {
-            suspended::report_expiry(kafka, inquiry, now, &mut findings);
-        }
+        renewal = renew_refused(kafka, inquiry, settings, now, &mut findings);
         decided = Plan { objects: decided.objects, ..Plan::default() };
     }
     let cluster = cluster.filter(|_| findings.refusals.is_empty());
@@ -135,19 +134,35 @@ pub(crate) fn plan(
         return plan;
     };
     let upkeep = Some(upkeep::conclude(cluster.upkeep.clone(), &mut status, &decided.waits, inquiry.world, now));
-    Plan {
+    backup::Jobs { kafka, cluster: &cluster, inquiry, settings, now }.add_to(Plan {
         // After its deadline, a restart counts as an outage.
         again_at: decided.again_at.into_iter().chain(status::restart_deadline(&status)).min(),
         notes,
         status,
         pool_statuses,
         access: Some(access::to_cluster(&cluster.name, &cluster.namespace, inquiry)),
-        topics: cluster.topics,
-        users: cluster.users,
+        topics: cluster.topics.clone(),
+        users: cluster.users.clone(),
         upkeep,
-        balancing: cluster.balancing,
+        balancing: cluster.balancing.clone(),
         ..decided
+    })
+}
+
+/// Decides how to renew the certificates of a refused cluster, or reports when they expire.
+fn renew_refused(
+    kafka: &Kafka,
+    inquiry: &Inquiry<'_>,
+    settings: &Settings,
+    now: Timestamp,
+    findings: &mut Findings,
+) -> Option<suspended::Renewal> {
+    inquiry.withdraw_key_requests();
+    let renewal = suspended::decide_renewal(kafka, inquiry, settings, now, findings);
+    if renewal.is_none() {
+        suspended::report_expiry(kafka, inquiry, now, findings);
     }
+    renewal
 }
 
 /// Builds the plan, except for the statuses.

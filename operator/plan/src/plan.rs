@@ -49,7 +49,7 @@ pub struct Plan {
     pub pool_statuses: BTreeMap<String, Value>,
     /// How the operator reaches the brokers to serve topics and users. `None` for a refused cluster that has never run.
     pub access: Option<Access>,
-    /// Whether topics and users must wait, because the brokers hibernate.
+    /// Whether topics and users must wait, because the brokers hibernate or are being restored.
     pub is_dormant: bool,
     /// The topic controller, if enabled.
     pub topics: Option<crate::model::TopicController>,

@@ -303,6 +303,7 @@ pub fn with_failures(planned: &Value, old: &Value, failures: &[Failure], now: Ti
             ObjectKind::PersistentVolumeClaim => warnings.push(("PvcResizingWarning", message)),
             // The pod keeps running unchanged.
             kind if kind.is_optional() || kind == ObjectKind::Pod => warnings.push((REFUSED, message)),
+            _ if crate::backup::is_for_backups(&failure.object) => warnings.push((REFUSED, message)),
             _ => errors.push(message),
         }
     }

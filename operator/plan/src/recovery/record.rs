@@ -123,7 +123,9 @@ fn manifest<K: Marker>(resource: &CustomResource<K>) -> CustomResource<K> {
     let mut manifest = CustomResource::new(resource.namespace(), resource.name(), resource.spec.clone());
     manifest.metadata.labels = only(&resource.metadata.labels, |key| !names::is_tracking(key));
     manifest.metadata.annotations = only(&resource.metadata.annotations, |key| {
-        (key.starts_with(names::STRIMZI) || key.starts_with(names::OTTLA)) && !TRANSIENT.contains(&key)
+        (key.starts_with(names::STRIMZI) || key.starts_with(names::OTTLA))
+            && !TRANSIENT.contains(&key)
+            && !key.starts_with(crate::backup::RESTORE_PREFIX)
     });
     manifest
 }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
 mod adoption;
+mod backup;
 mod certificates;
 mod console;
 mod convergence;

@@ -6,6 +6,7 @@
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
 mod adoption;
+mod backup;
 mod connect;
 mod disruptions;
 mod hibernation_and_recovery;

@@ -1,0 +1,202 @@
+//! Scheduled backups, and the restore of a new cluster. Each is a Job, whose termination message becomes a condition.
+//!
+//! A finished Job stays until the next one is due, so it is the schedule's only state. A backup never affects the
+//! cluster's readiness. A new cluster is not ready, and its topics and users wait, until its restore has finished.
+
+mod annotations;
+mod job;
+
+use k8s_openapi::jiff;
+use ottla_crds::Kafka;
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use self::annotations::{RESTORE_FROM, Request};
+pub(crate) use self::annotations::{RESTORE_PREFIX, check};
+use crate::model::Cluster;
+use crate::object::{ObjectKey, ObjectKind};
+use crate::plan::{Action, Plan};
+use crate::question::Inquiry;
+use crate::settings::Settings;
+use crate::world::{self, World};
+use crate::{difference, names, roll, status};
+
+const BACKED_UP: &str = "BackedUp";
+const RESTORED: &str = "Restored";
+/// The field of the status that tells a cluster that has served from a new one.
+const HAS_SERVED: &str = "operatorLastSuccessfulVersion";
+/// How long a failed Job stays, with its logs.
+const RETRY_MS: i64 = 300_000;
+/// Jobs are not watched.
+const POLL_MS: i64 = 10_000;
+
+/// The inputs for the Jobs of one cluster.
+pub(crate) struct Jobs<'a> {
+    pub(crate) kafka: &'a Kafka,
+    pub(crate) cluster: &'a Cluster,
+    pub(crate) inquiry: &'a Inquiry<'a>,
+    pub(crate) settings: &'a Settings,
+    pub(crate) now: Timestamp,
+}
+
+/// The state of a Job, with a message.
+enum State {
+    Pending(String),
+    /// Its pod has not started for too long.
+    Stuck(String),
+    Failed(String),
+    Completed(String),
+}
+
+/// Returns whether a cluster with this status still waits for its restore.
+pub(crate) fn is_restoring(kafka: &Kafka, status: &Value, world: &World) -> bool {
+    kafka.annotation(RESTORE_FROM).is_some() && status[HAS_SERVED].is_null() && world.platform.machine().is_none()
+}
+
+/// Returns whether an object only serves backups.
+pub(crate) fn is_for_backups(key: &ObjectKey) -> bool {
+    matches!(key.kind, ObjectKind::Job | ObjectKind::NetworkPolicy) && key.name.ends_with("-backup")
+}
+
+impl Jobs<'_> {
+    /// Adds the steps and the conditions to a complete plan.
+    pub(crate) fn add_to(&self, mut plan: Plan) -> Plan {
+        let (old, world) = (&self.kafka.status, self.inquiry.world);
+        let backup = annotations::backup(self.kafka).transpose();
+        let restore = annotations::restore(self.kafka).ok().flatten();
+        let policy = job::policy(self.cluster);
+        let is_wanted = backup.is_some() || restore.is_some();
+        let was_wanted = world.get(&policy.key).is_some()
+            || [BACKED_UP, RESTORED].iter().any(|kind| status::condition(old, kind).is_some());
+        if world.platform.machine().is_some() || !(is_wanted || was_wanted) {
+            return plan;
+        }
+        if !(is_wanted && self.settings.network_policies) {
+            self.delete(&mut plan, &policy.key, world.get(&policy.key));
+        } else if world.get(&policy.key).is_none_or(|body| self.owns(body)) {
+            plan.actions.extend(difference::changes(&[policy], world).actions);
+        }
+        let restored = match restore {
+            Some(request) if is_restoring(self.kafka, old, world) => Some(self.restore(&mut plan, &request)),
+            Some(_) => status::condition(old, RESTORED).cloned(),
+            None => self.withdraw(&mut plan, "restore", RESTORED),
+        };
+        let backed_up = match backup {
+            Some(Ok(request)) => Some(self.back_up(&mut plan, &request)),
+            Some(Err(why)) => Some(State::Failed(why).condition(BACKED_UP)),
+            None => self.withdraw(&mut plan, "backup", BACKED_UP),
+        };
+        let others = plan.status["conditions"].as_array().into_iter().flatten().cloned();
+        plan.status["conditions"] = status::dated(others.chain(restored).chain(backed_up).collect(), old, self.now);
+        plan
+    }
+
+    fn back_up(&self, plan: &mut Plan, request: &Request) -> Value {
+        let last = status::condition(&self.kafka.status, BACKED_UP).filter(|last| last["status"] != "Unknown");
+        match (self.advance(plan, request), last) {
+            (State::Pending(_), Some(last)) => last.clone(),
+            (state, _) => state.condition(BACKED_UP),
+        }
+    }
+
+    fn restore(&self, plan: &mut Plan, request: &Request) -> Value {
+        let state = self.advance(plan, request);
+        let (is_stalled, reason, message) = match &state {
+            State::Completed(_) => return state.condition(RESTORED),
+            State::Pending(message) => (false, "Restoring", message),
+            State::Stuck(message) | State::Failed(message) => (true, "RestoreFailed", message),
+        };
+        if status::condition(&plan.status, "Ready").is_some() {
+            let others =
+                plan.status["conditions"].as_array().into_iter().flatten().filter(|one| one["type"] != "Ready");
+            plan.status["conditions"] =
+                status::unready(is_stalled, reason, message).into_iter().chain(others.cloned()).collect();
+            plan.status["phase"] = json!("Restoring");
+        }
+        plan.status.as_object_mut().map(|fields| fields.remove(HAS_SERVED));
+        plan.upkeep.iter_mut().for_each(|upkeep| upkeep.has_been_ready = false);
+        state.condition(RESTORED)
+    }
+
+    /// Creates a missing Job, and deletes one that is outdated or due again.
+    fn advance(&self, plan: &mut Plan, request: &Request) -> State {
+        let wanted = job::render(self.cluster, request, self.settings);
+        let key = wanted.key.clone();
+        let running = State::Pending(format!("waiting for {key}"));
+        let Some(job) = self.inquiry.object(&key) else {
+            if plan.status[HAS_SERVED].is_null() {
+                return State::Pending("waiting for the cluster".to_owned());
+            }
+            plan.actions.push(Action::Apply(wanted));
+            return running;
+        };
+        let soon = Some(self.now.0 + POLL_MS);
+        let is_current = world::annotation(job, names::APPLIED) == world::annotation(&wanted.body, names::APPLIED);
+        let ended = |kind| status::condition(&job["status"], kind).filter(|condition| condition["status"] == "True");
+        let created = time_of(&job["metadata"]["creationTimestamp"]).unwrap_or(self.now.0);
+        let pods = self
+            .inquiry
+            .world
+            .of_kind(ObjectKind::Pod)
+            .map(|(_, pod)| pod)
+            .filter(|pod| world::is_owned_by(pod, world::uid(job)));
+        let pod = pods.max_by_key(|pod| pod["metadata"]["creationTimestamp"].as_str()).unwrap_or(&Value::Null);
+        let message = pod["status"]["containerStatuses"][0]["state"]["terminated"]["message"].as_str();
+        let (state, due) = if !self.owns(job) {
+            (State::Failed(format!("{key} exists and does not belong to this resource; delete it")), soon)
+        } else if !is_current || world::is_terminating(job) {
+            (running, Some(self.now.0))
+        } else if ended("Complete").is_some() {
+            let message = message.map_or_else(|| format!("{key} has completed"), str::to_owned);
+            (State::Completed(message), request.every_ms.map(|every| (created / every + 1) * every))
+        } else if let Some(failure) = ended("Failed") {
+            let why = message.or(failure["message"].as_str()).unwrap_or_default();
+            let failed_at = time_of(&failure["lastTransitionTime"]).unwrap_or(created);
+            (State::Failed(format!("{key} has failed and will be repeated: {why}")), Some(failed_at + RETRY_MS))
+        } else if created + RETRY_MS <= self.now.0 && (pod.is_null() || pod["status"]["phase"] == "Pending") {
+            let advice =
+                format!("check its events, and that the Secret {} has the key {}", request.secret, job::STORE_KEY);
+            (State::Stuck(format!("{key} does not start; {advice}. {}", roll::why_not_ready(pod))), soon)
+        } else {
+            (running, soon)
+        };
+        if due.is_some_and(|due| due <= self.now.0) {
+            self.delete(plan, &key, Some(job));
+        }
+        plan.again_at = plan.again_at.into_iter().chain(due.map(Timestamp)).min();
+        state
+    }
+
+    /// Deletes a Job that is no longer wanted. Its condition stays meanwhile, because Jobs are not listed.
+    fn withdraw(&self, plan: &mut Plan, task: &str, kind: &str) -> Option<Value> {
+        let key = ObjectKind::Job.named(job::name(self.cluster, task));
+        let job = self.inquiry.object(&key).filter(|job| self.owns(job))?;
+        self.delete(plan, &key, Some(job));
+        status::condition(&self.kafka.status, kind).cloned()
+    }
+
+    fn delete(&self, plan: &mut Plan, key: &ObjectKey, body: Option<&Value>) {
+        let body = body.filter(|body| self.owns(body) && !world::is_terminating(body));
+        plan.actions.extend(body.map(|body| Action::Delete { key: key.clone(), uid: world::uid(body).to_owned() }));
+    }
+
+    fn owns(&self, body: &Value) -> bool {
+        world::is_owned_by(body, &self.cluster.owner.uid)
+    }
+}
+
+impl State {
+    fn condition(&self, kind: &str) -> Value {
+        let (status, reason, message) = match self {
+            State::Pending(message) => ("Unknown", "Pending", message),
+            State::Stuck(message) => ("False", "NotStarted", message),
+            State::Failed(message) => ("False", "Failed", message),
+            State::Completed(message) => ("True", "Completed", message),
+        };
+        json!({"type": kind, "status": status, "reason": reason, "message": message.trim()})
+    }
+}
+
+fn time_of(value: &Value) -> Option<i64> {
+    value.as_str()?.parse().ok().map(jiff::Timestamp::as_millisecond)
+}

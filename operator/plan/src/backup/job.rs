@@ -1,0 +1,137 @@
+//! The Job of a backup or a restore, and the NetworkPolicy that admits it to the replication listener.
+//!
+//! It connects with the operator's certificate. It has the brokers' ServiceAccount, variables and additional volumes, so it
+//! reaches a store in the same ways as tiered storage.
+
+use k8s_openapi::api::batch::v1::{Job, JobSpec};
+use k8s_openapi::api::core::v1::{
+    Container, KeyToPath, PodSpec, PodTemplateSpec, ResourceRequirements, SecretVolumeSource, Volume,
+};
+use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+
+use super::annotations::Request;
+use crate::model::{Cluster, ContainerTemplate};
+use crate::names::{self, Keys};
+use crate::object::{Object, ObjectKind};
+use crate::parts;
+use crate::settings::Settings;
+
+/// The entry of the user's Secret.
+pub(super) const STORE_KEY: &str = "store.properties";
+const STORE: &str = "backup-store";
+const CERTIFICATES: &str = "backup-certificates";
+/// Retries within a Job, for evictions. Afterwards the failure is reported.
+const RETRIES_MAX: i32 = 2;
+
+pub(super) fn name(cluster: &Cluster, task: &str) -> String {
+    format!("{}-{task}", cluster.name)
+}
+
+pub(super) fn render(cluster: &Cluster, request: &Request, settings: &Settings) -> Object {
+    let templates =
+        cluster.pools.iter().find(|pool| pool.is_broker).map(|pool| pool.templates.clone()).unwrap_or_default();
+    let [certificate, key] = ["crt", "key"].map(|kind| format!("{}.{kind}", names::OPERATOR_IDENTITY));
+    let files = [(names::TRUSTSTORE, "ca.crt"), (&certificate, "tls.crt"), (&key, "tls.key")];
+    let mut volumes = vec![
+        secret_volume(STORE, &request.secret, &[(STORE_KEY, STORE_KEY)]),
+        secret_volume(CERTIFICATES, &names::operator_certificates(&cluster.name), &files),
+    ];
+    volumes.extend(templates.pod_spec.spec.volumes.iter().flatten().cloned());
+    let pod = PodSpec {
+        containers: vec![container(cluster, request, templates.container, settings)],
+        volumes: Some(volumes),
+        restart_policy: Some("Never".to_owned()),
+        service_account_name: Some(names::component(&cluster.name)),
+        automount_service_account_token: Some(false),
+        // The rules that keep brokers apart might leave no machine for this pod.
+        affinity: None,
+        topology_spread_constraints: None,
+        ..parts::pod_spec(&templates.pod_spec.spec, settings)
+    };
+    let metadata = metadata(cluster, request.task);
+    let of_pod = ObjectMeta { labels: metadata.labels.clone(), ..ObjectMeta::default() };
+    let template = PodTemplateSpec { metadata: Some(of_pod), spec: Some(pod) };
+    let spec = JobSpec { backoff_limit: Some(RETRIES_MAX), template, ..JobSpec::default() };
+    let mut object = Object::new(ObjectKind::Job, &Job { metadata, spec: Some(spec), status: None });
+    parts::mark(&mut object);
+    object
+}
+
+pub(super) fn policy(cluster: &Cluster) -> Object {
+    let spec = NetworkPolicySpec {
+        pod_selector: Some(parts::selector(names::selector(&cluster.name))),
+        policy_types: Some(vec!["Ingress".to_owned()]),
+        ingress: Some(vec![parts::ingress_rule(
+            names::REPLICATION_PORT,
+            Some(vec![parts::peer(selector(cluster), None)]),
+        )]),
+        egress: None,
+    };
+    let policy = NetworkPolicy { metadata: metadata(cluster, "backup"), spec: Some(spec) };
+    let mut object = Object::new(ObjectKind::NetworkPolicy, &policy);
+    parts::mark(&mut object);
+    object
+}
+
+fn container(cluster: &Cluster, request: &Request, template: ContainerTemplate, settings: &Settings) -> Container {
+    let service = names::bootstrap_service(&cluster.name);
+    let arguments = [
+        "backup".to_owned(),
+        format!("--store=/etc/{STORE}/{STORE_KEY}"),
+        format!("--certificates=/etc/{CERTIFICATES}"),
+        format!("--bootstrap={service}.{}.svc:{}", cluster.namespace, names::REPLICATION_PORT),
+    ];
+    let mounts = [STORE, CERTIFICATES].map(|name| parts::mount(name, &format!("/etc/{name}"), true));
+    let amounts = |cpu, memory| {
+        Some(
+            [("cpu", cpu), ("memory", memory)]
+                .map(|(name, amount): (&str, &str)| (name.into(), Quantity(amount.into())))
+                .into(),
+        )
+    };
+    Container {
+        name: request.task.to_owned(),
+        image: Some(settings.mirror_image.clone()),
+        image_pull_policy: settings.image_pull_policy.clone(),
+        args: Some([&arguments[..], &request.arguments].concat()),
+        env: Some(template.environment),
+        volume_mounts: Some([mounts.into(), template.volume_mounts].concat()),
+        // A namespace with a quota rejects containers without limits.
+        resources: Some(ResourceRequirements {
+            requests: amounts("50m", "256Mi"),
+            limits: amounts("1", "1Gi"),
+            claims: None,
+        }),
+        security_context: template.security_context.or_else(|| Some(parts::container_security())),
+        ..Container::default()
+    }
+}
+
+fn secret_volume(name: &str, secret: &str, files: &[(&str, &str)]) -> Volume {
+    let items =
+        files.iter().map(|(key, path)| KeyToPath { key: (*key).to_owned(), path: (*path).to_owned(), mode: None });
+    let source =
+        SecretVolumeSource { secret_name: Some(secret.to_owned()), items: Some(items.collect()), ..Default::default() };
+    Volume { name: name.to_owned(), secret: Some(source), ..Volume::default() }
+}
+
+/// Returns labels with a kind of their own, so that no rule takes these pods for nodes.
+fn selector(cluster: &Cluster) -> Keys {
+    names::keys([
+        (names::CLUSTER, cluster.name.as_str()),
+        (names::KIND, "Backup"),
+        (names::MANAGED_BY, names::OPERATOR),
+    ])
+}
+
+fn metadata(cluster: &Cluster, task: &str) -> ObjectMeta {
+    ObjectMeta {
+        name: Some(name(cluster, task)),
+        namespace: Some(cluster.namespace.clone()),
+        labels: Some(cluster.inherited_labels.clone().into_iter().chain(selector(cluster)).collect()),
+        owner_references: Some(vec![cluster.owner.clone()]),
+        ..ObjectMeta::default()
+    }
+}

@@ -1,0 +1,104 @@
+//! `ottla.io/backup-to` and `ottla.io/restore-from`: their Jobs, and the conditions that report on them.
+
+use ottla_crds::Kafka;
+use ottla_plan::status::{condition, text_of};
+use ottla_plan::{Object, ObjectKind};
+use serde_json::{Value, json};
+
+use crate::support::{Namespace, assert_same, built, messages, shown, smallest};
+
+const BACKUP: &str = "my-cluster-backup";
+const RESTORE: &str = "my-cluster-restore";
+
+fn annotate(kafka: &mut Kafka, key: &str, value: &str) {
+    kafka.metadata.annotations.get_or_insert_default().insert(format!("ottla.io/{key}"), value.to_owned());
+}
+
+fn job(namespace: &Namespace, name: &str) -> Value {
+    namespace.world.named(ObjectKind::Job, name).cloned().unwrap_or_default()
+}
+
+/// Ends a Job as its controller would, and returns it.
+fn end(namespace: &mut Namespace, name: &str, outcome: &str, message: &str) -> Value {
+    let (mut body, now) = (job(namespace, name), text_of(namespace.now()));
+    body["metadata"]["creationTimestamp"] = json!(now);
+    body["status"] = json!({"conditions": [{"type": outcome, "status": "True", "lastTransitionTime": now}]});
+    let mut pod = body["spec"]["template"].clone();
+    pod["metadata"]["ownerReferences"] = json!([{"kind": "Job", "uid": body["metadata"]["uid"]}]);
+    pod["status"] = json!({"containerStatuses": [{"state": {"terminated": {"message": message}}}]});
+    namespace.world.insert(Object { key: ObjectKind::Pod.named(name), body: pod });
+    namespace.world.insert(Object { key: ObjectKind::Job.named(name), body: body.clone() });
+    body
+}
+
+/// Converges, and returns the phase and one condition.
+fn report(namespace: &mut Namespace, kafka: &mut Kafka, kind: &str) -> String {
+    namespace.converge(kafka, &mut []);
+    let found = condition(&kafka.status, kind).unwrap_or(&Value::Null);
+    [&kafka.status["phase"], &found["status"], &found["message"]].map(|text| text.as_str().unwrap_or("-")).join(" ")
+}
+
+#[test]
+fn backups_repeat_and_never_affect_readiness() {
+    let (namespace, kafka) = &mut built(&smallest());
+    let (before, annotations) = (shown(&namespace.world), kafka.metadata.annotations.clone());
+    annotate(kafka, "backup-to", "store");
+    assert_eq!(report(namespace, kafka, "BackedUp"), "Ready Unknown waiting for Job my-cluster-backup");
+    let first = end(namespace, BACKUP, "Complete", "done");
+    assert_eq!(report(namespace, kafka, "BackedUp"), "Ready True done");
+    assert_eq!(job(namespace, BACKUP), first);
+
+    namespace.clock += 3_600_000;
+    assert_eq!(report(namespace, kafka, "BackedUp"), "Ready True done");
+    assert_ne!(job(namespace, BACKUP)["metadata"]["uid"], first["metadata"]["uid"]);
+    let failed = end(namespace, BACKUP, "Failed", "denied");
+    for (wait, is_repeated) in [(0, false), (300_000, true)] {
+        namespace.clock += wait;
+        assert_eq!(
+            report(namespace, kafka, "BackedUp"),
+            "Ready False Job my-cluster-backup has failed and will be repeated: denied"
+        );
+        assert_eq!(job(namespace, BACKUP) != failed, is_repeated);
+    }
+
+    annotate(kafka, "backup-keep", "1d");
+    namespace.converge(kafka, &mut []);
+    assert!(job(namespace, BACKUP).to_string().contains("--keep-ms=86400000"));
+    annotate(kafka, "backup-every", "daily");
+    assert!(report(namespace, kafka, "BackedUp").starts_with("Ready False annotation ottla.io/backup-every: must be"));
+    kafka.metadata.annotations = annotations;
+    assert_eq!(report(namespace, kafka, "BackedUp"), "Ready - -");
+    namespace.world.remove(&ObjectKind::Pod.named(BACKUP));
+    assert_same(&shown(&namespace.world), &before, "nothing is left, and no node has restarted");
+}
+
+#[test]
+fn a_new_cluster_is_restored_once_before_anything_else_uses_it() {
+    let (namespace, kafka) = &mut (Namespace::default(), smallest());
+    for (key, value) in [("backup-to", "store"), ("restore-from", "store"), ("restore-time", "noon")] {
+        annotate(kafka, key, value);
+    }
+    assert!(report(namespace, kafka, "NotReady").starts_with("Rejected True annotation ottla.io/restore-time"));
+    annotate(kafka, "restore-time", "1970-01-01T00:00:01Z");
+    assert_eq!(report(namespace, kafka, "NotReady"), "Restoring True waiting for Job my-cluster-restore");
+    assert!(end(namespace, RESTORE, "Failed", "too early").to_string().contains("--to-ms=1000"));
+    assert!(report(namespace, kafka, "Stalled").ends_with("too early"));
+    assert!(namespace.plan(kafka, &[]).is_dormant && job(namespace, BACKUP).is_null());
+
+    end(namespace, RESTORE, "Complete", "done");
+    assert_eq!(report(namespace, kafka, "Restored"), "Ready True done");
+    assert!(!namespace.plan(kafka, &[]).is_dormant && job(namespace, BACKUP).is_object());
+    namespace.world.remove(&ObjectKind::Job.named(RESTORE));
+    assert_eq!(report(namespace, kafka, "Restored"), "Ready True done");
+    assert!(job(namespace, RESTORE).is_null());
+}
+
+#[test]
+fn a_cluster_that_has_served_is_not_restored() {
+    let (namespace, kafka) = &mut built(&smallest());
+    annotate(kafka, "restore-from", "store");
+    assert_eq!(report(namespace, kafka, "Restored"), "Ready - -");
+    assert!(
+        job(namespace, RESTORE).is_null() && messages(&kafka.status).join("; ").contains("has been ready; remove it")
+    );
+}
