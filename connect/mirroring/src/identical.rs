@@ -1,14 +1,18 @@
 //! The decisions of a mirror with identical offsets: where a partition continues, and when a topic is cut over.
 //!
-//! The end of the target is the position, so nothing is compared after a kill. The stored cursor only proves that the
-//! target's records came from this source. A partition has a single run from offset 0, which includes the gaps.
+//! The end of the target is the position, so nothing is compared before the cut-over. The stored cursor only proves that
+//! the target's records came from this source. A partition has a single run from offset 0, which includes the gaps.
 //! [Translation](crate::translation) therefore leaves an offset unchanged, unless the target has not reached it.
 
-use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence};
+use std::ops::Range;
 
+use ottla_records::{BatchError, BatchView, Decompressor};
+use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
+
+use crate::batches::records;
 use crate::offsets::Stored;
 use crate::progress::{Cursor, Progress};
-use crate::recovery::Logs;
+use crate::recovery::{Logs, content};
 use crate::runs::Run;
 use crate::settings::CUT_OVER;
 
@@ -46,6 +50,12 @@ pub enum Obstacle {
     /// The source has lost records that the target has.
     #[error("the source has lost its records from offset {0} on; delete the target topic to have it copied again")]
     Diverged(Offset),
+    /// A stored offset without a cursor would leave the source's history out of a new copy.
+    #[error(
+        "it is empty, but the connector's stored offset would skip the source's records before offset {0}; reset the \
+         connector's offsets"
+    )]
+    SkipsHistory(Offset),
     /// The source has grown after the cut-over.
     #[error(
         "the topic was cut over, and the source's records from offset {0} on were not copied; stop their producer, \
@@ -93,7 +103,49 @@ pub fn decide_start(
     }
     // A user can skip records by altering the connector's offsets.
     let asked = if let Stored::Position(position) = stored { position.min(standing.source_end) } else { Offset::ZERO };
+    if logs.target_end == Offset::ZERO && logs.source_start < asked {
+        return Err(Obstacle::SkipsHistory(asked)); // Java's MirrorMaker leaves such offsets behind
+    }
     Ok(begin(logs.target_end.max(logs.source_start).max(asked), logs.target_end))
+}
+
+/// The records in some offsets of a log. After a cut-over, the end of the target belongs to its producers, so only a
+/// comparison shows how far a killed task has copied beyond its cursor.
+#[derive(Debug)]
+pub struct Excerpt {
+    offsets: Range<Offset>,
+    records: Vec<(Offset, Timestamp, u64)>,
+}
+
+impl Excerpt {
+    /// The number of records after which no further batch is needed.
+    const RECORDS_ENOUGH: usize = 10_000;
+
+    /// Starts with no records.
+    pub fn new(offsets: Range<Offset>) -> Excerpt {
+        Excerpt { offsets, records: Vec::new() }
+    }
+
+    /// Adds the next batch, and returns whether there is room for another.
+    ///
+    /// # Errors
+    /// If the batch is corrupt.
+    pub fn add(&mut self, batch: &BatchView<'_>, decompressor: &mut Decompressor) -> Result<bool, BatchError> {
+        for record in records(batch, decompressor)? {
+            let record = record?;
+            if self.offsets.contains(&record.offset) {
+                self.records.push((record.offset, record.timestamp, content(&record)));
+            }
+        }
+        Ok(self.records.len() < Self::RECORDS_ENOUGH)
+    }
+
+    /// Returns an offset up to which two logs are equal. It is the start of the excerpts only if the logs differ there.
+    pub fn equal_until(&self, other: &Excerpt) -> Offset {
+        let equal = self.records.iter().zip(&other.records).take_while(|(one, other)| one == other);
+        let first = |excerpt: &Excerpt| excerpt.records.first().map_or(excerpt.offsets.end, |record| record.0);
+        equal.last().map_or(first(self).min(first(other)), |(record, _)| record.0.next())
+    }
 }
 
 /// Why a topic is not cut over yet.
@@ -146,6 +198,8 @@ mod tests {
         let ours = Stored::Cursor(cursor);
         assert_eq!([0, 30, 70].map(|end| position(ours, end, COPYING)), [Ok(10), Ok(30), Ok(70)]);
         assert_eq!(position(Stored::Position(Offset(60)), 50, COPYING), Ok(60));
+        let of_java = [10, 60].map(|at| position(Stored::Position(Offset(at)), 0, COPYING));
+        assert_eq!(of_java, [Ok(10), Err(Obstacle::SkipsHistory(Offset(60)))]);
         assert_eq!(position(ours, 91, COPYING), Err(Obstacle::Diverged(Offset(90))));
         let truncated = Standing { truncated: Some(Offset(40)), ..COPYING };
         assert_eq!(position(ours, 50, truncated), Err(Obstacle::Diverged(Offset(40))));

@@ -212,7 +212,7 @@ impl Tail {
     }
 }
 
-fn content(record: &Record<'_>) -> u64 {
+pub(crate) fn content(record: &Record<'_>) -> u64 {
     hash(|hasher| {
         (record.key, record.value).hash(hasher);
         record.headers.iter().for_each(|header| (header.key, header.value).hash(hasher));

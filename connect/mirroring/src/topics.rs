@@ -7,6 +7,9 @@ use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceT
 use crate::identical::IMPORT;
 use crate::settings::Settings;
 
+/// The keys that decide how long records are kept. A copy that will replace its source must not take them from the target.
+const RETENTION_KEYS: [&str; 3] = ["cleanup.policy", "retention.bytes", "retention.ms"];
+
 /// Where the value of a source topic's configuration key comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
@@ -23,6 +26,7 @@ pub enum Origin {
 fn decide_key<'a>(settings: &Settings, key: &str, value: &'a str, origin: Origin) -> Option<Option<&'a str>> {
     match origin {
         _ if key == IMPORT || settings.excluded_configs.matches(key) => None,
+        _ if settings.keeps_offsets && RETENTION_KEYS.contains(&key) => Some(Some(value)),
         Origin::Static => None,
         Origin::Default if !settings.uses_source_defaults => Some(None),
         Origin::Default | Origin::Dynamic => Some(Some(value)),

@@ -15,6 +15,7 @@ use ottla_mirroring::kind::source_tasks;
 use ottla_mirroring::topics::{Origin, mirrored_rule, plan_config};
 use tokio::sync::watch;
 
+use super::cut_over::imports;
 use super::{Tasks, impatient, publish, within_timeout};
 use crate::endpoint::LazyAdmin;
 use crate::internal::RETRY_PAUSE;
@@ -165,6 +166,9 @@ impl Clusters<'_> {
         for topic in topics {
             let synced = async {
                 let Some(current) = current.remove(&topic.target).transpose()? else { return Ok(()) };
+                if self.context.settings.keeps_offsets && !imports(&current) {
+                    return Ok(()); // the topic was cut over, and has records that the source lacks
+                }
                 let overrides = current.into_iter().filter(|(_, entry)| entry.source == ConfigSource::Topic);
                 let overrides = overrides.filter_map(|(key, entry)| Some((key, entry.value?))).collect();
                 let changes = plan_config(&self.context.settings, &source_config(source, topic).await?, &overrides);

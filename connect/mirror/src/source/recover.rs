@@ -11,7 +11,7 @@ use ottla_client::{Answers, ClientError, Edge, ErrorCode, Isolation, Offsets};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::client::Role;
 use ottla_mirroring::copier::UNSAVED_RECORDS_MAX;
-use ottla_mirroring::identical::{Standing, decide_start};
+use ottla_mirroring::identical::{Excerpt, Obstacle, Standing, decide_start};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
 use ottla_mirroring::recovery::{Logs, Recovery, Tail, abandon_tail, decide_recovery};
@@ -172,10 +172,9 @@ impl Recoverer {
                 source_end,
                 truncated: if let Reason::Truncated(end) = request.reason { Some(end) } else { None },
             };
-            if standing.imports && Offset::ZERO < target_end && target_end < source_start {
-                tracing::warn!(topic, partition, from = %target_end, to = %source_start, "the source has deleted records that were not copied");
-            }
-            let start = decide_start(request.stored, logs, standing, facts.producer);
+            let start =
+                self.start_identical(request.stored, (&source, &target), (logs, standing), facts.producer).await;
+            let start = start.map_err(|error| Failure::of(format_args!("{reading}, or its copy"), &error))?;
             return start.map_err(|obstacle| Failure::lasting(format!("cannot {writing}: {obstacle}")));
         }
         let mut progress = match decide_recovery(request.stored, logs, facts.producer) {
@@ -205,6 +204,56 @@ impl Recoverer {
         };
         adjust(&mut progress, request, facts, (source_start..=source_end, reset));
         Ok(progress)
+    }
+
+    /// Finds where a partition with identical offsets continues.
+    async fn start_identical(
+        &mut self,
+        stored: Stored,
+        routes: (&Route, &Route),
+        (logs, standing): (Logs, Standing),
+        producer: ProducerId,
+    ) -> Result<Result<Progress, Obstacle>, ClientError> {
+        let start = decide_start(stored, logs, standing, producer);
+        if let (Stored::Cursor(_), Err(Obstacle::LeftBehind(saved))) = (stored, &start) {
+            let copied = self.equal_until(routes, *saved, standing.source_end.min(logs.target_end)).await?;
+            return Ok(decide_start(Stored::Position(copied), logs, standing, producer));
+        }
+        let ((topic, partition), from) = (&routes.0.partition, logs.target_end);
+        let to = start.as_ref().map_or(from, |progress| progress.cursor().position);
+        if standing.imports && Offset::ZERO < from && from < to {
+            let cause = if to == logs.source_start { "the source has deleted" } else { "the connector's offset skips" };
+            tracing::warn!(topic, partition, %from, %to, "{cause} records that were not copied");
+        }
+        Ok(start)
+    }
+
+    /// Returns how far both clusters are known to have the same records in a range.
+    async fn equal_until(
+        &mut self,
+        (source, target): (&Route, &Route),
+        mut from: Offset,
+        end: Offset,
+    ) -> Result<Offset, ClientError> {
+        while from < end {
+            let (mut original, mut copy) = (Excerpt::new(from..end), Excerpt::new(from..end));
+            let sides = [
+                (&mut self.source, (source, isolation(&self.context)), &mut original),
+                (&mut self.target, (target, Isolation::ReadUncommitted), &mut copy),
+            ];
+            for (relay, log, excerpt) in sides {
+                match read(relay, log, (from, end), |batch, decompressor| excerpt.add(batch, decompressor)).await {
+                    Ok(_) => {}
+                    Err(error) if error.is_retriable() => return Err(error),
+                    Err(_) => return Ok(from),
+                }
+            }
+            match original.equal_until(&copy) {
+                next if from < next => from = next,
+                _ => break,
+            }
+        }
+        Ok(from)
     }
 
     /// Reads the target from the cursor to `end`. Returns `None` if that is too much.

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ottla_client::{Codec, Compression, Edge, Offset, OffsetQuery, Producer, ProducerSettings, TransactionalProducer};
+use ottla_client::{
+    Codec, Compression, ConfigChange, Edge, Offset, OffsetQuery, Producer, ProducerSettings, TransactionalProducer,
+};
 use ottla_mirror::Kind;
 
 use crate::pair::{Cluster, Pair, until};
@@ -93,11 +95,53 @@ async fn records_and_groups_keep_their_offsets_across_kills_and_producers_follow
     assert_eq!(written[0].offset, Some(last));
     assert!(producer.send("a.stamped", &record).await.is_err(), "only the named topics are cut over");
 
-    writer.send("orders", &record).await.unwrap();
+    writer.send("orders", &records(0, 2..3, 9)).await.unwrap();
     writer.commit().await.unwrap();
     task.wait_for_problem(&format!("records from offset {last} on were not copied")).await;
     drop((task, connector));
 
     let back = Pair::of(pair.target, pair.source, &format!("{SETTINGS}\ntopics=a.orders"));
     back.connector(Kind::Source).running.wait_for_problem("needs an Ottla cluster as the target").await;
+}
+
+#[tokio::test]
+async fn a_topic_that_is_cut_over_keeps_its_configuration_and_needs_no_last_save() {
+    let settings = "ottla.identical.offsets=true\nsync.topic.configs.interval.seconds=1";
+    let mut pair = Pair::of(Cluster::ottla().await, Cluster::ottla().await, settings);
+    for topic in ["orders", "other"] {
+        pair.source.create(topic, 1, &[FOREVER]).await;
+    }
+    let mut connector = pair.connector(Kind::Source);
+    let keys = connector.first_task().await;
+    let task = pair.task(Kind::Source, keys.clone());
+    let mut producer = Producer::connect(&pair.source.bootstrap, Default::default()).await.unwrap();
+    producer.send("orders", &records(0, 0..5, 9)).await.unwrap();
+    until("a save", async || pair.store.offset("orders", 0).filter(|offset| *offset == 4)).await;
+    let stale = pair.store.snapshot();
+    producer.send("orders", &records(0, 5..9, 9)).await.unwrap();
+    wait_until_identical(&mut pair, "orders").await;
+    task.stop().await;
+
+    let change = |key: &str, change| BTreeMap::from([(key.to_owned(), change)]);
+    pair.target.admin.alter_topic_config("a.orders", &change("ottla.import", ConfigChange::Delete)).await.unwrap();
+    let mut producer = Producer::connect(&pair.target.bootstrap, Default::default()).await.unwrap();
+    until("the cut-over", async || producer.send("a.orders", &records(0, 20..22, 9)).await.ok()).await;
+    pair.config.insert("ottla.cutover.topics".to_owned(), "orders".to_owned());
+    pair.store = stale;
+    let _task = pair.task(Kind::Source, keys);
+    until("the end of the copy", async || pair.store.offset("orders", 0).filter(|offset| *offset == 8)).await;
+
+    // The first two changes outlast any round that began before the cut-over. The last two span a whole round.
+    for (step, value) in ["7000000", "7000001", "7000002", "7000003", "7000004"].into_iter().enumerate() {
+        let change = change("retention.bytes", ConfigChange::Set(value.to_owned()));
+        for topic in ["orders", "other"].into_iter().skip(usize::from(step < 2)) {
+            pair.source.admin.alter_topic_config(topic, &change).await.unwrap();
+        }
+        until("a sync", async || (retention_bytes(&mut pair.target, "a.other").await? == value).then_some(())).await;
+    }
+    assert_eq!(retention_bytes(&mut pair.target, "a.orders").await.unwrap(), "-1");
+}
+
+async fn retention_bytes(cluster: &mut Cluster, topic: &str) -> Option<String> {
+    cluster.admin.topic_configs(&[topic]).await.ok()?.remove(topic)?.ok()?.remove("retention.bytes")?.value
 }

@@ -190,6 +190,11 @@ impl Store {
         self.is_frozen.send_replace(is_frozen);
     }
 
+    /// Returns a copy that later commits do not change.
+    pub(crate) fn snapshot(&self) -> Store {
+        Store { offsets: Arc::new(Mutex::new(self.offsets.lock().clone())), ..Store::default() }
+    }
+
     pub(crate) fn offset(&self, topic: &str, partition: i32) -> Option<i64> {
         self.offsets.lock().get(&source_partition("a", &(topic.to_owned(), partition)).to_string())?.1["offset"]
             .as_i64()

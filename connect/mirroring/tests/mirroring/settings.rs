@@ -86,6 +86,16 @@ fn the_target_gets_the_overrides_of_the_source() {
 }
 
 #[test]
+fn a_copy_with_identical_offsets_keeps_its_records_as_long_as_the_source() {
+    let settings = Settings::parse(&config("ottla.identical.offsets=true")).unwrap();
+    for origin in [Origin::Static, Origin::Default] {
+        let keys = ["cleanup.policy", "retention.bytes", "retention.ms", "segment.bytes"];
+        let source = BTreeMap::from(keys.map(|key| (key.to_owned(), ("1".to_owned(), origin))));
+        assert_eq!(Vec::from_iter(plan_config(&settings, &source, &BTreeMap::new()).into_keys()), keys[..3]);
+    }
+}
+
+#[test]
 fn nobody_gets_the_right_to_write_to_a_mirrored_topic() {
     let settings = Settings::parse(&config("topics=orders")).unwrap();
     let rule = |name: &str, permission, operation| Rule {
