@@ -197,6 +197,7 @@ impl<F: Files> Log<F> {
                 }
             }));
         }
+        self.active().1.on_written(now.wall);
         self.log_end = last.next_offset();
         self.unflushed_bytes += bytes;
         for (header, marker) in found {

@@ -20,6 +20,7 @@ use crate::log::Log;
 use crate::meta_properties;
 use crate::producer_snapshot;
 use crate::producer_state::ProducerState;
+use crate::recover::is_valid_gap;
 
 /// The name of the file in the partition's folder.
 pub(crate) const FILE: &str = "offloaded-checkpoint";
@@ -120,7 +121,11 @@ impl<F: Files> Log<F> {
 
     /// Returns the epochs from the start of the partition up to an offset.
     pub fn epochs_before(&self, end: Offset) -> EpochHistory {
-        let mut epochs = self.all_epochs();
+        let (mut epochs, start) = (EpochHistory::default(), self.partition_start());
+        for (place, entry) in self.all_epochs().entries().iter().enumerate() {
+            // A replica that started in a gap knows its first epoch only from its first batch on.
+            epochs.assign(entry.epoch, if place == 0 { entry.start.min(start) } else { entry.start });
+        }
         epochs.truncate_from_end(end);
         epochs
     }
@@ -146,8 +151,16 @@ impl<F: Files> Log<F> {
         let (end, is_active) = (later.first().map_or(self.log_end, |next| next.base()), later.is_empty());
         let bytes_after = later.iter().map(|segment| u64::from(segment.size())).sum();
         let (place, segment) = self.segment(index);
-        let latest = segment.latest_time(place)?;
+        let latest = segment.retained_since(place, is_active)?;
         Ok(Some(LocalSegment { offsets: segment.base()..end, latest, bytes_after, is_active }))
+    }
+
+    /// Returns whether compaction or an import explains why these offsets at the end of a segment have no batch.
+    pub fn explains_gap(&self, gap: Range<Offset>) -> bool {
+        // DeleteRecords may have left only the end of the gap.
+        let start =
+            if gap.start == self.log_start { self.segments[self.segment_of(gap.start)].base() } else { gap.start };
+        is_valid_gap(start, gap.end, self.cleaned)
     }
 
     /// Returns what another log needs to continue at an offset. Only the end of a segment has a producer snapshot.

@@ -57,7 +57,7 @@ impl<F: Files> Log<F> {
     /// Opens the log in an existing folder. Creates the first segment if there is none.
     ///
     /// # Errors
-    /// On an I/O error.
+    /// On an I/O error, or if recovery finds a message in a format from before Kafka 0.11.
     pub fn open(
         files: F,
         folder: PathBuf,
@@ -266,6 +266,8 @@ impl<F: Files> Log<F> {
         let (place, segment) = self.segment(index);
         let (base, size) = (segment.base(), segment.size());
         let mut walk = segment.walk(place, 0);
+        let path = segment_path(place.folder, base, LOG);
+        walk.refuse_legacy(0, &path)?;
         segment.begin_rebuild(place)?;
         let transactions = segment_path(place.folder, base, TRANSACTION_INDEX);
         if place.files.facts(&transactions)?.is_some() {
@@ -303,6 +305,7 @@ impl<F: Files> Log<F> {
         }
         let (place, segment) = self.segment(index);
         if valid < size {
+            walk.refuse_legacy(valid.into(), &path)?;
             segment.cut_log(place, valid)?;
         }
         segment.finish_indexes(place)?;
@@ -436,7 +439,7 @@ impl<F: Files> Log<F> {
 
 /// Returns whether a gap before a segment is legitimate. Compaction syncs its segments before it checkpoints its
 /// progress, and the offsets from a compacted leader can jump by more than a segment can hold.
-fn is_valid_gap(end: Offset, base: Offset, cleaned: Offset) -> bool {
+pub(crate) fn is_valid_gap(end: Offset, base: Offset, cleaned: Offset) -> bool {
     end < base && (base <= cleaned || OFFSETS_LOST_MAX < base.0 - end.0)
 }
 

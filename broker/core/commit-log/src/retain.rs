@@ -100,7 +100,7 @@ impl<F: Files> Log<F> {
                 continue; // compaction emptied it: it has no age, and is removed with the next one
             }
             let age = match wall.filter(|_| deletes && settings.retention_ms >= 0) {
-                Some(wall) => Some(wall.0.saturating_sub(segment.latest_time(place)?.0)),
+                Some(wall) => Some(wall.0.saturating_sub(segment.retained_since(place, is_last)?.0)),
                 None => None,
             };
             let bytes = u64::from(segment.size());

@@ -47,6 +47,8 @@ pub(crate) struct Segment<F: Files> {
     size: u32,
     /// The creation time, or the file's modification time for a segment found on disk.
     touched: Timestamp,
+    /// The time of the last append, or else `touched`.
+    written: Timestamp,
     /// The maximum timestamp of the first batch, from which `segment.ms` counts. `None` until loaded.
     first_timestamp: Option<Timestamp>,
     /// The maximum timestamp and the last offset of its batch. `None` until loaded.
@@ -109,6 +111,7 @@ impl<F: Files> Segment<F> {
             base,
             size,
             touched,
+            written: touched,
             first_timestamp,
             largest,
             log,
@@ -167,6 +170,11 @@ impl<F: Files> Segment<F> {
             self.note(batch, place.index_interval_bytes);
         }
         Ok(())
+    }
+
+    /// Records the time of an append.
+    pub(crate) fn on_written(&mut self, now: Timestamp) {
+        self.written = now;
     }
 
     /// Returns whether a new segment must be rolled before this batch.

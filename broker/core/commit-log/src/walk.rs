@@ -3,12 +3,14 @@
 //! A lookup scans a few headers from an index entry; recovery scans a whole file. Either uses one bounded buffer,
 //! regardless of the lengths that the file claims.
 
+use std::path::Path;
+
 use crc_fast::{CrcAlgorithm, Digest};
 use ottla_records::{
     BatchError, BatchHeader, BatchView, ControlRecordType, Decompressor, EndTransactionMarker, HEADER_BYTES,
 };
 
-use crate::files::{FileError, LogFile};
+use crate::files::{FileError, FileFault, FileOperation, LogFile};
 use crate::producer_state::Marker;
 
 /// The buffer size for a few adjacent headers: one page.
@@ -95,10 +97,39 @@ impl<L: LogFile> Walk<L> {
 
     /// Verifies the checksum of a batch, reading it in chunks.
     pub(crate) fn check_crc(&mut self, batch: &FoundBatch) -> Result<(), WalkError> {
-        let mut position = u64::from(batch.position) + SUMMED_FROM;
-        let mut digest = Digest::new(CrcAlgorithm::Crc32Iscsi);
-        while position < batch.end() {
-            let left = usize::try_from(batch.end() - position).unwrap_or(usize::MAX);
+        let computed = self.checksum(CrcAlgorithm::Crc32Iscsi, u64::from(batch.position) + SUMMED_FROM, batch.end())?;
+        let stored = batch.header.crc;
+        if computed == stored {
+            return Ok(());
+        }
+        let error = BatchError::Crc { base_offset: batch.header.base_offset.0, stored, computed };
+        Err(WalkError::Batch { position: batch.position.into(), error })
+    }
+
+    /// Fails if an intact message of format 0 or 1 is at a position. Its checksum distinguishes it from a torn write.
+    pub(crate) fn refuse_legacy(&mut self, position: u64, path: &Path) -> Result<(), FileError> {
+        if self.end <= position {
+            return Ok(());
+        }
+        let bytes = self.at(position, HEADER_BYTES)?;
+        let Err(BatchError::Legacy { magic }) = BatchHeader::parse(bytes) else { return Ok(()) };
+        // After the offset come the length of the rest, and the CRC-32 of the rest.
+        let [length, stored] = [2, 3].map(|word| u32::from_be_bytes(bytes.as_chunks().0[word]));
+        let end = position + 12 + u64::from(length);
+        if self.end < end || self.checksum(CrcAlgorithm::Crc32IsoHdlc, position + 16, end)? != stored {
+            return Ok(());
+        }
+        let why = format!(
+            "message formats from before Kafka 0.11 are not supported (got format {magic} at position {position}); \
+             run Apache Kafka on this directory again, and mirror the topic"
+        );
+        Err(FileError::new(FileOperation::Read, path, FileFault::Io(why)))
+    }
+
+    fn checksum(&mut self, algorithm: CrcAlgorithm, mut position: u64, end: u64) -> Result<u32, FileError> {
+        let mut digest = Digest::new(algorithm);
+        while position < end {
+            let left = usize::try_from(end - position).unwrap_or(usize::MAX);
             let piece = self.at(position, left.min(self.chunk_bytes))?;
             if piece.is_empty() {
                 break; // the file has shrunk, so the checksum will not match
@@ -106,13 +137,7 @@ impl<L: LogFile> Walk<L> {
             digest.update(piece);
             position += piece.len() as u64;
         }
-        let computed = digest.finalize() as u32;
-        let stored = batch.header.crc;
-        if computed == stored {
-            return Ok(());
-        }
-        let error = BatchError::Crc { base_offset: batch.header.base_offset.0, stored, computed };
-        Err(WalkError::Batch { position: batch.position.into(), error })
+        Ok(digest.finalize() as u32)
     }
 
     /// Reads the marker of a control batch. Returns `None` if the batch does not end a transaction or compaction has

@@ -78,3 +78,14 @@ fn a_log_does_not_end_in_the_gap_before_a_torn_batch() {
         assert_eq!((log.log_end(), import(&mut log, 10, 10, 0)), (Offset(10), Ok(true)));
     }
 }
+
+#[test]
+fn a_segment_without_records_does_not_hold_up_retention() {
+    let (mut leader, mut log) = (open(&SimulatedDisk::new(1), "/leader"), open(&SimulatedDisk::new(1), "/follower"));
+    let today = Now { wall: Timestamp(1 << 40), ..Now::default() };
+    import(&mut leader, 0, 1 << 40, 0).unwrap();
+    log.truncate_fully_and_start_at(Offset::ZERO, today).unwrap();
+    log.append_replicated(&content(&mut leader), today).unwrap();
+    log.advance_high_watermark(log.log_end());
+    assert_eq!(log.retain(true, today), Ok(2));
+}

@@ -157,3 +157,18 @@ fn records_that_kafka_offloaded_are_inherited_whenever_the_power_fails() {
         }
     }
 }
+
+#[test]
+fn a_replica_that_starts_in_a_gap_offloads() {
+    let (_directory, mut log) = filled(&SimulatedDisk::new(1), 0);
+    let options =
+        BatchOptions { base_offset: Offset(7), partition_leader_epoch: LeaderEpoch(3), ..BatchOptions::default() };
+    let mut builder = BatchBuilder::new(options);
+    builder.push(Timestamp(1), None, None, &[]);
+    log.append_replicated(&builder.finish().unwrap(), Now::default()).unwrap();
+    log.roll(Now::default()).unwrap();
+    log.advance_high_watermark(Offset(8));
+    log.flush().unwrap();
+    assert_eq!(log.offload(Offset(8), Now::default()), Ok(1));
+    assert_eq!((log.partition_start(), log.log_start()), (Offset(0), Offset(8)));
+}

@@ -62,3 +62,17 @@ fn check_removal(is_sealed: bool) {
         }
     }
 }
+
+#[test]
+fn records_without_timestamps_age_from_their_append() {
+    let at = |wall| Now { wall: Timestamp(wall), ..Now::default() };
+    let settings = Arc::new(LogSettings { retention_ms: 1000, ..LogSettings::default() });
+    let mut directory = LogDirectory::open(SimulatedDisk::new(1), Path::new("/data")).unwrap();
+    let mut log = directory.create_log(&partition(), TopicId(Uuid::ONE), settings, at(0)).unwrap();
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    builder.push(Timestamp::NONE, None, Some(b"a flight"), &[]);
+    log.append_replicated(&builder.finish().unwrap(), at(5000)).unwrap();
+    log.advance_high_watermark(Offset(1));
+    log.roll(at(5500)).unwrap();
+    assert_eq!([6000, 6001].map(|wall| log.retain(true, at(wall)).unwrap()), [0, 1]);
+}

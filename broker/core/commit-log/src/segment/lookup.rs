@@ -151,7 +151,22 @@ impl<F: Files> Segment<F> {
     /// Returns the maximum timestamp, or the file's modification time if no record has a timestamp.
     pub(crate) fn latest_time(&mut self, place: Place<'_, F>) -> Result<Timestamp, FileError> {
         let largest = self.largest(place)?.timestamp;
-        Ok(if largest > Timestamp::NONE { largest } else { self.touched })
+        Ok(if largest > Timestamp::NONE { largest } else { self.written })
+    }
+
+    /// Returns the time from which retention counts. A closed segment with neither records nor timestamps, such as the
+    /// gap before an import, counts as ancient, so that it does not keep the segments after it.
+    pub(crate) fn retained_since(&mut self, place: Place<'_, F>, is_active: bool) -> Result<Timestamp, FileError> {
+        if !is_active && self.largest(place)?.timestamp <= Timestamp::NONE {
+            let (mut walk, mut end) = (Walk::new(self.log(place), 0, self.size.into(), LOOKUP_BYTES), 0);
+            while let Some(batch) = walk.next_valid()?.filter(|batch| batch.header.records_count == 0) {
+                end = batch.end();
+            }
+            if end == u64::from(self.size) {
+                return Ok(Timestamp(0));
+            }
+        }
+        self.latest_time(place)
     }
 
     /// Returns a position before which no batch has this or a later timestamp.
