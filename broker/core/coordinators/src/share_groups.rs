@@ -115,8 +115,18 @@ impl<F: Files> ShareGroups<F> {
         requests: Vec<(PartitionId, StateRequest)>,
         deadline: Instant,
     ) -> Vec<Result<ShareState, ErrorCode>> {
-        let call = |((topic_id, partition), request)| {
-            let (states, key) = (self.states.clone(), ShareKey { group: group.clone(), topic_id, partition });
+        let keyed =
+            |((topic_id, partition), request)| (ShareKey { group: group.clone(), topic_id, partition }, request);
+        self.call_keys(requests.into_iter().map(keyed).collect(), deadline).await
+    }
+
+    async fn call_keys(
+        &self,
+        requests: Vec<(ShareKey, StateRequest)>,
+        deadline: Instant,
+    ) -> Vec<Result<ShareState, ErrorCode>> {
+        let call = |(key, request)| {
+            let states = self.states.clone();
             let is_late = deadline <= self.disks.runtime().now().instant;
             Box::pin(async move {
                 if is_late {

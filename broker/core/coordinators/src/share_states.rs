@@ -202,6 +202,6 @@ impl<F: Files> ShareStates<F> {
 }
 
 /// Returns the partition of `__share_group_state` that keeps a key, and its leader; `None` while the topic does not exist.
-fn locate(image: &Image, key: &ShareKey) -> Option<(PartitionIndex, Option<NodeId>)> {
+pub(crate) fn locate(image: &Image, key: &ShareKey) -> Option<(PartitionIndex, Option<NodeId>)> {
     crate::leadership::locate(image, SHARE_STATE_TOPIC, &key.to_string())
 }

@@ -26,9 +26,6 @@ const WAIT_MAX: Duration = Duration::from_secs(5);
 /// The partitions in one request, which keeps it far below a leader's limits.
 const PARTITIONS_MAX: usize = 2000;
 
-/// The share groups whose states are read at the same time.
-const SHARE_GROUPS_MAX: usize = 16;
-
 /// The timestamp by which ListOffsets asks for the high watermark.
 const LATEST: i64 = -1;
 
@@ -68,20 +65,11 @@ impl<F: Files> Node<F> {
         let (mut shares, mut groups): (Vec<_>, Vec<_>) =
             groups.partition(|(_, group)| group.topics.iter().any(|topic| !topic.finished.is_empty()));
         shares.retain(|(_, group)| config.groups.admits(group.id.as_str()));
-        let deadline = self.runtime().now().instant + WAIT_MAX;
-        let mut completed = shares.into_iter().map(|(shard, mut group)| {
-            let coordinators = Arc::clone(&self.share_groups);
+        for (_, group) in &mut shares {
             group.topics.retain(|topic| config.topics.admits(topic.name.as_str()));
-            Box::pin(async move {
-                for topic in &mut group.topics {
-                    coordinators.complete(&group.id, topic, deadline).await;
-                }
-                (shard, group)
-            }) as BoxFuture<_>
-        });
-        while 0 < completed.len() {
-            groups.extend(all(completed.by_ref().take(SHARE_GROUPS_MAX).collect()).await);
         }
+        self.share_groups.complete(&mut shares, self.runtime().now().instant + WAIT_MAX).await;
+        groups.extend(shares);
         groups
     }
 

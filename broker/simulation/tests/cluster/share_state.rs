@@ -5,6 +5,9 @@ use std::sync::{Arc, OnceLock};
 use ottla_share_state::{ShareKey, ShareState, StateBatch};
 use ottla_simulation::cluster::{Cluster, Death, Layout, Voting};
 use ottla_vocabulary::{Duration, GroupId, LeaderEpoch, Offset, PartitionIndex};
+use ottla_wire::alter_share_group_offsets_request::{
+    AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+};
 use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use ottla_wire::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use ottla_wire::*;
@@ -101,4 +104,37 @@ fn share_state_crosses_brokers_and_survives_its_coordinator() {
     let delete = DeleteGroupsRequest { groups_names: vec![GROUP.into()].into() };
     cluster.ask(GROUP_COORDINATOR, &delete, 2, 5000).unwrap().unwrap();
     assert_eq!(acknowledge(cluster, 1, 6), each(|_| Err(ErrorCode::InvalidRequest)));
+}
+
+#[test]
+fn an_unavailable_share_coordinator_hides_only_the_lag_of_its_own_partitions() {
+    const TOPICS: [&str; 2] = ["jobs", "tasks"];
+    let cluster =
+        &mut Cluster::new(Layout { controllers: 1, brokers: 3, is_combined: false, voting: Voting::Named }, 7);
+    cluster.configure(GROUP_COORDINATOR, "ottla.lag.enable=true\nottla.lag.show.all.offsets=true");
+    cluster.start_all();
+    assert!(cluster.until(30_000, |cluster| (0..4).all(|place| cluster.serves(place))).unwrap());
+    let assign = |index| CreatableReplicaAssignment { partition_index: index, broker_ids: vec![3 + index].into() };
+    let states = CreatableTopic { assignments: (0..2).map(assign).collect(), ..topic("__share_group_state", 0, &[]) };
+    let mut topics = vec![topic("__consumer_offsets", 1, &[2]), states];
+    topics.extend(TOPICS.map(|name| topic(name, PARTITIONS, &[4])));
+    let create = CreateTopicsRequest { topics: topics.into(), timeout_ms: 5000, validate_only: false };
+    cluster.ask(LEADER, &create, 7, 6000).unwrap().unwrap();
+    cluster.pass(1000).unwrap();
+    let start = |partition_index| AlterShareGroupOffsetsRequestPartition { partition_index, start_offset: 0 };
+    let topics = TOPICS.into_iter().map(|name| AlterShareGroupOffsetsRequestTopic {
+        topic_name: name.into(),
+        partitions: (0..PARTITIONS).map(start).collect(),
+    });
+    let alter = AlterShareGroupOffsetsRequest { group_id: GROUP.into(), topics: topics.collect() };
+    cluster.ask(GROUP_COORDINATOR, &alter, 0, 5000).unwrap().unwrap();
+
+    cluster.end(SHARE_COORDINATOR, Death::Kill);
+    let (node, report) = (cluster.node(GROUP_COORDINATOR).unwrap(), Arc::new(OnceLock::new()));
+    let (measuring, first, config) = (Arc::clone(node), Arc::clone(&report), node.config().ottla.lag.clone().unwrap());
+    node.runtime().spawn(Box::pin(async move { measuring.measure_lag(config, |one| drop(first.set(one))).await }));
+    assert!(cluster.until(30_000, |_| report.get().is_some()).unwrap());
+    let topics = report.get().unwrap().groups[0].topics.iter();
+    let known = topics.map(|topic| topic.partitions.iter().filter(|one| one.records.is_some()).count());
+    assert_eq!(known.collect::<Vec<_>>(), [4, 4], "consecutive partitions alternate between the two coordinators");
 }

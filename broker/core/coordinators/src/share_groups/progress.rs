@@ -6,16 +6,17 @@ use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_groups::consumer::change::{PartitionId, Partitions, by_topic};
-use ottla_groups::progress::TopicProgress;
+use ottla_groups::progress::GroupProgress;
 use ottla_peers::accepted;
 use ottla_replicas::partition::{Isolation, OffsetSpec};
-use ottla_share_state::{Request, ShareState};
+use ottla_share_state::{Request, ShareKey, ShareState};
 use ottla_vocabulary::{Duration, GroupId, Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp};
 use ottla_waiting::{BoxFuture, all};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::{ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
 
 use super::ShareGroups;
+use crate::share_states::locate;
 
 /// The timestamp with which ListOffsets asks for the high watermark.
 const LATEST: i64 = -1;
@@ -70,15 +71,33 @@ impl<F: Files> ShareGroups<F> {
             .collect()
     }
 
-    /// Adds a share group's start offsets and finished records to its progress in a topic. Leaves out the partitions
-    /// that have no start offset yet, or whose coordinator does not answer.
-    pub async fn complete(&self, group: &GroupId, topic: &mut TopicProgress, deadline: Instant) {
-        let requests = topic.finished.keys().map(|index| ((topic.id, *index), Request::Summarize)).collect();
-        let states = self.call_each(group, requests, deadline).await;
-        for ((index, finished), state) in topic.finished.iter_mut().zip(states) {
+    /// Adds the start offsets and finished records to the progress of share groups. Leaves out the partitions that have
+    /// no start offset yet, or whose coordinator does not answer. No coordinator waits for another.
+    pub async fn complete(self: &Arc<Self>, groups: &mut [(PartitionIndex, GroupProgress)], deadline: Instant) {
+        let (image, mut by_coordinator) = (self.view.image(), BTreeMap::<_, (Vec<_>, Vec<_>)>::new());
+        for (group_place, (_, group)) in groups.iter().enumerate() {
+            for (topic_place, topic) in group.topics.iter().enumerate() {
+                for &partition in topic.finished.keys() {
+                    let key = ShareKey { group: group.id.clone(), topic_id: topic.id, partition };
+                    let Some((coordinator, Some(_))) = locate(&image, &key) else { continue };
+                    let (places, requests) = by_coordinator.entry(coordinator).or_default();
+                    places.push((group_place, topic_place, partition));
+                    requests.push((key, Request::Summarize));
+                }
+            }
+        }
+        let (mut places, mut asked) = (Vec::new(), Vec::<BoxFuture<_>>::new());
+        for (some, requests) in by_coordinator.into_values() {
+            let this = Arc::clone(self);
+            places.extend(some);
+            asked.push(Box::pin(async move { this.call_keys(requests, deadline).await }));
+        }
+        let states = all(asked).await;
+        for ((group, topic, index), state) in places.into_iter().zip(states.into_iter().flatten()) {
             if let Some(state) = state.ok().filter(|state| Offset::ZERO <= state.start_offset) {
-                *finished = state.delivery_complete_count.max(0).into();
-                topic.commits.insert(*index, (state.start_offset, Timestamp::NONE));
+                let topic = &mut groups[group].1.topics[topic];
+                topic.finished.insert(index, state.delivery_complete_count.max(0).into());
+                topic.commits.insert(index, (state.start_offset, Timestamp::NONE));
             }
         }
     }
