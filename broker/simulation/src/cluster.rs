@@ -235,6 +235,11 @@ impl Cluster {
         self.members[place].hang_directory(directory, hang);
     }
 
+    /// Stops or resumes the background work on a log directory.
+    pub fn hang_upkeep(&mut self, place: usize, directory: usize, hang: bool) {
+        self.members[place].hang_upkeep(directory, hang);
+    }
+
     /// Sets the offset of a node's wall clock from the cluster's time.
     pub fn set_clock(&mut self, place: usize, ahead_ms: i64) {
         let wall = Timestamp(self.now.wall.0 + ahead_ms);

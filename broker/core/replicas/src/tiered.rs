@@ -22,7 +22,7 @@ use ottla_config::broker::tiered::TieredConfig;
 use ottla_peers::{ClusterView, PeerError};
 use ottla_tiering::{Catalog, Folder, Index, Lineage, ObjectStore, Segment, StoreError};
 use ottla_vocabulary::{Duration, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId};
-use ottla_waiting::{Disks, Work};
+use ottla_waiting::{Disk, Disks, Work, before};
 use parking_lot::Mutex;
 
 use self::cache::Cache;
@@ -36,6 +36,9 @@ use crate::throttle::Throttle;
 /// The least time before a failed request is repeated for a consumer or a follower.
 const RETRY: Duration = Duration::from_secs(1);
 
+/// How long a disk may hold up the rounds and the loads that all disks share.
+const DISK_WAIT_MAX: Duration = Duration::from_secs(60);
+
 /// A broker's access to the object store.
 pub(crate) struct Tier<F: Files> {
     store: Arc<dyn ObjectStore>,
@@ -48,6 +51,8 @@ pub(crate) struct Tier<F: Files> {
     copying: Throttle,
     fetching: Throttle,
     failures: AtomicU64,
+    /// One entry for each job that has exceeded [`DISK_WAIT_MAX`] and has not finished.
+    overdue: Mutex<Vec<(Disk, Work)>>,
 }
 
 /// A replica's view of its partition in the object store.
@@ -80,6 +85,8 @@ pub(crate) struct Tiered<F: Files> {
 enum Failure {
     #[error("the partition's leader or log has changed")]
     Outdated,
+    #[error("the partition's disk has not answered for {} s; check its log directory", DISK_WAIT_MAX.as_secs())]
+    Hanging,
     #[error("{0} is missing or corrupt")]
     Damaged(String),
     #[error("{0} cannot be used: {1}")]
@@ -113,6 +120,7 @@ impl<F: Files> Replicas<F> {
                 copying: Throttle::default(),
                 fetching: Throttle::default(),
                 failures: AtomicU64::new(0),
+                overdue: Mutex::default(),
             })
         });
         self
@@ -141,6 +149,32 @@ impl<F: Files> Tier<F> {
 
     fn now(&self) -> Now {
         self.disks.runtime().now()
+    }
+
+    /// Runs a job on a thread of a disk. Stops waiting if it is overdue, and refuses more such work until it finishes.
+    async fn on_disk<T: Send + 'static>(
+        self: &Arc<Self>,
+        disk: Disk,
+        work: Work,
+        act: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+    ) -> Result<T, Failure> {
+        if self.overdue.lock().contains(&(disk, work)) {
+            return Err(Failure::Hanging);
+        }
+        let mut job = self.disks.later(disk, work, act);
+        if let Some(done) = before(self.disks.sleep(DISK_WAIT_MAX), &mut job).await {
+            return done;
+        }
+        self.overdue.lock().push((disk, work));
+        let this = Arc::clone(self);
+        self.disks.runtime().spawn(Box::pin(async move {
+            drop(job.await);
+            let mut overdue = this.overdue.lock();
+            if let Some(place) = overdue.iter().position(|one| *one == (disk, work)) {
+                overdue.swap_remove(place);
+            }
+        }));
+        Err(Failure::Hanging)
     }
 
     /// Waits until a throttle admits a transfer. The rate may change meanwhile.
@@ -227,11 +261,14 @@ impl<F: Files> Tiered<F> {
         act: impl FnOnce(&Tiered<F>) -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
         let this = self.clone();
-        let done = self.tier.disks.later(self.partition.disk(), Work::Upkeep, move || act(&this)).await;
-        if let Err(Failure::Disk(error)) = &done {
-            self.partition.directory().health.on_refusal(error);
-        }
-        done
+        let job = move || {
+            let done = act(&this);
+            if let Err(Failure::Disk(error)) = &done {
+                this.partition.directory().health.on_refusal(error);
+            }
+            done
+        };
+        self.tier.on_disk(self.partition.disk(), Work::Upkeep, job).await
     }
 
     /// Runs a function on the log, which may move its start. Blocks on the disk.

@@ -262,6 +262,10 @@ impl Member {
         self.runtime.hang(DISKS[1 + directory], Work::Serve, hang);
     }
 
+    pub(super) fn hang_upkeep(&self, directory: usize, hang: bool) {
+        self.runtime.hang(DISKS[1 + directory], Work::Upkeep, hang);
+    }
+
     /// Returns whether this process has had a disk error.
     pub(super) fn was_refused(&self) -> bool {
         0 < self.disk.refusal_count()

@@ -6,7 +6,7 @@ use ottla_records::{BatchOptions, batches};
 use ottla_simulation::cluster::records::Ledger;
 use ottla_simulation::cluster::{DIRECTORIES, Death};
 use ottla_simulation::random::Random;
-use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence};
+use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence};
 use ottla_wire::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use ottla_wire::initialize_share_group_state_request::{InitializeStateData, PartitionData};
 use ottla_wire::*;
@@ -205,6 +205,39 @@ fn a_deleted_topic_is_swept_and_one_that_a_broker_does_not_know_yet_is_not() {
     archive.write(5);
     assert!(archive.cluster.image(3).unwrap().topics.by_text(TOPIC).is_none() && archive.local_bytes(1) == 0);
     assert_eq!(archive.read(1, 0), Ok(archive.acknowledged.clone()));
+}
+
+#[test]
+fn an_import_that_starts_far_from_zero_is_tiered_and_expires() {
+    const START: i64 = 1 << 40;
+    let mut archive = Archive::start(1, "ottla.import=true retention.ms=-1", "");
+    for offset in (START..START + 120).step_by(2) {
+        assert_eq!(archive.produce(BatchOptions { base_offset: Offset(offset), ..Default::default() }), Some(offset));
+    }
+    archive.pass(5000);
+    assert_eq!([EARLIEST, EARLIEST_LOCAL].map(|spec| archive.offset(spec)), [0, START + 96]);
+    assert_eq!(archive.read(1, START - 1), Ok(archive.acknowledged.clone()));
+    // The records are about 1,000 seconds old, and the segment before them was just written.
+    archive.configure(OF_TOPIC, TOPIC, "retention.ms=500000");
+    archive.check_from(START + 120);
+}
+
+#[test]
+fn a_hanging_disk_does_not_stop_tiering_on_another() {
+    let mut archive = Archive::start(1, "", "");
+    relocate(&mut archive, 1, DIRECTORIES[0]);
+    archive.pass(3000);
+    archive.create("on-the-emptier-disk", "remote.storage.enable=true");
+    archive.cluster.hang_upkeep(1, 1, true);
+    archive.pass(61_000);
+    archive.write(60);
+    assert_eq!((archive.leader(), archive.offset(EARLIEST_LOCAL)), (Some(1), 96));
+    archive.cluster.hang_upkeep(1, 1, false);
+    let failures = [(); 2].map(|()| {
+        archive.pass(2000);
+        archive.cluster.node(1).unwrap().replicas.tiered_metrics().failures
+    });
+    assert!(0 < failures[0] && failures[0] == failures[1], "{failures:?}");
 }
 
 /// Writes an aborted and a committed transaction that span several segments.

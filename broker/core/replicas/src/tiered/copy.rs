@@ -93,12 +93,13 @@ impl<F: Files> Tiered<F> {
         let damaged = || Failure::Damaged(format!("a local batch at or after offset {}", run.base));
         let bytes_max = self.tier.config(|config| config.store.chunk_bytes);
         let limits = ReadLimits { upper_bound: run.end, bytes_max, at_least_one: true };
-        let (span, cleaned) = self.with_log(|log| Ok((log.read(run.base, limits)?, log.positions().cleaned)))?;
+        let (span, may_be_gap) =
+            self.with_log(|log| Ok((log.read(run.base, limits)?, log.explains_gap(run.base..run.end))))?;
         let bytes = span.map(|span| span.read()).transpose().map_err(|error| Failure::Log(error.into()));
         self.check_leads(epoch)?;
         let bytes = match bytes? {
             Some(bytes) => bytes,
-            None => empty_batch(run).filter(|_| run.end <= cleaned).ok_or_else(damaged)?,
+            None => empty_batch(run).filter(|_| may_be_gap).ok_or_else(damaged)?,
         };
         let mut chunk =
             Chunk { end: Offset::NONE, bytes: bytes.len() as u32, latest: Timestamp::NONE, crc: crc(&bytes) };
@@ -111,7 +112,7 @@ impl<F: Files> Tiered<F> {
     }
 }
 
-/// Returns a batch that leads readers to the end of a run whose last records an earlier compaction removed.
+/// Returns a batch that leads readers to the end of a run that ends in a gap.
 pub(super) fn empty_batch(run: Run) -> Option<Vec<u8>> {
     let options = BatchOptions {
         base_offset: Offset(run.end.0 - 1),

@@ -135,7 +135,7 @@ impl<F: Files> Tiered<F> {
                 Some(source) => Some(this.read_inherited(run, &index.chunks, source, chunk).await?),
                 None => tier.store.get(&key).await?,
             };
-            let saved = tier.disks.later(this.partition.disk(), Work::Serve, move || {
+            let saved = tier.on_disk(this.partition.disk(), Work::Serve, move || {
                 let is_intact = |bytes: &[u8]| bytes.len() == chunk.bytes as usize && crc(bytes) == chunk.crc;
                 let bytes = bytes.filter(|bytes| index.source.is_some() || is_intact(bytes));
                 this.save(&format!("{run}_{}_{}", chunk.end, chunk.crc), &bytes.ok_or(Failure::Damaged(key))?)

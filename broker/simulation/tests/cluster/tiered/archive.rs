@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use ottla_records::{BatchBuilder, BatchOptions, Decompressor, batches};
+use ottla_records::{BatchBuilder, BatchOptions, Decompressor, batches, import};
 use ottla_simulation::cluster::{Cluster, Layout, THREE};
 use ottla_simulation::store::SimulatedStore;
-use ottla_vocabulary::{PartitionIndex, Timestamp};
+use ottla_vocabulary::{Offset, PartitionIndex, Timestamp};
 use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig};
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
@@ -120,7 +120,7 @@ impl Archive {
         self.pass(5000);
     }
 
-    /// Produces a batch of two records, and returns its offset if it was acknowledged.
+    /// Produces a batch of two records, and returns its offset if it was acknowledged. A base offset makes it an import.
     pub(super) fn produce(&mut self, options: BatchOptions) -> Option<i64> {
         let transactional_id = options.is_transactional.then(|| TOPIC.into());
         let mut builder = BatchBuilder::new(options);
@@ -131,7 +131,11 @@ impl Archive {
             builder.push(Timestamp(time), None, Some(b"a record"), &[]);
             time
         });
-        let batch = builder.finish().unwrap();
+        let mut batch = builder.finish().unwrap();
+        if 0 < options.base_offset.0 {
+            let view = batches(&batch).next()?.unwrap();
+            batch = import::encode(view.header(), view.records_bytes(), Offset::ZERO);
+        }
         let data = PartitionProduceData { index: 0, records: Some(Records::Bytes(&batch)) };
         let topic = TopicProduceData { name: TOPIC.into(), partition_data: vec![data].into(), ..Default::default() };
         let bytes = self.ask(
