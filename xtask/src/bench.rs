@@ -7,7 +7,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::{build, console, images, kubernetes, packages, place};
+use crate::{build, console, images, kubernetes, long, packages, place};
 
 /// The arguments of `cargo xtask bench`.
 #[derive(clap::Args)]
@@ -54,6 +54,9 @@ pub struct Arguments {
     /// Instead, how fast a consumer reads from S3 on a link of 1 Gbit/s.
     #[arg(long, exclusive = true)]
     tiered: bool,
+    /// Instead, how long it takes to replace three nodes of Apache Kafka, and how long partitions have no leader meanwhile.
+    #[arg(long, exclusive = true)]
+    adoption: bool,
 }
 
 /// Runs the benchmarks.
@@ -67,6 +70,11 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     let broker = build::broker_to_measure()?;
     if arguments.tiered {
         return tiered(&broker);
+    }
+    if arguments.adoption {
+        let status = long::adoption::tests("measure_")?.env("OTTLA_BROKER", broker).status();
+        ensure!(status.context("start the measurement")?.success(), "the measurement failed");
+        return Ok(());
     }
     if let Some(filter) = &arguments.operator_at_scale {
         return operator_at_scale(&broker, filter);

@@ -4,6 +4,7 @@
 //! `cargo xtask long --help` describes the runs. A run that fails also adds its line, and prints the command that
 //! reproduces the failure.
 
+pub mod adoption;
 mod hostile;
 mod http;
 mod supply_chain;
@@ -67,6 +68,15 @@ enum Run {
         /// The seed for the order. By default, one that no earlier run has used.
         #[arg(long)]
         seed: Option<u64>,
+    },
+    /// Replace the nodes of Apache Kafka with ours and back, with a kill at every step, while Java clients run.
+    Adoption {
+        /// Only the clusters whose names start with this, such as 4_3 or 4_4_separate.
+        #[arg(default_value = "", hide_default_value = true)]
+        only: String,
+        /// How many times each cluster goes there and back.
+        #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
+        trips: u32,
     },
     /// Flink, Spark and rust-rdkafka copy a topic through three brokers while one is killed; Kafka Streams runs its smoke test.
     Ecosystem,
@@ -171,6 +181,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Quorum => quorum()?,
         Run::OddValues => odd_values()?,
         Run::Cluster { minutes, seed } => cluster(*minutes, *seed)?,
+        Run::Adoption { only, trips } => adoption::run(only, *trips)?,
         Run::Ecosystem => ecosystem()?,
         Run::Connect { scenarios, only, seed } => connect(scenarios, only.as_deref(), *seed)?,
         Run::ConnectDemo => connect_demo(),

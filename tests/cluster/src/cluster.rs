@@ -4,6 +4,7 @@
 //! Every node has its own loopback address.
 
 mod node;
+mod replace;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,7 +17,8 @@ use ottla_test_clients::Peer;
 use ottla_test_clients::place::said;
 use tempfile::TempDir;
 
-use self::node::{Addresses, Node, Program, Roles, host};
+pub use self::node::Program;
+use self::node::{Addresses, Node, Roles, host};
 use crate::certificates::Authority;
 use crate::leader::connect;
 use crate::questions::{self, Partition};
@@ -47,6 +49,13 @@ pub enum Shape {
     Mixed,
     /// This many combined nodes of Apache Kafka, in plaintext.
     Apache(i32),
+    /// Three brokers and three controllers as Strimzi runs them: a static quorum, mutual TLS and default timeouts.
+    Static {
+        /// The program of all nodes at first.
+        program: Program,
+        /// Three nodes instead of six.
+        is_combined: bool,
+    },
     /// Three combined nodes in plaintext with default settings, for benchmarks.
     Measured {
         /// Apache Kafka instead of ours.
@@ -57,6 +66,8 @@ pub enum Shape {
 /// A cluster. Dropping it kills its processes; after a failed test its folder stays, with the logs of all of them.
 #[derive(Debug)]
 pub struct Cluster {
+    id: String,
+    is_static: bool,
     folder: TempDir,
     nodes: BTreeMap<i32, Node>,
 }
@@ -66,7 +77,10 @@ impl Shape {
         let many = |count: i32, broker, controller| (0..count).map(move |_| Roles { broker, controller });
         match self {
             Shape::Combined(count) | Shape::Apache(count) => many(count, true, true).collect(),
-            Shape::Mixed | Shape::Measured { .. } => many(3, true, true).collect(),
+            Shape::Mixed | Shape::Measured { .. } | Shape::Static { is_combined: true, .. } => {
+                many(3, true, true).collect()
+            }
+            Shape::Static { is_combined: false, .. } => Shape::Separate { controllers: 3, brokers: 3 }.roles(),
             Shape::Separate { controllers, brokers } => {
                 many(controllers, false, true).chain(many(brokers, true, false)).collect()
             }
@@ -76,7 +90,7 @@ impl Shape {
     fn protocol(self) -> &'static str {
         match self {
             Shape::Combined(_) | Shape::Apache(_) | Shape::Mixed | Shape::Measured { .. } => "PLAINTEXT",
-            Shape::Separate { .. } => "SSL",
+            Shape::Separate { .. } | Shape::Static { .. } => "SSL",
         }
     }
 
@@ -85,6 +99,7 @@ impl Shape {
             Shape::Mixed if id == 2 => Program::ApacheKafka,
             Shape::Apache(_) => Program::ApacheKafka,
             Shape::Measured { is_apache: true } => Program::MeasuredApacheKafka,
+            Shape::Static { program, .. } => program,
             _ => Program::Ottla,
         }
     }
@@ -92,7 +107,7 @@ impl Shape {
     /// Returns the settings that override either program's defaults.
     fn settings(self) -> Vec<String> {
         match self {
-            Shape::Measured { .. } => Vec::new(),
+            Shape::Measured { .. } | Shape::Static { .. } => Vec::new(),
             _ => SESSIONS.map(str::to_owned).to_vec(),
         }
     }
@@ -113,7 +128,8 @@ impl Cluster {
     /// As [`Cluster::start`].
     pub fn start_with(shape: Shape, more: impl Fn(i32) -> Vec<String>) -> Result<Cluster> {
         let folder = tempfile::tempdir().context("make a folder for the cluster")?;
-        let mut cluster = Cluster { folder, nodes: BTreeMap::new() };
+        let is_static = matches!(shape, Shape::Static { .. });
+        let mut cluster = Cluster { id: new_id()?, is_static, folder, nodes: BTreeMap::new() };
         for (id, roles) in (1..).zip(shape.roles()) {
             let folder = cluster.folder.path().join(format!("node-{id}"));
             std::fs::create_dir_all(&folder).with_context(|| format!("make {}", folder.display()))?;
@@ -131,7 +147,6 @@ impl Cluster {
     /// Writes the configurations and formats the directories, those of controllers with all voters.
     fn format(&self, shape: Shape, more: impl Fn(i32) -> Vec<String>) -> Result<()> {
         let protocol = shape.protocol();
-        let cluster_id = new_id()?;
         let authority = Authority::new(self.folder.path())?;
         let controllers = || self.nodes.iter().filter(|(_, node)| node.roles.controller);
         let quorum: Vec<&str> = controllers().map(|(_, node)| node.addresses.controllers.as_str()).collect();
@@ -148,12 +163,13 @@ impl Cluster {
             if protocol == "SSL" {
                 lines.extend(authority.properties(id, &host(id))?);
             }
+            if self.is_static {
+                lines = self.as_with_strimzi(lines);
+            }
             let file = node.configuration();
             std::fs::write(&file, lines.join("\n") + "\n").with_context(|| format!("write {}", file.display()))?;
-            // Both take the same arguments.
-            let mut command = node.program.command("kafka.tools.StorageTool")?;
-            command.args(["format", "--cluster-id", &cluster_id, "--config"]).arg(file);
-            if node.roles.controller {
+            let mut command = node.format_command(&self.id)?;
+            if node.roles.controller && !self.is_static {
                 command.args(["--initial-controllers", &voters]);
             }
             said(&mut command)?;
@@ -214,7 +230,9 @@ impl Cluster {
             Program::Ottla => {
                 command.arg("--config").arg(node.configuration()).args(["--metrics", &node.addresses.http]);
             }
-            Program::ApacheKafka | Program::MeasuredApacheKafka => drop(command.arg(node.configuration())),
+            Program::ApacheKafka | Program::PreviousApacheKafka | Program::MeasuredApacheKafka => {
+                command.arg(node.configuration());
+            }
         }
         node.process = Some(Process::start(&format!("node {id}"), &mut command, &node.folder.join("log"))?);
         Ok(())
@@ -234,7 +252,9 @@ impl Cluster {
     /// When it does not, or takes too long; with the end of its log.
     pub fn end_node(&mut self, id: i32) -> Result<()> {
         let status = self.take(id)?.terminate(TIMEOUT)?;
-        ensure!(status.success(), "node {id} ended with {status}");
+        // A JVM exits with 128 plus the signal after its shutdown hooks have run.
+        let clean = if self.node(id)?.program == Program::Ottla { 0 } else { 143 };
+        ensure!(status.code() == Some(clean), "node {id} ended with {status}");
         Ok(())
     }
 

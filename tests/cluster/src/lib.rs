@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-pub use cluster::{Cluster, LONG_SESSIONS, Shape};
+pub use cluster::{Cluster, LONG_SESSIONS, Program, Shape};
 pub use trouble::Trouble;
 pub use writers::Writers;
 

@@ -1,5 +1,6 @@
 //! The requests that these tests send to a broker.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use anyhow::{Context, Result, ensure};
@@ -44,6 +45,14 @@ pub fn partitions(peer: &mut Peer, topic: &str) -> io::Result<Vec<Partition>> {
 /// # Errors
 /// When the connection breaks.
 pub fn quorum(peer: &mut Peer) -> io::Result<Option<(i32, Vec<i32>)>> {
+    Ok(caught_up(peer)?.map(|(leader, voters)| (leader, voters.into_keys().collect())))
+}
+
+/// Like [`quorum`], with the time at which each voter last had the whole log, in milliseconds since 1970.
+///
+/// # Errors
+/// When the connection breaks.
+pub fn caught_up(peer: &mut Peer) -> io::Result<Option<(i32, BTreeMap<i32, i64>)>> {
     let partitions = vec![describe_quorum_request::PartitionData { partition_index: 0 }].into();
     let topic = describe_quorum_request::TopicData { topic_name: "__cluster_metadata".into(), partitions };
     let answer = peer.ask(&DescribeQuorumRequest { topics: vec![topic].into() }, 2)?;
@@ -51,7 +60,10 @@ pub fn quorum(peer: &mut Peer) -> io::Result<Option<(i32, Vec<i32>)>> {
     let partition = answer.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
     let partition = partition.filter(|partition| (answer.error_code, partition.error_code) == (0, 0));
     Ok(partition.map(|partition| {
-        (partition.leader_id, partition.current_voters.iter().map(|voter| voter.replica_id).collect())
+        (
+            partition.leader_id,
+            partition.current_voters.iter().map(|voter| (voter.replica_id, voter.last_caught_up_timestamp)).collect(),
+        )
     }))
 }
 

@@ -11,9 +11,13 @@ use ottla_harness::{OttlaBroker, ports};
 
 /// What runs on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Program {
+pub enum Program {
+    /// `ottla-broker`.
     Ottla,
+    /// Apache Kafka 4.4.
     ApacheKafka,
+    /// Apache Kafka 4.3.
+    PreviousApacheKafka,
     /// With the JVM's settings of its start script.
     MeasuredApacheKafka,
 }
@@ -53,8 +57,8 @@ impl Program {
     pub(super) fn command(self, class: &str) -> Result<Command> {
         match self {
             Program::Ottla => Ok(Command::new(OttlaBroker::binary()?)),
-            Program::ApacheKafka => {
-                let mut command = java::java(Jars::Kafka)?;
+            Program::ApacheKafka | Program::PreviousApacheKafka => {
+                let mut command = java::java(if self == Program::ApacheKafka { Jars::Kafka } else { Jars::Tools })?;
                 command.args(["-Xmx512m", class]);
                 Ok(command)
             }
@@ -88,6 +92,13 @@ impl Addresses {
 impl Node {
     pub(super) fn configuration(&self) -> PathBuf {
         self.folder.join("server.properties")
+    }
+
+    /// Returns the command that formats the node's directory. Both programs take the same arguments.
+    pub(super) fn format_command(&self, cluster_id: &str) -> Result<Command> {
+        let mut command = self.program.command("kafka.tools.StorageTool")?;
+        command.args(["format", "--cluster-id", cluster_id, "--config"]).arg(self.configuration());
+        Ok(command)
     }
 
     /// Returns the node's own properties, with `added` listeners after its own.

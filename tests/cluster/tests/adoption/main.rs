@@ -1,0 +1,239 @@
+//! The nodes of a running Apache Kafka cluster are replaced by ours one at a time, and back, while Java clients write,
+//! consume in groups and commit transactions.
+
+#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
+#![allow(clippy::print_stdout)] // long runs show their progress and figures
+
+mod figures;
+mod traffic;
+
+use std::time::{Duration, Instant};
+
+use ottla_test_cluster::leader::connect;
+use ottla_test_cluster::{Cluster, Program, Shape, until};
+use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_wire::update_features_request::FeatureUpdateKey;
+use ottla_wire::{
+    ApiVersionsRequest, ApiVersionsResponse, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
+    UpdateFeaturesRequest,
+};
+
+use self::traffic::{TOPICS, Traffic};
+
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
+
+const PROPERTIES: [&str; 8] = [
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users=User:CN=node-1;User:CN=node-2;User:CN=node-3;User:CN=node-4;User:CN=node-5;User:CN=node-6",
+    "allow.everyone.if.no.acl.found=true",
+    "offsets.topic.num.partitions=3",
+    "transaction.state.log.num.partitions=3",
+    "min.insync.replicas=2",
+    // A replaced broker soon leads and coordinates again.
+    "leader.imbalance.check.interval.seconds=1",
+    // Each program starts from snapshots of the other.
+    "metadata.log.max.record.bytes.between.snapshots=4096",
+];
+
+/// The process that is killed during the replacement of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kill {
+    Nothing,
+    /// The old program, so that the new one recovers its logs.
+    Old,
+    /// The new program, as soon as it has opened the metadata log.
+    New,
+    /// The active controller, once the new program is in sync.
+    ActiveController,
+}
+
+struct Migration {
+    traffic: Traffic,
+    cluster: Cluster,
+    steps: usize,
+}
+
+impl Migration {
+    fn start(program: Program, is_combined: bool, delivery_timeout: Duration) -> Migration {
+        let properties = |_| PROPERTIES.map(str::to_owned).to_vec();
+        let mut cluster = Cluster::start_with(Shape::Static { program, is_combined }, properties).unwrap();
+        cluster.wait_for_voters().unwrap();
+        Migration { traffic: Traffic::start(&mut cluster, delivery_timeout), cluster, steps: 0 }
+    }
+
+    /// Returns all nodes, with the active controller last. In this order, the new program follows the old one.
+    fn active_last(&mut self) -> Vec<i32> {
+        let (mut ids, active) = (self.cluster.ids(), self.cluster.active_controller().unwrap());
+        ids.sort_by_key(|id| *id == active);
+        ids
+    }
+
+    fn replace(&mut self, id: i32, program: Program, kill: Kill) {
+        let began = Instant::now();
+        let cluster = &mut self.cluster;
+        if kill == Kill::Old { cluster.kill_node(id) } else { cluster.end_node(id) }.unwrap();
+        let state = cluster.folder().join(format!("node-{id}/data/__cluster_metadata-0/quorum-state"));
+        let stopped = state.metadata().unwrap().modified().unwrap();
+        cluster.start_as(id, program).unwrap();
+        match kill {
+            Kill::Nothing | Kill::Old => {}
+            Kill::New => {
+                until("quorum-state is written", || Ok((state.metadata()?.modified()? != stopped).then_some(())))
+                    .unwrap();
+                self.crash(id);
+            }
+            Kill::ActiveController => {
+                self.wait_until_in_sync();
+                let active = self.cluster.active_controller().unwrap();
+                self.crash(active);
+            }
+        }
+        self.wait_until_in_sync();
+        self.wait_until_all_lead();
+        self.steps += 1;
+        self.cluster.create(&format!("step-{}", self.steps), 1, 3, 2).unwrap();
+        self.configure("retention.ms", &(1_000_000_000 + self.steps).to_string());
+        if self.cluster.ids().into_iter().all(|id| self.cluster.program(id) == Program::Ottla) {
+            // A key that Apache Kafka does not know must not block the way back.
+            self.configure("confluent.value.schema.validation", "false");
+        }
+        self.traffic.wait_for_progress(&self.cluster);
+        assert_eq!(self.cluster.complaints(), [""; 0]);
+        let (active, took) = (self.cluster.active_controller().unwrap(), began.elapsed());
+        let leader = self.cluster.program(active);
+        println!(
+            "step {}: node {id} runs {program:?} after {took:.0?}, killed: {kill:?}, {leader:?} leads",
+            self.steps
+        );
+    }
+
+    fn crash(&mut self, id: i32) {
+        self.cluster.kill_node(id).unwrap();
+        // Apache Kafka halts if it has lost its election state and is told that it still leads.
+        self.cluster.active_controller().unwrap();
+        self.cluster.start_as(id, self.cluster.program(id)).unwrap();
+    }
+
+    fn wait_until_in_sync(&mut self) {
+        self.cluster.wait_for_voters().unwrap();
+        for topic in TOPICS.into_iter().chain(["__consumer_offsets", "__transaction_state"]) {
+            self.cluster.wait_until_in_sync(topic).unwrap();
+        }
+    }
+
+    fn wait_until_all_lead(&mut self) {
+        until("the preferred replicas lead", || {
+            Ok(self.cluster.partitions("sink")?.iter().all(|one| one.leader == one.replicas[0]).then_some(()))
+        })
+        .unwrap();
+    }
+
+    /// Returns the level that each broker reports.
+    fn kraft_versions(&self) -> Vec<i16> {
+        let (client_software_name, client_software_version) = ("test".into(), "1".into());
+        let request = ApiVersionsRequest { client_software_name, client_software_version, ..Default::default() };
+        let level = |address: &str| {
+            let mut peer = connect(address)?;
+            let answer = peer.ask(&request, 4)?;
+            let response: ApiVersionsResponse<'_> = peer.read(&answer);
+            let feature = response.finalized_features.iter().find(|feature| feature.name == "kraft.version");
+            Ok(Some(feature.map_or(0, |feature| feature.max_version_level)))
+        };
+        self.cluster.brokers().values().map(|address| until("a broker answers", || level(address)).unwrap()).collect()
+    }
+
+    /// Changes a setting of a topic through every broker.
+    fn configure(&self, key: &str, value: &str) {
+        let configs = vec![AlterableConfig { name: key.into(), config_operation: 0, value: Some(value.into()) }].into();
+        let topic = AlterConfigsResource { resource_type: 2, resource_name: "source".into(), configs };
+        let request = IncrementalAlterConfigsRequest { resources: vec![topic].into(), validate_only: false };
+        for address in self.cluster.brokers().values() {
+            until(&format!("{key} is set"), || {
+                let mut peer = connect(address)?;
+                let answer = peer.ask(&request, 1)?;
+                let response: IncrementalAlterConfigsResponse<'_> = peer.read(&answer);
+                anyhow::ensure!(response.responses.iter().all(|topic| topic.error_code == 0), "{response:?}");
+                Ok(Some(()))
+            })
+            .unwrap();
+        }
+    }
+
+    fn raise_kraft_version(&self) {
+        let update = FeatureUpdateKey { feature: "kraft.version".into(), max_version_level: 1, ..Default::default() };
+        let request = UpdateFeaturesRequest { feature_updates: vec![update].into(), ..Default::default() };
+        until("kraft.version is 1", || {
+            connect(self.cluster.brokers().values().next().unwrap())?.ask(&request, 2)?;
+            Ok((self.kraft_versions() == [1; 3]).then_some(()))
+        })
+        .unwrap();
+    }
+}
+
+#[test]
+fn a_static_quorum_of_apache_kafka_becomes_ours_and_returns() {
+    // The long timeout keeps a busy machine from failing the clients.
+    let mut migration = Migration::start(Program::PreviousApacheKafka, true, 10 * DELIVERY_TIMEOUT);
+    for (program, kills) in [
+        (Program::Ottla, [Kill::Nothing, Kill::New, Kill::Nothing]),
+        (Program::PreviousApacheKafka, [Kill::Old, Kill::Nothing, Kill::Nothing]),
+    ] {
+        for (id, kill) in migration.active_last().into_iter().zip(kills) {
+            migration.replace(id, program, kill);
+        }
+        assert_eq!(migration.kraft_versions(), [0; 3]);
+    }
+    println!("{}", migration.traffic.end(&migration.cluster));
+}
+
+/// Goes there and back with a kill at every step. In three trips, each step meets each kind of kill. The quorum becomes
+/// dynamic before the last way back.
+fn there_and_back(apache: Program, is_combined: bool) {
+    let trips: usize = std::env::var("OTTLA_ADOPTION_TRIPS").map_or(3, |trips| trips.parse().unwrap());
+    let mut migration = Migration::start(apache, is_combined, DELIVERY_TIMEOUT);
+    for trip in 0..trips {
+        for program in [Program::Ottla, apache] {
+            assert_eq!(migration.kraft_versions(), [0; 3]);
+            if trip == trips - 1 && program == apache {
+                migration.raise_kraft_version();
+            }
+            let mut ids = migration.active_last();
+            if trip % 2 == 1 {
+                ids.reverse();
+            }
+            let kills = [Kill::Old, Kill::ActiveController, Kill::New].into_iter().cycle().skip(trip);
+            for (id, kill) in ids.into_iter().zip(kills) {
+                migration.replace(id, program, kill);
+            }
+        }
+    }
+    assert_eq!(migration.kraft_versions(), [1; 3]);
+    let release = if apache == Program::ApacheKafka { "4.4" } else { "4.3" };
+    let roles = if is_combined { "combined" } else { "separate" };
+    let summary = migration.traffic.end(&migration.cluster);
+    println!("Kafka {release}, {roles}: {} replacements and kills, {summary}", migration.steps);
+}
+
+#[test]
+#[ignore = "cargo xtask long adoption"]
+fn long_4_4_combined() {
+    there_and_back(Program::ApacheKafka, true);
+}
+
+#[test]
+#[ignore = "cargo xtask long adoption"]
+fn long_4_4_separate() {
+    there_and_back(Program::ApacheKafka, false);
+}
+
+#[test]
+#[ignore = "cargo xtask long adoption"]
+fn long_4_3_combined() {
+    there_and_back(Program::PreviousApacheKafka, true);
+}
+
+#[test]
+#[ignore = "cargo xtask long adoption"]
+fn long_4_3_separate() {
+    there_and_back(Program::PreviousApacheKafka, false);
+}

@@ -1,0 +1,33 @@
+//! `cargo xtask long adoption`: the long tests of `tests/cluster/tests/adoption`.
+
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+use ottla_harness::java::{self, Jars};
+
+use super::{Finding, cargo, listen};
+use crate::{packages, program};
+
+/// Prepares both releases of Apache Kafka, and returns the command for the ignored tests whose names contain `filter`.
+///
+/// # Errors
+/// When Java or the jars cannot be installed.
+pub fn tests(filter: &str) -> Result<Command> {
+    packages::ensure(packages::CLIENTS)?;
+    java::archive_classes(Jars::Kafka)?;
+    java::archive_classes(Jars::Tools)?;
+    let mut command = cargo(&["test", "--package", "ottla-test-cluster", "--test", "adoption", "--", filter]);
+    // Without `--quiet`, a test's name would precede its first line.
+    command.args(["--ignored", "--nocapture", "--quiet", "--test-threads=1"]);
+    Ok(command)
+}
+
+pub(super) fn run(only: &str, trips: u32) -> Result<Finding> {
+    program::run(&mut cargo(&["test", "--quiet", "--no-run", "--package", "ottla-server"]))?;
+    let mut command = tests(&format!("long_{only}"))?;
+    command.env("OTTLA_ADOPTION_TRIPS", trips.to_string());
+    let (figures, failure) =
+        listen(&mut command, "adoption", "Apache Kafka becomes Ottla and returns", |line| line.starts_with("Kafka "))?;
+    ensure!(failure.is_some() || !figures.is_empty(), "no cluster's name starts with {only}; try 4_4_combined");
+    Ok(Finding { name: "adoption", seeds: format!("{trips} round trips"), figures: figures.join("; "), failure })
+}
