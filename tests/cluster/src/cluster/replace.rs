@@ -1,12 +1,16 @@
 //! Replaces the program of a node, which keeps its configuration, addresses and directory.
 
-use std::time::UNIX_EPOCH;
+use std::net::TcpStream;
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use ottla_test_clients::place::said;
 
 use super::{Cluster, Program};
 use crate::questions;
+
+/// How long several JVMs may take to start on a busy machine.
+const START_MAX: Duration = Duration::from_secs(400);
 
 impl Cluster {
     /// Starts a stopped node with a program. For Apache Kafka in a static quorum, it first formats again and deletes the
@@ -39,10 +43,23 @@ impl Cluster {
     /// # Errors
     /// When that does not happen in time.
     pub fn wait_for_voters(&mut self) -> Result<()> {
+        self.wait_until_all_listen()?;
         let since = i64::try_from(UNIX_EPOCH.elapsed()?.as_millis())?;
         self.ask("all voters have caught up", |peer| {
             Ok(questions::caught_up(peer)?.filter(|(_, voters)| voters.values().all(|at| since < *at)).map(drop))
         })
+    }
+
+    fn wait_until_all_listen(&mut self) -> Result<()> {
+        let (began, brokers) = (Instant::now(), self.brokers());
+        for id in self.ids() {
+            while TcpStream::connect(brokers.get(&id).unwrap_or(&self.nodes[&id].addresses.controllers)).is_err() {
+                self.all_run()?;
+                ensure!(began.elapsed() < START_MAX, "node {id} does not listen after {START_MAX:?}");
+                std::thread::sleep(Duration::from_millis(50));
+            }
+        }
+        Ok(())
     }
 
     /// Returns a node's properties with static voters and Strimzi's listener names, and without keys of our own.

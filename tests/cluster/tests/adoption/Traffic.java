@@ -2,16 +2,20 @@ import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.*;
 
 /**
  * Writes the numbers 0, 1, 2 and so on to each partition of `source`. A classic group copies them to `middle` in transactions, and a
  * consumer group from there to `sink`. The first error that any client reports ends the process.
  *
- * Arguments: the brokers, the delivery timeout in milliseconds, and a file whose existence ends the writing.
+ * Arguments: the brokers, the delivery timeout in milliseconds, a file whose existence ends the writing, and whether a share group
+ * must also receive every record of `source`.
  */
 public class Traffic {
     static final int PARTITIONS = 3;
@@ -24,6 +28,7 @@ public class Traffic {
         Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
         new Thread(() -> copy("source", "middle", "classic")).start();
         new Thread(() -> copy("middle", "sink", "consumer")).start();
+        Set<String> shared = Boolean.parseBoolean(arguments[3]) ? share() : null;
         var slowest = new AtomicLong();
         int count = 0;
         try (var producer = producer(null)) {
@@ -38,7 +43,27 @@ public class Traffic {
                 Thread.sleep(200);
             }
         }
+        while (shared != null && shared.size() < count * PARTITIONS) Thread.sleep(100);
         System.out.println("written " + count + " " + slowest.get() / 1_000_000 + " ms at most");
+    }
+
+    /** Starts a member of a share group, and returns the growing set of the records that it has received. */
+    static Set<String> share() throws Exception {
+        try (var admin = Admin.create(Map.of("bootstrap.servers", brokers))) {
+            var earliest = new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
+            admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, "queue"), List.of(earliest))).all().get();
+        }
+        Set<String> received = Collections.synchronizedSet(new HashSet<>());
+        new Thread(() -> {
+            Map<String, Object> settings = Map.of("bootstrap.servers", brokers, "group.id", "queue");
+            var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+            consumer.subscribe(List.of("source"));
+            while (true) {
+                for (var record : consumer.poll(Duration.ofSeconds(1))) received.add(record.partition() + " " + record.value());
+                LockSupport.parkNanos(400_000_000);
+            }
+        }).start();
+        return received;
     }
 
     static void copy(String from, String to, String protocol) {
@@ -61,7 +86,7 @@ public class Traffic {
             producer.sendOffsetsToTransaction(records.nextOffsets(), consumer.groupMetadata());
             producer.flush();
             // A transaction is open nearly all the time, so most replacements meet one.
-            java.util.concurrent.locks.LockSupport.parkNanos(400_000_000);
+            LockSupport.parkNanos(400_000_000);
             if (transactions++ % 4 != 0) {
                 producer.commitTransaction();
                 continue;

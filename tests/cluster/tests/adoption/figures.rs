@@ -10,8 +10,8 @@ use ottla_test_cluster::{Cluster, Program, Shape, until};
 use ottla_vocabulary::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_wire::ErrorCode;
 
-use crate::traffic::PARTITIONS;
-use crate::{DELIVERY_TIMEOUT, Migration};
+use crate::Migration;
+use crate::traffic::{Clients, PARTITIONS};
 
 /// An empty topic whose leaders are probed.
 const PROBED: &str = "probed";
@@ -34,7 +34,7 @@ fn longest_gap(mut leader: Leader, partition: usize, stop: &Receiver<()>) -> Dur
 #[ignore = "cargo xtask bench --adoption"]
 fn measure_an_adoption_beside_three_restarts() {
     let apache = Program::ApacheKafka;
-    let mut migration = Migration::start(apache, true, DELIVERY_TIMEOUT);
+    let mut migration = Migration::start(apache, true, Clients::Patient);
     migration.cluster.create(PROBED, PARTITIONS as i32, 3, 2).unwrap();
     println!("\n| three nodes | time | longest time without a leader |\n|---|---|---|");
     for (name, program) in [

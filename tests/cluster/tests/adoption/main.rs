@@ -7,7 +7,7 @@
 mod figures;
 mod traffic;
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use ottla_test_cluster::leader::connect;
 use ottla_test_cluster::{Cluster, Program, Shape, until};
@@ -18,17 +18,18 @@ use ottla_wire::{
     UpdateFeaturesRequest,
 };
 
-use self::traffic::{TOPICS, Traffic};
+use self::traffic::{Clients, TOPICS, Traffic};
 
-const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
-
-const PROPERTIES: [&str; 8] = [
+const PROPERTIES: [&str; 10] = [
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users=User:CN=node-1;User:CN=node-2;User:CN=node-3;User:CN=node-4;User:CN=node-5;User:CN=node-6",
     "allow.everyone.if.no.acl.found=true",
     "offsets.topic.num.partitions=3",
     "transaction.state.log.num.partitions=3",
+    "share.coordinator.state.topic.num.partitions=3",
     "min.insync.replicas=2",
+    // Apache Kafka exits if its start takes longer.
+    "initial.broker.registration.timeout.ms=400000",
     // A replaced broker soon leads and coordinates again.
     "leader.imbalance.check.interval.seconds=1",
     // Each program starts from snapshots of the other.
@@ -54,11 +55,11 @@ struct Migration {
 }
 
 impl Migration {
-    fn start(program: Program, is_combined: bool, delivery_timeout: Duration) -> Migration {
+    fn start(program: Program, is_combined: bool, clients: Clients) -> Migration {
         let properties = |_| PROPERTIES.map(str::to_owned).to_vec();
         let mut cluster = Cluster::start_with(Shape::Static { program, is_combined }, properties).unwrap();
         cluster.wait_for_voters().unwrap();
-        Migration { traffic: Traffic::start(&mut cluster, delivery_timeout), cluster, steps: 0 }
+        Migration { traffic: Traffic::start(&mut cluster, clients), cluster, steps: 0 }
     }
 
     /// Returns all nodes, with the active controller last. In this order, the new program follows the old one.
@@ -172,8 +173,7 @@ impl Migration {
 
 #[test]
 fn a_static_quorum_of_apache_kafka_becomes_ours_and_returns() {
-    // The long timeout keeps a busy machine from failing the clients.
-    let mut migration = Migration::start(Program::PreviousApacheKafka, true, 10 * DELIVERY_TIMEOUT);
+    let mut migration = Migration::start(Program::PreviousApacheKafka, true, Clients::Patient);
     for (program, kills) in [
         (Program::Ottla, [Kill::Nothing, Kill::New, Kill::Nothing]),
         (Program::PreviousApacheKafka, [Kill::Old, Kill::Nothing, Kill::Nothing]),
@@ -190,7 +190,7 @@ fn a_static_quorum_of_apache_kafka_becomes_ours_and_returns() {
 /// dynamic before the last way back.
 fn there_and_back(apache: Program, is_combined: bool) {
     let trips: usize = std::env::var("OTTLA_ADOPTION_TRIPS").map_or(3, |trips| trips.parse().unwrap());
-    let mut migration = Migration::start(apache, is_combined, DELIVERY_TIMEOUT);
+    let mut migration = Migration::start(apache, is_combined, Clients::Strict);
     for trip in 0..trips {
         for program in [Program::Ottla, apache] {
             assert_eq!(migration.kraft_versions(), [0; 3]);

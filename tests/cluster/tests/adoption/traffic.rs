@@ -12,19 +12,32 @@ use ottla_test_cluster::{Cluster, TIMEOUT, questions, until};
 pub(crate) const TOPICS: [&str; 3] = ["source", "middle", "sink"];
 pub(crate) const PARTITIONS: usize = 3;
 
+/// How much the clients demand.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Clients {
+    /// A delivery timeout of five minutes, which a busy machine does not exceed.
+    Patient,
+    /// A delivery timeout of 30 s, and also a share group.
+    Strict,
+}
+
 pub(crate) struct Traffic {
     clients: Process,
 }
 
 impl Traffic {
-    pub(crate) fn start(cluster: &mut Cluster, delivery_timeout: Duration) -> Traffic {
+    pub(crate) fn start(cluster: &mut Cluster, clients: Clients) -> Traffic {
         for topic in TOPICS {
             cluster.create(topic, PARTITIONS as i32, 3, 2).unwrap();
         }
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/adoption/Traffic.java");
         let mut command = java::compiled(Jars::Kafka, &[source], "Traffic").unwrap();
         command.arg(cluster.brokers().into_values().collect::<Vec<_>>().join(","));
-        command.arg(delivery_timeout.as_millis().to_string()).arg(cluster.folder().join("stop"));
+        let is_strict = clients == Clients::Strict;
+        command
+            .arg(if is_strict { "30000" } else { "300000" })
+            .arg(cluster.folder().join("stop"))
+            .arg(is_strict.to_string());
         let clients = Process::start("the clients", &mut command, &cluster.folder().join("clients.log")).unwrap();
         let mut traffic = Traffic { clients };
         traffic.wait_for_progress(cluster);
