@@ -20,6 +20,7 @@ mod get;
 mod groups;
 mod help;
 mod hints;
+mod kubectl;
 mod log_dirs;
 mod login;
 mod logs;
@@ -123,7 +124,7 @@ enum Command {
     Quorum(Administration<quorum::Action>),
     /// Show and change the levels of a cluster's features.
     Features(Administration<features::Action>),
-    /// Check what would change if Ottla took over a running Apache Kafka cluster.
+    /// Check what would change if Ottla took over a running cluster of Strimzi or Apache Kafka.
     Adopt(adopt::Arguments),
     /// Bring a deleted cluster on Kubernetes back from its volumes.
     Recover(recover::Arguments),

@@ -3,8 +3,6 @@
 //! `ottla_plan::recovery` makes the decisions. Everything is temporary until they have succeeded, so the command can be
 //! interrupted and repeated.
 
-mod kubectl;
-
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -12,11 +10,11 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use ottla_plan::recovery::{self, Candidate, Contents, READER_PATH, RECOVERING, ReaderSettings, Recovery};
 use ottla_plan::status::condition;
-use ottla_plan::{Settings, names, roll, world};
+use ottla_plan::{names, roll, world};
 use serde_json::{Value, json};
 
-use self::kubectl::Kubectl;
 use crate::help::Examples;
+use crate::kubectl::Kubectl;
 use crate::print::{print_error, print_line};
 use crate::status::table;
 
@@ -166,22 +164,9 @@ fn read(
 
 /// Returns the operator's settings for pods, so that readers are admitted wherever brokers are.
 fn settings(kubectl: &Kubectl<'_>, arguments: &Arguments) -> Result<ReaderSettings> {
-    let assigned_users = kubectl.run(&["api-versions"])?.contains("security.openshift.io/");
-    let selector = format!("--selector=app.kubernetes.io/name={}", names::OPERATOR);
-    let operators = kubectl.list(&["deployments", "--all-namespaces", &selector])?;
-    let variable = |name: &str| {
-        let variables = operators.first()?["spec"]["template"]["spec"]["containers"][0]["env"].as_array()?;
-        variables.iter().find(|variable| variable["name"] == name)?["value"].as_str().map(str::to_owned)
-    };
-    let secrets = variable("STRIMZI_IMAGE_PULL_SECRETS").unwrap_or_default();
-    let image = arguments.image.clone().or_else(|| variable("OTTLA_BROKER_IMAGE"));
-    let operator = Settings {
-        image: image.context("no operator was found; install it, or add --image")?,
-        image_pull_policy: variable("STRIMZI_IMAGE_PULL_POLICY"),
-        image_pull_secrets: secrets.split_terminator(',').map(|name| name.trim().to_owned()).collect(),
-        assigned_users,
-        ..Settings::default()
-    };
+    let mut operator = kubectl.operator_settings()?;
+    operator.image = arguments.image.clone().unwrap_or(operator.image);
+    ensure!(!operator.image.is_empty(), "no operator was found; install it, or add --image");
     Ok(ReaderSettings { operator, machines: kubectl.list(&["nodes"])?, user: arguments.user })
 }
 

@@ -153,7 +153,7 @@ pub fn has_our_labels(body: &Value, cluster: &str) -> bool {
 
 /// Returns whether an object was created for a resource other than a Kafka. A KafkaConnect may have the same name as a
 /// Kafka, and then their objects have the same cluster label.
-pub(crate) fn is_of_other_kind(body: &Value) -> bool {
+pub fn is_of_other_kind(body: &Value) -> bool {
     label(body, names::KIND).is_some_and(|kind| kind != "Kafka")
 }
 

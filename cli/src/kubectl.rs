@@ -4,21 +4,23 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use ottla_plan::settings::WATCHED_NAMESPACES;
+use ottla_plan::{Settings, names};
 use serde_json::{Value, json};
 
 /// kubectl with the user's current context.
-pub(super) struct Kubectl<'a> {
-    pub(super) namespace: &'a str,
+pub(crate) struct Kubectl<'a> {
+    pub(crate) namespace: &'a str,
 }
 
 impl Kubectl<'_> {
     /// Runs a command, and returns its output.
-    pub(super) fn run(&self, arguments: &[&str]) -> Result<String> {
+    pub(crate) fn run(&self, arguments: &[&str]) -> Result<String> {
         self.feed(arguments, "")
     }
 
     /// Returns an object or a list, or null if there is none.
-    pub(super) fn get(&self, arguments: &[&str]) -> Result<Value> {
+    pub(crate) fn get(&self, arguments: &[&str]) -> Result<Value> {
         let text = self.run(&[&["get", "--ignore-not-found", "--output=json"], arguments].concat())?;
         if text.trim().is_empty() {
             Ok(Value::Null)
@@ -28,12 +30,12 @@ impl Kubectl<'_> {
     }
 
     /// Returns the objects of a list.
-    pub(super) fn list(&self, arguments: &[&str]) -> Result<Vec<Value>> {
+    pub(crate) fn list(&self, arguments: &[&str]) -> Result<Vec<Value>> {
         Ok(self.get(arguments)?["items"].as_array().cloned().unwrap_or_default())
     }
 
     /// Writes objects in order. `verb` is `create` or `apply`.
-    pub(super) fn write(&self, verb: &str, objects: &[Value]) -> Result<()> {
+    pub(crate) fn write(&self, verb: &str, objects: &[Value]) -> Result<()> {
         if !objects.is_empty() {
             self.feed(
                 &[verb, "--filename=-"],
@@ -44,8 +46,30 @@ impl Kubectl<'_> {
     }
 
     /// Sends a merge patch.
-    pub(super) fn patch(&self, kind: &str, name: &str, patch: &Value) -> Result<()> {
+    pub(crate) fn patch(&self, kind: &str, name: &str, patch: &Value) -> Result<()> {
         self.run(&["patch", kind, name, "--type=merge", "--patch", &patch.to_string()]).map(drop)
+    }
+
+    /// Returns the settings of the installed operator. If there is none, the image is empty.
+    pub(crate) fn operator_settings(&self) -> Result<Settings> {
+        let selector = format!("--selector=app.kubernetes.io/name={}", names::OPERATOR);
+        let operators = self.list(&["deployments", "--all-namespaces", &selector])?;
+        let variable = |name: &str| {
+            let variables = operators.first()?["spec"]["template"]["spec"]["containers"][0]["env"].as_array()?;
+            variables.iter().find(|variable| variable["name"] == name)?["value"].as_str().map(str::to_owned)
+        };
+        let flag = |name: &str, default| variable(name).map_or(default, |text| text.eq_ignore_ascii_case("true"));
+        let (secrets, defaults) = (variable("STRIMZI_IMAGE_PULL_SECRETS").unwrap_or_default(), Settings::default());
+        Ok(Settings {
+            image: variable("OTTLA_BROKER_IMAGE").unwrap_or_default(),
+            image_pull_policy: variable("STRIMZI_IMAGE_PULL_POLICY"),
+            image_pull_secrets: secrets.split_terminator(',').map(|name| name.trim().to_owned()).collect(),
+            assigned_users: self.run(&["api-versions"])?.contains("security.openshift.io/"),
+            service_domain: variable("KUBERNETES_SERVICE_DNS_DOMAIN").unwrap_or(defaults.service_domain),
+            network_policies: flag("STRIMZI_NETWORK_POLICY_GENERATION", defaults.network_policies),
+            watched_namespaces: flag(WATCHED_NAMESPACES, defaults.watched_namespaces),
+            ..defaults
+        })
     }
 
     fn feed(&self, arguments: &[&str], input: &str) -> Result<String> {

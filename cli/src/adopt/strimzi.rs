@@ -1,0 +1,70 @@
+//! The check of a cluster that Strimzi runs. It reads the cluster through kubectl, and applies the operator's own rules.
+
+use std::time::UNIX_EPOCH;
+
+use anyhow::{Context, Result, bail, ensure};
+use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_plan::adoption::{self, ADOPT, Preview};
+use ottla_plan::question::ROUNDS_MAX;
+use ottla_plan::{Answer, Object, ObjectKind, Question, Settings, World, names, world};
+use ottla_vocabulary::Timestamp;
+use serde_json::json;
+
+use crate::kubectl::Kubectl;
+use crate::output::{Output, Table, count};
+
+/// Prints the changes and the findings, and fails if one is an obstacle.
+pub(super) fn run(name: &str, namespace: &str, output: Output) -> Result<()> {
+    ensure!(names::is_valid(name), "the cluster must be the name of a Kafka resource (got {name:?})");
+    let kubectl = Kubectl { namespace };
+    let settings = kubectl.operator_settings()?;
+    let Preview { changes, findings, .. } = preview(&kubectl, name, &settings)?;
+    let changes =
+        changes.iter().map(|one| json!([if one.is_final { "confirm" } else { "adopt" }, one.object, one.what]));
+    let warnings = findings.warnings.iter().map(|one| json!(["warning", one.reason.name(), one.message]));
+    let obstacles = findings.refusals.iter().map(|one| json!(["obstacle", one.reason.name(), one.message]));
+    output.table(&Table::new("kind subject detail", changes.chain(warnings).chain(obstacles)), "nothing would change");
+    ensure!(findings.refusals.is_empty(), "the adoption is blocked by {}", count(findings.refusals.len(), "obstacle"));
+    let first = if settings.image.is_empty() { "install Ottla's operator, and " } else { "" };
+    output.remark(&format!(
+        "no obstacle was found; {first}begin with: kubectl annotate kafka {name} --namespace {namespace} --overwrite {ADOPT}=true"
+    ));
+    Ok(())
+}
+
+fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<Preview> {
+    let (namespace, selector) = (kubectl.namespace, format!("--selector={}={name}", names::CLUSTER));
+    let kafka: Option<Kafka> = serde_json::from_value(kubectl.get(&["kafkas.kafka.strimzi.io", name])?)?;
+    let kafka =
+        kafka.with_context(|| format!("there is no Kafka {namespace}/{name}; `kubectl get kafka -A` lists all"))?;
+    let pools = kubectl.list(&["kafkanodepools.kafka.strimzi.io", &selector])?;
+    let pools: Vec<KafkaNodePool> = serde_json::from_value(pools.into())?;
+    let kinds = Vec::from_iter(ObjectKind::ALL.into_iter().filter(|kind| !kind.is_asked_for()).map(resource));
+    let listed = kubectl.list(&[&kinds.join(","), &selector]).context("list Strimzi's objects")?;
+    let mut world = World::partial();
+    let listed = listed.into_iter().filter(|body| !world::is_of_other_kind(body));
+    listed.filter_map(Object::observed).for_each(|object| world.insert(object));
+    let now = Timestamp(UNIX_EPOCH.elapsed()?.as_millis().try_into()?);
+    for _ in 0..ROUNDS_MAX {
+        let preview = adoption::preview(&kafka, &pools, &world, settings, now);
+        let preview = preview
+            .with_context(|| format!("Strimzi does not run Kafka {namespace}/{name}: it has no StrimziPodSet"))?;
+        if preview.questions.is_empty() {
+            return Ok(preview);
+        }
+        for question in preview.questions {
+            let Question::Object(key) = &question else { bail!("only the operator can answer this: {question}") };
+            let found = Object::observed(kubectl.get(&[&resource(key.kind), "--", &key.name])?);
+            world.learn(question, Answer::Object(found));
+        }
+    }
+    bail!("the check still has questions after {ROUNDS_MAX} rounds; report this as a bug")
+}
+
+/// Returns kubectl's unambiguous name of a kind.
+fn resource(kind: ObjectKind) -> String {
+    match kind.api_version().split_once('/') {
+        Some((group, _)) => format!("{}.{group}", kind.plural()),
+        None => kind.plural().to_owned(),
+    }
+}
