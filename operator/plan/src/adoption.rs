@@ -19,7 +19,7 @@ use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-pub(crate) use self::nodes::keep_user;
+pub(crate) use self::nodes::{FROM_STRIMZI, keep_user};
 pub use self::preview::{Change, Preview, preview};
 
 use self::members::Member;
@@ -101,10 +101,18 @@ pub(crate) fn plan(
     now: Timestamp,
 ) -> Option<Plan> {
     let (members, stage) = (members::of(kafka.name(), inquiry.world), kafka.annotation(STAGE));
-    if inquiry.world.platform.machine().is_some() || (members.is_empty() && stage.is_none()) {
+    // A recovery from volumes brings back only the voters, and leaves nothing to return to.
+    let is_recovered = members.is_empty()
+        && stage.is_none()
+        && kafka.annotation(VOTERS).is_some()
+        && kafka.annotation(names::PAUSE).is_none();
+    if inquiry.world.platform.machine().is_some() || (members.is_empty() && stage.is_none() && !is_recovered) {
         return None;
     }
     let adoption = Adoption { kafka, pools, members, inquiry, settings, now };
+    if is_recovered {
+        return Some(adoption.confirm());
+    }
     if stage == Some(CONFIRMED) {
         return Some(adoption.hand_over());
     }

@@ -13,15 +13,19 @@ use crate::object::ObjectKind;
 use crate::plan::{Action, Plan, Wait};
 use crate::question::Inquiry;
 use crate::render;
+use crate::roll;
 use crate::settings::Settings;
 use crate::status;
 use crate::suspended;
+use crate::validate;
 use crate::world::{self, World};
 
 /// Annotation that users set on a cluster: `true` or `false`.
 pub const HIBERNATE: &str = "ottla.io/hibernate";
 /// Annotation of a hibernating StatefulSet: the number of pods that it had before.
 const REPLICAS_AWAKE: &str = "ottla.io/replicas-awake";
+/// How long edits wait for the nodes to wake.
+const WAKING_MS_MAX: i64 = 300_000;
 
 /// The phase of a cluster whose pods are stopping.
 pub const HIBERNATING: &str = "Hibernating";
@@ -69,7 +73,7 @@ pub(crate) fn is_dormant(cluster: &str, status: &Value, world: &World) -> bool {
     }
 }
 
-/// Plans for a cluster that hibernates, or whose sizes are not restored yet. Returns `None` for any other cluster.
+/// Plans for a cluster that hibernates, or has not woken yet. Returns `None` for any other cluster.
 pub(crate) fn plan(
     kafka: &Kafka,
     pools: &[&KafkaNodePool],
@@ -88,7 +92,7 @@ pub(crate) fn plan(
                 ours(ObjectKind::Pod, name, world).map(|(pod, _)| Wait::PodGone(pod.to_owned())).collect();
             (if actions.is_empty() && waits.is_empty() { HIBERNATED } else { HIBERNATING }, actions, waits)
         }
-        false if waking.is_empty() => return None,
+        false if waking.is_empty() => (WAKING, waking, vec![await_nodes(kafka, world, now)?]),
         false => (WAKING, waking, Vec::new()),
     };
     let mut findings = Findings::default();
@@ -114,6 +118,24 @@ pub(crate) fn plan(
     }
     plan.actions.extend(actions);
     Some(plan)
+}
+
+/// Returns the wait for nodes that are waking. Edits are held back meanwhile, or all nodes would start with them at once. They
+/// are released early if a pod cannot start, since they may be the remedy.
+fn await_nodes(kafka: &Kafka, world: &World, now: Timestamp) -> Option<Wait> {
+    let is_held = kafka.status["phase"] == WAKING && kafka.status["observedGeneration"] == 0;
+    let since =
+        status::since(&kafka.status, "Reconciling").filter(|_| is_held && world.platform.machine().is_none())?;
+    if since.0 + WAKING_MS_MAX <= now.0
+        || ours(ObjectKind::Pod, kafka.name(), world).any(|(_, pod)| roll::cannot_start(pod, now))
+    {
+        return None;
+    }
+    let mut pods = ours(ObjectKind::StatefulSet, kafka.name(), world).flat_map(validate::pods_made);
+    pods.find_map(|(name, _)| match world.named(ObjectKind::Pod, &name) {
+        Some(pod) => roll::outage_of(&name, pod),
+        None => Some(Wait::PodCreated(name)),
+    })
 }
 
 /// Warns if the annotation cannot be obeyed.

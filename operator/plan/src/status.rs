@@ -232,8 +232,13 @@ pub fn text_of(time: Timestamp) -> String {
 
 /// Returns the time after which the restart in a status has taken too long.
 pub(crate) fn restart_deadline(status: &Value) -> Option<Timestamp> {
-    let begin: jiff::Timestamp = condition(status, RESTARTING)?["lastTransitionTime"].as_str()?.parse().ok()?;
-    Some(Timestamp(begin.as_millisecond() + RESTART_MS_MAX))
+    Some(Timestamp(since(status, RESTARTING)?.0 + RESTART_MS_MAX))
+}
+
+/// Returns since when a status has had a condition.
+pub(crate) fn since(status: &Value, kind: &str) -> Option<Timestamp> {
+    let begin: jiff::Timestamp = condition(status, kind)?["lastTransitionTime"].as_str()?.parse().ok()?;
+    Some(Timestamp(begin.as_millisecond()))
 }
 
 pub(crate) fn restarted_pod(condition: &Value) -> Option<&str> {

@@ -23,7 +23,7 @@ const SESSION_TIMEOUT: &str = "broker.session.timeout.ms";
 /// The user of Strimzi's images. Its group is 0.
 const STRIMZI_USER: i64 = 1001;
 /// Marks a claim whose files belong to that user.
-const FROM_STRIMZI: &str = "ottla.io/from-strimzi";
+pub(crate) const FROM_STRIMZI: &str = "ottla.io/from-strimzi";
 
 /// All that Ottla's nodes need in a mixed cluster.
 pub(super) struct Rendered {

@@ -87,10 +87,16 @@ pub(crate) fn render(kafka: &Kafka, resources: &[&KafkaNodePool], cluster: &Clus
         manifest.spec["roles"] = roles.into_iter().flatten().collect();
         manifest.spec["replicas"] = json!(pool.nodes.len());
         manifest.spec["storage"] = storage(&pool.storage);
+        let mut claims = render::claim_templates(cluster, pool);
+        if let Some((key, value)) = pool.templates.claim.annotations.get_key_value(crate::adoption::FROM_STRIMZI) {
+            for claim in &mut claims {
+                claim.metadata.annotations.get_or_insert_default().insert(key.clone(), value.clone());
+            }
+        }
         PoolRecord {
             manifest: Some(manifest),
             nodes: pool.nodes.iter().map(|node| (node.pod.clone(), node.id.0)).collect(),
-            claims: render::claim_templates(cluster, pool),
+            claims,
         }
     };
     let mut record = Record {

@@ -152,3 +152,20 @@ fn nodes_wake_with_valid_certificates_after_the_old_ones_have_expired() {
         }
     }
 }
+
+#[test]
+fn an_edit_waits_for_nodes_that_are_slow_to_wake_but_not_for_ever() {
+    let (mut namespace, mut kafka) = built(&smallest());
+    annotate(&mut kafka, "true");
+    namespace.converge(&mut kafka, &mut []);
+    let mut kafka = with(&kafka, "/kafka/config", json!({"auto.create.topics.enable": false}));
+    namespace.clock += 3_600_000;
+    annotate(&mut kafka, "false");
+    namespace.reconcile(&mut kafka, &mut []);
+    namespace.unsettle("my-cluster-kafka-0");
+    for (elapsed, is_applied) in [(0, false), (200_000, false), (200_000, true)] {
+        namespace.clock += elapsed;
+        let plan = namespace.reconcile(&mut kafka, &mut []);
+        assert_eq!(plan.actions.iter().any(|action| action.target().kind == ObjectKind::ConfigMap), is_applied);
+    }
+}

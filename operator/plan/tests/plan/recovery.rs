@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_plan::recovery::{self, Contents, Recovery};
 use ottla_plan::{Action, ObjectKind, names, world};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
+use crate::support::strimzi::{Strimzi, VOTERS};
 use crate::support::{Namespace, Resources, again, built, built_of, pool, smallest, state, with};
 
 /// Returns the contents of all volumes. The nodes of the `stale` pool have not received a record for a while.
@@ -32,14 +34,19 @@ fn nodes(namespace: &Namespace) -> Vec<String> {
     namespace.world.of_kind(ObjectKind::Pod).map(describe).collect()
 }
 
-/// Recovers into an empty namespace, and checks that the nodes of `before` come back.
-fn check(before: &Namespace, found: &BTreeMap<String, Contents>) -> Recovery {
-    let recovery = recovery::plan("my-cluster", "streams", found).unwrap();
+/// Applies the claims and the manifests of a recovery.
+fn restore(recovery: &Recovery) -> (Namespace, Kafka, Vec<KafkaNodePool>) {
     let mut namespace = Namespace::default();
     recovery.claims.iter().for_each(|claim| namespace.act(&Action::Apply(claim.clone())));
     let manifests: Vec<String> = recovery.manifests.iter().map(Value::to_string).collect();
-    let Resources { kafkas, mut pools, .. } = Resources::read(&manifests.join("\n---\n"));
-    let mut kafka = again(&kafkas[0]);
+    let Resources { kafkas, pools, .. } = Resources::read(&manifests.join("\n---\n"));
+    (namespace, again(&kafkas[0]), pools)
+}
+
+/// Recovers into an empty namespace, and checks that the nodes of `before` come back.
+fn check(before: &Namespace, found: &BTreeMap<String, Contents>) -> Recovery {
+    let recovery = recovery::plan("my-cluster", "streams", found).unwrap();
+    let (mut namespace, mut kafka, mut pools) = restore(&recovery);
     for plan in namespace.converge(&mut kafka, &mut pools) {
         assert!(!plan.to_string().contains(names::STANDALONE), "a second cluster is founded:\n{plan}");
     }
@@ -165,4 +172,20 @@ fn a_forged_record_cannot_name_other_objects() {
     for pointer in ["/manifest/kind", "/manifest/metadata/name", "/pools/kafka/manifest/apiVersion"] {
         assert!(!is_accepted(pointer, "other"), "{pointer}");
     }
+}
+
+#[test]
+fn a_cluster_that_was_being_adopted_returns_with_its_voters_and_its_user() {
+    let mut cluster = Strimzi::new();
+    cluster.ask("confirm");
+    let recovery = recovery::plan("my-cluster", "streams", &volumes(&cluster.namespace, "")).unwrap();
+    let (mut namespace, mut kafka, mut pools) = restore(&recovery);
+    for is_static in [true, false] {
+        namespace.has_static_quorum = is_static;
+        (0..4).for_each(|_| drop(namespace.converge(&mut kafka, &mut pools)));
+        let config = namespace.world.named(ObjectKind::ConfigMap, "my-cluster-a-config").unwrap();
+        assert_eq!(config.to_string().contains(VOTERS), is_static);
+    }
+    let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-b-3").unwrap();
+    assert_eq!((state(&kafka.status).as_str(), &pod["spec"]["securityContext"]["runAsUser"]), ("Ready", &json!(1001)));
 }
