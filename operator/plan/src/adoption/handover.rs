@@ -59,6 +59,7 @@ impl<'a> Adoption<'a> {
         let mut keys = COMPONENTS.map(|name| ObjectKind::Deployment.named(format!("{cluster}-{name}"))).to_vec();
         keys.extend(nodes::CLIENTS.map(|name| ObjectKind::Secret.named(format!("{cluster}-{name}-certs"))));
         keys.push(ObjectKind::Secret.named(format!("{cluster}-trustbundle")));
+        keys.extend(nodes::CLIENTS.map(|name| ObjectKind::ConfigMap.named(format!("{cluster}-{name}-config"))));
         for member in &self.members {
             keys.extend([ObjectKind::ConfigMap, ObjectKind::Secret].map(|kind| kind.named(member.name)));
         }
