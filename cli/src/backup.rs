@@ -98,7 +98,7 @@ pub(crate) fn run(state: &Path, Arguments { action, options }: Arguments) -> Res
             options.report(&outcome?);
         }
         Action::List => {
-            options.output.table(&options.with_store(Unit::Items("backups"), list)?, "the store has no backups")
+            options.output.table(&options.with_store(Unit::Items("backups"), list)?, "the store has no backups");
         }
         Action::Verify => {
             let (table, damaged) = options.with_store(Unit::Bytes, verify)?;
@@ -117,8 +117,12 @@ pub(crate) fn run(state: &Path, Arguments { action, options }: Arguments) -> Res
 /// Runs `ottla restore`.
 pub(crate) fn run_restore(state: &Path, arguments: RestoreArguments) -> Result<()> {
     let RestoreArguments { to, source, topic_config, options, target } = arguments;
-    let wanted =
-        restore::Options { source, time: to.map(|time| time.0), topic_config: values::settings(&topic_config)? };
+    let wanted = restore::Options {
+        source,
+        time: to.map(|time| time.0),
+        topic_config: values::settings(&topic_config)?,
+        own_keys: Vec::new(),
+    };
     let cluster = cluster(state, &target)?;
     let outcome = options
         .with_store(Unit::Bytes, async |store, progress| restore::restore(&cluster, store, &wanted, progress).await);

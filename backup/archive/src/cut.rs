@@ -77,8 +77,8 @@ impl Markers {
     }
 
     /// Notes a batch if it is a marker. Aborts count like commits, because no aborted batch is in a backup.
-    pub fn on_batch(&mut self, index: usize, header: &BatchHeader) {
-        let time = header.max_timestamp.0;
+    pub fn on_batch(&mut self, index: usize, log: &Log, header: &BatchHeader) {
+        let time = if header.base_offset.0 < log.decided { self.time } else { header.max_timestamp.0 };
         if !header.attributes.is_control() || self.time + WINDOW_MS < time {
             return;
         }

@@ -48,6 +48,9 @@ pub struct Log {
     pub start: i64,
     /// All records below this offset were committed before the backup's time, whatever their timestamps say.
     pub settled: i64,
+    /// All markers below this offset were written before the backup's time, whatever the brokers' clocks say.
+    #[serde(default)]
+    pub decided: i64,
     /// The offset at which the next backup continues.
     pub end: i64,
     /// The leader epoch before `end`, with which the leader detects a truncation.
@@ -56,6 +59,9 @@ pub struct Log {
     pub truncated_at: Option<i64>,
     /// A time before which no tombstone has been missed.
     pub copied_at: i64,
+    /// Whether a tombstone may have been missed after all, so that the next backup must start over.
+    #[serde(default)]
+    pub may_lack_tombstones: bool,
     /// The size after the partition was last copied from its start.
     pub full_bytes: u64,
     /// The chunks, in the order of their offsets.

@@ -32,7 +32,7 @@ pub fn plan(earlier: Manifest, later: Option<Manifest>, time: i64) -> Manifest {
 }
 
 fn add_topic(plan: &mut Manifest, name: &str, mut later: Topic) {
-    later.logs.iter_mut().for_each(|log| log.settled = log.start);
+    later.logs.iter_mut().for_each(|log| (log.settled, log.decided) = (log.start, 0));
     // Kafka does not record when a topic or a partition was created, so its first record decides.
     let existed =
         |log: &Log| log.chunks.first().and_then(|chunk| chunk.first_time).is_some_and(|first| first <= plan.time);

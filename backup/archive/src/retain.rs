@@ -29,6 +29,12 @@ impl Log {
         missed
     }
 
+    /// Passes over offsets that were deleted after the backup's time. The start and the chunks stay, because the saved
+    /// offsets of groups may need them.
+    pub fn skip_to(&mut self, start: i64) {
+        (self.end, self.epoch) = (start, None);
+    }
+
     /// Forgets the chunks, so that the partition is copied from its start.
     pub fn start_over(&mut self) {
         *self = Log { start: self.start, end: self.start, truncated_at: self.truncated_at, ..Log::default() };

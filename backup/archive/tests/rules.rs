@@ -30,15 +30,20 @@ fn log(text: &str) -> Vec<u8> {
 /// Checks the offsets and the end of each log at time 1000, and that a restore resumes after every import.
 #[track_caller]
 fn check(settled: i64, texts: &[&str], expected: &str) {
+    check_with(&Log { settled, ..Log::default() }, texts, expected);
+}
+
+#[track_caller]
+fn check_with(bounds: &Log, texts: &[&str], expected: &str) {
     // Chunks may overlap, so every batch is offered twice.
     let logs: Vec<Vec<u8>> = texts.iter().map(|text| log(text).repeat(2)).collect();
     let mut markers = Markers::new(1000);
     for (index, log) in logs.iter().enumerate() {
-        batches(log).for_each(|batch| markers.on_batch(index, batch.unwrap().header()));
+        batches(log).for_each(|batch| markers.on_batch(index, bounds, batch.unwrap().header()));
     }
     let transactions = markers.decide();
     let imports = |index: usize, end| {
-        let mut cut = transactions.cut(index, &Log { settled, ..Log::default() });
+        let mut cut = transactions.cut(index, bounds);
         let skipped = cut.resume(end);
         let needed = batches(&logs[index]).map(Result::unwrap).filter(|batch| skipped < batch.header().next_offset());
         let mut imports: Vec<_> = needed.filter_map(|batch| cut.on_batch(&batch).unwrap()).collect();
@@ -73,6 +78,12 @@ fn settled_offsets_are_restored_whatever_their_timestamps() {
 fn a_transaction_counts_by_its_first_marker_in_any_partition() {
     check(0, &["a1@1 A2@1000 a2@2 A3@1001", "@1001 a1@5000 @1 A2@9000", "a1@1"], "[0]..1 [1]..2 [0]..1");
     check(0, &["a1@1 b1@2 B2@3 @4 A2@1001", "a1@1 A2@1002"], "[1, 3]..4 []..0");
+}
+
+#[test]
+fn a_slow_clock_does_not_split_a_transaction_with_a_settled_record() {
+    let bounds = Log { settled: 1, decided: 2, ..Log::default() };
+    check_with(&bounds, &["a1@1 A2@9000 a2@1 A3@9001", "@1 a1@1 A2@9000"], "[0]..1 [0, 1]..2");
 }
 
 #[test]

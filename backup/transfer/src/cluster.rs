@@ -30,6 +30,7 @@ impl Cluster {
     /// Works on several items at a time, until all are done or one fails.
     pub(crate) async fn for_each<T>(
         &self,
+        workers: usize,
         items: impl Iterator<Item = T>,
         work: impl AsyncFn(&mut Relay, T) -> Result<()>,
     ) -> Result<()> {
@@ -42,7 +43,7 @@ impl Cluster {
             }
             Ok(())
         };
-        try_join_all((0..crate::PARALLEL).map(&worker)).await.map(drop)
+        try_join_all((0..workers).map(&worker)).await.map(drop)
     }
 }
 
@@ -60,7 +61,7 @@ pub(crate) async fn retry_if<T>(
     loop {
         match (Box::pin(step()).await, pauses.next()) {
             (Err(error), Some(pause)) if error.downcast_ref().is_some_and(is_transient) => {
-                tokio::time::sleep(pause).await
+                tokio::time::sleep(pause).await;
             }
             (settled, _) => return settled,
         }

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::cluster::{edges, logs, retry};
 use crate::lease::Lease;
-use crate::{Cluster, Progress, now};
+use crate::{Cluster, Progress, now, parallelism};
 
 /// How long a partition may deliver nothing, as under a quota or from a slow tier, before the backup fails.
 const STALL_MAX: Duration = Duration::from_secs(300);
@@ -25,7 +25,9 @@ pub(crate) struct Round {
     pub(crate) time: i64,
     pub(crate) starts: Offsets,
     pub(crate) ends: Offsets,
-    pub(crate) is_full: bool,
+    /// Whether the backup's time is fixed. Chunks must stay from then on, because the brokers may no longer have
+    /// the records of that time.
+    pub(crate) is_last: bool,
 }
 
 /// The state that the copies of all partitions share.
@@ -59,8 +61,14 @@ impl Round {
             time,
             starts,
             ends: edges(admin, topics, Edge::End, Isolation::ReadCommitted).await?,
-            is_full: false,
+            is_last: false,
         })
+    }
+
+    /// Returns whether compaction requires a new copy of a partition that ends at `end`.
+    fn starts_over(&self, log: &Log, end: i64, tombstone_ms: Option<i64>, chunk_bytes: u64) -> bool {
+        let is_outdated = tombstone_ms.is_some_and(|lifetime| log.is_outdated(lifetime, chunk_bytes, now()));
+        !self.is_last && (log.may_lack_tombstones || (log.end < end && is_outdated))
     }
 }
 
@@ -79,11 +87,20 @@ impl<'a> Copier<'a> {
         let work = async |relay: &mut Relay, (name, earlier): (PartitionName, &Log)| {
             let (topic, mut log) = (&topics[&name.0], earlier.clone());
             self.start_at(&name, &mut log, round.starts[&name].0);
-            let is_outdated = |tombstone_ms| log.is_outdated(tombstone_ms, self.chunk_bytes() as u64, now());
-            let is_full =
-                round.is_full || (log.end < round.ends[&name].0 && topic.tombstone_ms.is_some_and(is_outdated));
+            let is_full = self.predates_full_copy(&log)
+                || round.starts_over(&log, round.ends[&name].0, topic.tombstone_ms, self.chunk_bytes() as u64);
             let exists = self.copy_log(relay, (&name, &topic.id), &mut log, round, is_full).await;
             let exists = exists.with_context(|| format!("cannot back up {}-{}", name.0, name.1))?;
+            let is_extended = round.is_last && !earlier.chunks.is_empty() && earlier.end < log.end;
+            if is_extended && topic.tombstone_ms.is_some_and(|lifetime| lifetime <= now() - earlier.copied_at) {
+                self.warn(format!(
+                    "topic {}: the backup took longer than delete.retention.ms, so keys that were \
+                     deleted meanwhile may be restored; raise that setting",
+                    name.0
+                ));
+                log.may_lack_tombstones = true;
+                self.record(&name, &log);
+            }
             if !exists {
                 self.warn(format!("topic {} was deleted during the backup", name.0));
             }
@@ -92,8 +109,14 @@ impl<'a> Copier<'a> {
             }
             Ok(())
         };
-        self.cluster.for_each(logs(&topics), work).await?;
+        self.cluster.for_each(parallelism(self.chunk_bytes() as u64), logs(&topics), work).await?;
         Ok(altered.take())
+    }
+
+    /// Returns whether this is a full copy, and the log has chunks from before it.
+    fn predates_full_copy(&self, log: &Log) -> bool {
+        let runs = self.lease.full_runs.borrow();
+        !runs.is_empty() && log.chunks.iter().any(|chunk| !runs.contains(&chunk.run))
     }
 
     /// Copies one partition, and returns whether it still exists. It always fetches once where the last copy ended,
@@ -117,6 +140,10 @@ impl<'a> Copier<'a> {
             let before = log.end;
             match self.read(relay, name, id, log).await? {
                 Read::TopicGone => return Ok(false),
+                Read::StartsAt(start) if round.is_last => {
+                    self.warn(format!("{}-{}: offsets {before} to {} were deleted during the backup, so restored groups may skip them", name.0, name.1, start - 1));
+                    log.skip_to(start);
+                }
                 Read::StartsAt(start) => {
                     buffer.clear();
                     self.start_at(name, log, start);
@@ -210,9 +237,13 @@ impl<'a> Copier<'a> {
             self.bytes.set(self.bytes.get() + chunk.bytes);
             log.chunks.push(chunk);
         }
+        self.record(name, log);
+        Ok(())
+    }
+
+    fn record(&self, name: &PartitionName, log: &Log) {
         let mut topics = self.lease.topics.borrow_mut();
         topics.get_mut(&name.0).expect("the lease has the round's topics").logs[name.1 as usize] = log.clone();
-        Ok(())
     }
 
     fn start_at(&self, (topic, number): &PartitionName, log: &mut Log, start: i64) {
@@ -252,4 +283,19 @@ fn append(fetched: &Fetched, log: &mut Log, buffer: &mut Vec<u8>) -> Result<()> 
 async fn edge(relay: &mut Relay, name: &PartitionName, edge: Edge) -> Result<i64> {
     let mut found = Box::pin(relay.edges([name], edge, Isolation::ReadCommitted)).await;
     Ok(found.remove(name).context("the leader did not report its offsets")??.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_compacted_partition_starts_over_only_before_the_time_is_fixed() {
+        let rounds =
+            [false, true].map(|is_last| Round { time: 0, starts: Offsets::new(), ends: Offsets::new(), is_last });
+        let decide = |log: Log, end| rounds.each_ref().map(|round| round.starts_over(&log, end, Some(0), 1));
+        assert_eq!(decide(Log::default(), 1), [true, false]);
+        assert_eq!(decide(Log::default(), 0), [false, false]);
+        assert_eq!(decide(Log { may_lack_tombstones: true, ..Log::default() }, 0), [true, false]);
+    }
 }

@@ -1,6 +1,7 @@
 //! Takes a backup in two rounds. The first copies the bulk. Then the backup's time is fixed, and the second round copies
 //! the rest. So even a long backup has recent offsets, and has the records that replaced those compacted meanwhile.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -62,25 +63,31 @@ pub async fn create(cluster: &Cluster, store: &Store, options: Options, progress
 }
 
 async fn take(admin: &mut Admin, lease: &Lease<'_>, copier: &Copier<'_>, options: Options) -> Result<Manifest> {
-    let earlier = match earlier_copies(lease).await {
-        Err(_) if options.is_full => Topics::new(),
+    let (earlier, mut full_runs) = match earlier_copies(lease).await {
+        Err(_) if options.is_full => Default::default(),
         found => found.context("cannot continue the last backup; --full starts anew")?,
     };
     lease.topics.replace(earlier);
+    if options.is_full {
+        full_runs.insert(lease.run.clone());
+        lease.full_runs.replace(full_runs);
+    }
     let (topics, round) = retry(async || {
         let topics = metadata::topics(admin).await?;
         let round = Round::observe(admin, &topics).await?;
-        Ok((topics, Round { is_full: options.is_full, ..round }))
+        Ok((topics, round))
     })
     .await?;
     copier.copy(topics, &round).await?;
 
-    let (mut manifest, settled, round) = retry(async || fix_time(admin, options.transaction_wait).await).await?;
+    let (mut manifest, [settled, decided], round) =
+        retry(async || fix_time(admin, options.transaction_wait).await).await?;
     let altered = copier.copy(std::mem::take(&mut manifest.topics), &round).await?;
     manifest.topics = lease.topics.borrow().clone();
     for (name, topic) in &mut manifest.topics {
         for (number, log) in (0..).zip(&mut topic.logs) {
             log.settled = settled[&(name.clone(), number)].0.min(log.end);
+            log.decided = decided[&(name.clone(), number)].0;
         }
     }
     // These offsets may refer to other records than those that were copied.
@@ -92,25 +99,28 @@ async fn take(admin: &mut Admin, lease: &Lease<'_>, copier: &Copier<'_>, options
     Ok(manifest)
 }
 
-async fn earlier_copies(lease: &Lease<'_>) -> Result<Topics> {
+async fn earlier_copies(lease: &Lease<'_>) -> Result<(Topics, BTreeSet<String>)> {
     let latest = lease.archive.times().await?.pop();
     Ok(match (lease.unfinished_after(latest.unwrap_or(0)).await?, latest) {
-        (Some(topics), _) => topics,
-        (None, Some(time)) => lease.archive.manifest(time).await?.topics,
-        (None, None) => Topics::new(),
+        (Some(unfinished), _) => unfinished,
+        (None, Some(time)) => (lease.archive.manifest(time).await?.topics, BTreeSet::new()),
+        (None, None) => Default::default(),
     })
 }
 
-/// Returns the manifest without records, the settled offsets, and the last round. The order of the steps matters.
-async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<(Manifest, Offsets, Round)> {
+/// Returns the manifest without records, the settled and decided offsets, and the last round. The order matters.
+async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<(Manifest, [Offsets; 2], Round)> {
     let mut warnings = Vec::new();
     let metadata = Box::pin(metadata::read(admin, &mut warnings)).await?;
     let topics = metadata::topics(admin).await?;
+    // Starts come before the offsets, because Kafka Streams deletes records as soon as it has committed them.
+    let starts = edges(admin, &topics, Edge::Beginning, Isolation::ReadCommitted).await?;
     // Offsets come before the ends, so the backup has all that a group had read, and all that it had written by then.
     let groups = Box::pin(metadata::groups(admin)).await?;
     let settled = edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?;
     // Every transaction with a settled record ends before the backup's time.
     let mut open = await_transactions(admin, &topics, wait).await?;
+    let decided = edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?;
     let time = now();
     // Every transaction that ended in time becomes readable in all partitions, even behind another one.
     sleep(Duration::from_millis(WINDOW_MS.unsigned_abs())).await;
@@ -121,8 +131,8 @@ async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<(Manifest, Offset
              transactions incomplete; see `ottla transactions`"
         )
     }));
-    let round = Round::observe(admin, &topics).await?;
-    Ok((Manifest { time, topics, groups, metadata, warnings }, settled, round))
+    let round = Round { starts, is_last: true, ..Round::observe(admin, &topics).await? };
+    Ok((Manifest { time, topics, groups, metadata, warnings }, [settled, decided], round))
 }
 
 /// Waits for the transactions that are open now. Returns the partitions in which one has not ended.

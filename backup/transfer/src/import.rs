@@ -14,7 +14,7 @@ use ottla_records::batches;
 
 use crate::cluster::{logs, retry_if};
 use crate::store::Archive;
-use crate::{Cluster, PARALLEL, Progress};
+use crate::{Cluster, Progress, parallelism};
 
 /// The requests that are sent without waiting. Their responses fit into the socket's buffer.
 const BURST_MAX: usize = 64;
@@ -28,7 +28,8 @@ pub(crate) async fn records(
     progress: Progress<'_>,
 ) -> Result<u64> {
     let (done, read, total) = (Cell::new(0), Cell::new(0), plan.bytes());
-    let transactions = read_transactions(archive, plan).await?;
+    let workers = parallelism(plan.chunks().map(|chunk| chunk.bytes).max().unwrap_or(0));
+    let transactions = read_transactions(archive, plan, workers).await?;
     let work = async |relay: &mut Relay, (index, (name, log)): (usize, (PartitionName, &Log))| {
         let mut cut = transactions.cut(index, log);
         let restored = cut.resume(ends[&name]);
@@ -49,22 +50,25 @@ pub(crate) async fn records(
         };
         importing.await.with_context(|| format!("cannot restore {}-{}", name.0, name.1))
     };
-    cluster.for_each(logs(&plan.topics).enumerate(), work).await?;
+    cluster.for_each(workers, logs(&plan.topics).enumerate(), work).await?;
     Ok(read.get())
 }
 
 /// Reads the markers beyond the settled offsets of all partitions.
-async fn read_transactions(archive: &Archive<'_>, plan: &Manifest) -> Result<Transactions> {
+async fn read_transactions(archive: &Archive<'_>, plan: &Manifest, workers: usize) -> Result<Transactions> {
     let chunks = logs(&plan.topics).enumerate().flat_map(|(index, (_, log))| {
-        log.chunks.iter().filter(|chunk| chunk.has_markers && log.settled < chunk.end).map(move |chunk| (index, chunk))
+        log.chunks
+            .iter()
+            .filter(|chunk| chunk.has_markers && log.settled < chunk.end)
+            .map(move |chunk| (index, log, chunk))
     });
     let mut read = stream::iter(chunks)
-        .map(|(index, chunk)| async move { (index, archive.chunk(chunk).await) })
-        .buffered(PARALLEL);
+        .map(|(index, log, chunk)| async move { (index, log, archive.chunk(chunk).await) })
+        .buffered(workers);
     let mut markers = Markers::new(plan.time);
-    while let Some((index, bytes)) = read.next().await {
+    while let Some((index, log, bytes)) = read.next().await {
         for batch in batches(&bytes?) {
-            markers.on_batch(index, batch?.header());
+            markers.on_batch(index, log, batch?.header());
         }
     }
     Ok(markers.decide())

@@ -3,9 +3,11 @@
 //! A lease also lists the chunks uploaded so far, so that the next run continues an interrupted one.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use ottla_archive::document::DocumentError;
 use ottla_archive::manifest::Topics;
 use serde::{Deserialize, Serialize};
 
@@ -19,10 +21,12 @@ const TRUSTED_MS: i64 = 3_600_000;
 /// How long it prevents deletions. The difference allows for wrong clocks and slow requests.
 const HELD_MS: i64 = 2 * TRUSTED_MS;
 
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 struct Stored {
     renewed_at: i64,
     topics: Topics,
+    #[serde(default)]
+    full_runs: BTreeSet<String>,
 }
 
 /// The lease of this run.
@@ -31,31 +35,38 @@ pub(crate) struct Lease<'a> {
     pub(crate) run: String,
     /// The copies so far. They list only chunks whose upload has succeeded.
     pub(crate) topics: RefCell<Topics>,
+    /// The runs that have worked on this full copy, whose chunks it may keep. Empty for an ordinary backup.
+    pub(crate) full_runs: RefCell<BTreeSet<String>>,
     renewed_at: Cell<i64>,
 }
 
 impl<'a> Lease<'a> {
     pub(crate) async fn take(archive: &'a Archive<'a>) -> Result<Lease<'a>> {
         let run = format!("{:016x}", fastrand::u64(..));
-        let lease = Lease { archive, run, topics: RefCell::default(), renewed_at: now().into() };
+        let lease =
+            Lease { archive, run, topics: RefCell::default(), full_runs: RefCell::default(), renewed_at: now().into() };
         lease.renew().await?;
         Ok(lease)
     }
 
-    /// Returns the copies of the unfinished run that was active last, if that was after `time`.
-    pub(crate) async fn unfinished_after(&self, time: i64) -> Result<Option<Topics>> {
+    /// Returns the copies and the full runs of the unfinished run that was active last, if that was after `time`.
+    pub(crate) async fn unfinished_after(&self, time: i64) -> Result<Option<(Topics, BTreeSet<String>)>> {
         let (mut newest, mut topics) = (time.max(now() - TRUSTED_MS), None);
         for run in self.archive.list("leases").await? {
-            let stored = self.archive.read::<Stored>(&path(&run)).await?;
+            let stored = read(self.archive, &run).await?;
             if let Some(stored) = stored.filter(|stored| newest < stored.renewed_at && !stored.topics.is_empty()) {
-                (newest, topics) = (stored.renewed_at, Some(stored.topics));
+                (newest, topics) = (stored.renewed_at, Some((stored.topics, stored.full_runs)));
             }
         }
         Ok(topics)
     }
 
     pub(crate) async fn renew(&self) -> Result<()> {
-        let stored = Stored { renewed_at: now(), topics: self.topics.borrow().clone() };
+        let stored = Stored {
+            renewed_at: now(),
+            topics: self.topics.borrow().clone(),
+            full_runs: self.full_runs.borrow().clone(),
+        };
         ensure!(
             stored.renewed_at - self.renewed_at.get() < TRUSTED_MS,
             "the backup was suspended for over an hour, so its objects may have been deleted; run it again"
@@ -84,12 +95,24 @@ impl<'a> Lease<'a> {
 pub(crate) async fn is_any_held(archive: &Archive<'_>) -> Result<bool> {
     for run in archive.list("leases").await? {
         // A lease that has just vanished may have been continued by a run that is not listed.
-        if archive.read::<Stored>(&path(&run)).await?.is_none_or(|stored| now() - stored.renewed_at < HELD_MS) {
+        if read(archive, &run).await?.is_none_or(|stored| now() - stored.renewed_at < HELD_MS) {
             return Ok(true);
         }
         archive.delete(&path(&run)).await?;
     }
     Ok(false)
+}
+
+/// Reads a lease. The run of a damaged one may be active, so it is replaced with an empty one, which expires as usual.
+async fn read(archive: &Archive<'_>, run: &str) -> Result<Option<Stored>> {
+    match archive.read(&path(run)).await {
+        Err(error) if error.is::<DocumentError>() => {
+            let empty = Stored { renewed_at: now(), ..Stored::default() };
+            archive.write(&path(run), &empty).await?;
+            Ok(Some(empty))
+        }
+        read => read,
+    }
 }
 
 fn path(run: &str) -> String {

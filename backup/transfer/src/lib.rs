@@ -31,8 +31,15 @@ pub struct Outcome {
     pub warnings: Vec<String>,
 }
 
-/// The number of partitions or objects in transfer. Each needs memory for about four chunks.
+/// The most partitions or objects in transfer.
 const PARALLEL: usize = 8;
+/// The memory for chunks in transfer.
+const TRANSFER_BYTES: u64 = 256 << 20;
+
+/// Returns how many partitions are transferred at a time. Each needs memory for about four chunks.
+fn parallelism(chunk_bytes: u64) -> usize {
+    ((TRANSFER_BYTES / 4 / chunk_bytes.max(1)) as usize).clamp(1, PARALLEL)
+}
 
 fn now() -> i64 {
     jiff::Timestamp::now().as_millisecond()
@@ -45,4 +52,12 @@ fn shown(time: i64) -> String {
 fn contents(manifest: &ottla_archive::manifest::Manifest) -> String {
     let (topics, groups, users) = (manifest.topics.len(), manifest.groups.len(), manifest.metadata.users.len());
     format!("topics: {topics}, groups: {groups}, passwords: {users}")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn larger_chunks_get_fewer_workers() {
+        assert_eq!([0, 4, 16, 64, 128].map(|mib| super::parallelism(mib << 20)), [8, 8, 4, 1, 1]);
+    }
 }

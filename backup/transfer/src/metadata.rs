@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
 use ottla_archive::manifest::{Acl, Commit, Config, Group, Log, Metadata, Quota, Topic, Topics, User};
-use ottla_client::admin::acls;
 use ottla_client::admin::configs::{Origin, ResourceType};
 use ottla_client::admin::credentials::Credential;
+use ottla_client::admin::{acls, check};
 use ottla_client::authorization::{Code, Pattern, Rule};
-use ottla_client::{Admin, ClientError, ConfigChange, ConfigSource, Effect, ErrorCode, Offset, ScramMechanism};
+use ottla_client::{
+    Admin, ClientError, ConfigChange, ConfigSource, Effect, ErrorCode, LeaderEpoch, Offset, ScramMechanism,
+};
 
 use crate::restore;
 
@@ -54,7 +56,10 @@ pub(crate) async fn topics(admin: &mut Admin) -> Result<Topics> {
 /// Returns the groups that have offsets.
 pub(crate) async fn groups(admin: &mut Admin) -> Result<BTreeMap<String, Group>> {
     let mut groups = BTreeMap::new();
-    for (id, listed) in admin.groups().await? {
+    let before = coordinator_epochs(admin).await?;
+    let all = admin.groups().await?;
+    check_unmoved(&before, &coordinator_epochs(admin).await?)?;
+    for (id, listed) in all {
         let is_share = listed.kind == "share";
         let commits = if is_share {
             let starts = admin.offsets_of_group(&id, true).await;
@@ -75,6 +80,25 @@ pub(crate) async fn groups(admin: &mut Admin) -> Result<BTreeMap<String, Group>>
         }
     }
     Ok(groups)
+}
+
+/// Returns the leader epochs of the offsets topic, with `None` for a partition without a leader.
+async fn coordinator_epochs(admin: &mut Admin) -> Result<Vec<Option<LeaderEpoch>>> {
+    let topic = admin.topics().await?.into_iter().find(|topic| topic.name == "__consumer_offsets");
+    let partitions = topic.iter().flat_map(|topic| &topic.partitions);
+    Ok(partitions.map(|partition| (0 <= partition.leader.0).then_some(partition.leader_epoch)).collect())
+}
+
+/// Fails with a retriable error if a coordinator was missing or has moved, because no broker may have listed its groups.
+fn check_unmoved(before: &[Option<LeaderEpoch>], after: &[Option<LeaderEpoch>]) -> Result<(), ClientError> {
+    if before == after && !after.contains(&None) {
+        return Ok(());
+    }
+    check(
+        "ListGroups",
+        ErrorCode::CoordinatorNotAvailable.code(),
+        Some("a partition of __consumer_offsets has no stable leader"),
+    )
 }
 
 pub(crate) async fn write_group(admin: &mut Admin, id: &str, group: &Group) -> Result<()> {
@@ -215,5 +239,19 @@ fn tolerate<T: Default>(
             Ok(T::default())
         }
         result => result,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn groups_are_listed_again_unless_all_coordinators_stayed() {
+        let [old, new] = [1, 2].map(|epoch| Some(LeaderEpoch(epoch)));
+        assert!(check_unmoved(&[old, new], &[old, new]).is_ok());
+        for (before, after) in [(old, new), (None, None)] {
+            assert!(check_unmoved(&[old, before], &[old, after]).is_err_and(|error| error.is_retriable()));
+        }
     }
 }

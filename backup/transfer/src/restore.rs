@@ -1,8 +1,8 @@
 //! Fills an empty cluster from backups. It only reads the store, and keeps its state in the new cluster.
 //!
 //! All topics are first closed to producers with `ottla.import=true`. Then an empty marker topic is created, whose name
-//! holds the point in time and the source. The topics are opened once everything is written, and the marker last. It
-//! stays, so that repeating a finished restore changes nothing.
+//! holds the point in time and the source. Once everything is written, the marker loses its `max.message.bytes`. Then the
+//! topics are opened, and the marker last. It stays, so that repeating a finished restore changes nothing.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,8 @@ use anyhow::{Context, Result, bail, ensure};
 use ottla_archive::manifest::{Config, Manifest, Topic};
 use ottla_archive::point;
 use ottla_client::admin::check;
-use ottla_client::{Admin, ConfigChange, Edge, ErrorCode, Isolation, NewTopic, Offset, Offsets};
+use ottla_client::admin::configs::ResourceType;
+use ottla_client::{Admin, ConfigChange, ConfigSource, Edge, ErrorCode, Isolation, NewTopic, Offset, Offsets};
 use ottla_config::catalogue::IMPORT_KEY;
 
 use crate::cluster::{edges, logs, retry};
@@ -21,7 +22,8 @@ use crate::{Cluster, Outcome, Progress, contents, import, shown};
 /// The start of the marker topic's name.
 pub(crate) const MARKER: &str = "__ottla_restore-";
 /// The settings of a topic during the restore. Its limit for batches may have been higher when they were written.
-const IMPORTING: [(&str, &str); 2] = [(IMPORT_KEY, "true"), ("max.message.bytes", "104857600")];
+const IMPORTING: [(&str, &str); 2] = [(IMPORT_KEY, "true"), (SIZE_KEY, "104857600")];
+const SIZE_KEY: &str = "max.message.bytes";
 
 /// The options of a restore.
 #[derive(Debug, Default)]
@@ -32,12 +34,16 @@ pub struct Options {
     pub time: Option<i64>,
     /// Settings for all topics, which replace those in the backup.
     pub topic_config: Config,
+    /// The cluster-wide settings that are not restored, because the new cluster has its own.
+    pub own_keys: Vec<String>,
 }
 
 /// The restore that a cluster has seen.
 struct Marker {
     time: i64,
     source: String,
+    /// Whether only the opening of the topics remains.
+    is_written: bool,
     is_finished: bool,
 }
 
@@ -45,9 +51,21 @@ struct Marker {
 pub async fn restore(cluster: &Cluster, store: &Store, options: &Options, progress: Progress<'_>) -> Result<Outcome> {
     let admin = &mut cluster.admin().await?;
     let marker = retry(async || Marker::observe(admin).await).await?;
-    let archive =
-        store.select(options.source.as_deref().or(marker.as_ref().map(|marker| marker.source.as_str()))).await?;
-    let mut plan = plan(&archive, options.time.or(marker.as_ref().map(|marker| marker.time))).await?;
+    let read = async {
+        let archive =
+            store.select(options.source.as_deref().or(marker.as_ref().map(|marker| marker.source.as_str()))).await?;
+        let plan = plan(&archive, options.time.or(marker.as_ref().map(|marker| marker.time))).await?;
+        anyhow::Ok((archive, plan))
+    };
+    let (archive, mut plan) = match (read.await, &marker) {
+        // The backups may have been deleted since.
+        (Err(_), Some(marker)) if marker.satisfies(options) => return Ok(marker.unchanged(Vec::new())),
+        (read, _) => read?,
+    };
+    for (_, _, config) in plan.metadata.configs.iter_mut().filter(|(kind, ..)| *kind == ResourceType::Broker as i8) {
+        config.retain(|key, _| !options.own_keys.contains(key));
+    }
+    plan.metadata.configs.retain(|(_, _, config)| !config.is_empty());
     plan.topics.values_mut().for_each(|topic| topic.config.extend(options.topic_config.clone()));
     let (time, mut warnings, mut bytes) = (plan.time, std::mem::take(&mut plan.warnings), 0);
     let subject = format!("cluster {} as of {}", archive.cluster, shown(time));
@@ -58,22 +76,12 @@ pub async fn restore(cluster: &Cluster, store: &Store, options: &Options, progre
             other.source,
             shown(other.time)
         ),
-        Some(Marker { is_finished: true, .. }) => {
-            return Ok(Outcome {
-                time,
-                bytes,
-                summary: format!("already restored {subject}; nothing was changed"),
-                warnings,
-            });
-        }
-        Some(_) => {}
+        Some(marker) if marker.is_finished => return Ok(marker.unchanged(warnings)),
+        Some(marker) if marker.is_written => {}
+        Some(_) => check_closed(admin, &plan).await?,
         None => warnings.extend(retry(async || begin(admin, &plan, &marker_name).await).await?),
     }
-    let mut is_opening = false;
-    for name in plan.topics.keys().filter(|_| marker.is_some()) {
-        is_opening |= !retry(async || imports(admin, name).await).await?;
-    }
-    if !is_opening {
+    if marker.is_none_or(|marker| !marker.is_written) {
         let ends = retry(async || edges(admin, &plan.topics, Edge::End, Isolation::ReadUncommitted).await).await?;
         bytes = Box::pin(import::records(cluster, &archive, &plan, &ends, progress)).await?;
         retry(async || set_starts(admin, &plan).await).await?;
@@ -82,6 +90,8 @@ pub async fn restore(cluster: &Cluster, store: &Store, options: &Options, progre
         }
         // These come late, because quotas and ACLs would hinder the restore itself.
         warnings.extend(retry(async || metadata::write_users(admin, &plan.metadata).await).await?);
+        let written = [(SIZE_KEY.to_owned(), ConfigChange::Delete)].into();
+        retry(async || Ok(admin.alter_topic_config(&marker_name, &written).await?)).await?;
     }
     let plain = Config::new();
     for (name, config) in plan.topics.iter().map(|(name, topic)| (name, &topic.config)).chain([(&marker_name, &plain)])
@@ -98,22 +108,52 @@ pub async fn restore(cluster: &Cluster, store: &Store, options: &Options, progre
 /// Fails while a restore into this cluster has not finished.
 pub(crate) async fn check_finished(admin: &mut Admin) -> Result<()> {
     let marker = retry(async || Marker::observe(admin).await).await?;
-    ensure!(
-        marker.is_none_or(|marker| marker.is_finished),
-        "this cluster is only partly restored; finish `ottla restore` first"
-    );
+    if let Some(Marker { time, source, is_finished: false, .. }) = marker {
+        bail!(
+            "the topic {MARKER}{time}-{source} says that this cluster is only partly restored; finish `ottla restore` \
+             first, or delete that topic if no restore was started"
+        );
+    }
+    Ok(())
+}
+
+/// Fails if a topic was opened too early, because producers may have taken the offsets of the missing records.
+async fn check_closed(admin: &mut Admin, plan: &Manifest) -> Result<()> {
+    for name in plan.topics.keys() {
+        ensure!(
+            retry(async || imports(admin, name).await).await?,
+            "topic {name} has lost {IMPORT_KEY}=true before the restore had finished; set it again if no producer has \
+             written to the topic, or else restore into a new cluster"
+        );
+    }
     Ok(())
 }
 
 impl Marker {
+    /// Returns whether these options can have led to this finished restore. A later time selects the newest backup.
+    fn satisfies(&self, options: &Options) -> bool {
+        self.is_finished
+            && options.source.as_ref().is_none_or(|source| *source == self.source)
+            && options.time.is_none_or(|time| self.time <= time)
+    }
+
+    fn unchanged(&self, warnings: Vec<String>) -> Outcome {
+        let summary =
+            format!("already restored cluster {} as of {}; nothing was changed", self.source, shown(self.time));
+        Outcome { time: self.time, bytes: 0, summary, warnings }
+    }
+
     async fn observe(admin: &mut Admin) -> Result<Option<Marker>> {
         for topic in admin.topics().await? {
             if let Some((time, source)) = topic.name.strip_prefix(MARKER).and_then(|rest| rest.split_once('-'))
                 && let Ok(time) = time.parse()
             {
+                let config = admin.topic_config(&topic.name).await?;
+                let is_written = config.get(SIZE_KEY).is_none_or(|entry| entry.source != ConfigSource::Topic);
                 return Ok(Some(Marker {
                     time,
                     source: source.to_owned(),
+                    is_written,
                     is_finished: !imports(admin, &topic.name).await?,
                 }));
             }

@@ -1,5 +1,9 @@
 //! Backups outlive their cluster, and restore it to a point in time.
 
+use std::time::Duration;
+
+use ottla_backup::store::Store;
+use ottla_backup::{create, restore};
 use ottla_client::admin::credentials::NewCredential;
 use ottla_client::{
     Admin, Login, NewRecord, Offset, SaslMechanism, ScramMechanism, Secret, Settings, TransactionalProducer,
@@ -139,9 +143,16 @@ fn a_deleted_cluster_is_restored_to_a_point_in_time() {
     shell.fails(VERIFY, "found damage in 1 backup");
     shell.fails(&format!("{RESTORE} --to {time}"), "checksum does not match");
     shell.fails("echo early | ottla produce orders", "ottla.import");
-    shell.fails(BACKUP, "only partly restored");
+    shell.fails(BACKUP, "the topic __ottla_restore-");
     shell.fails(&format!("{RESTORE} --to {}", first["time"]), "already holds a restore");
     shell.run(&format!("truncate -s -1 {chunk}"));
+    let set_import = |value: &str| {
+        shell.run(&format!("ottla configs alter --topic prices --add-config ottla.import={value}"));
+        shell.await_cells("ottla configs describe --topic prices ottla.import", "value", value);
+    };
+    set_import("false");
+    shell.fails(RESTORE, "topic prices has lost ottla.import=true");
+    set_import("true");
     assert!(outcome(&shell, RESTORE)["bytes"].as_u64().unwrap() * 5 < first["bytes"].as_u64().unwrap());
 
     assert_eq!((records(&shell, TOPICS), metadata(&shell)), expected);
@@ -157,6 +168,7 @@ fn a_deleted_cluster_is_restored_to_a_point_in_time() {
     shell.run("echo again | ottla produce orders");
     run_examples(&shell, "backup");
     assert!(shell.run(RESTORE).starts_with("already restored"));
+    assert!(shell.run(&format!("rm -r store/backups && {RESTORE}")).starts_with("already restored"));
 }
 
 #[test]
@@ -166,10 +178,13 @@ fn backups_survive_interruptions_overlaps_truncation_and_expiry() {
     attach(&shell, &store);
     shell.run("seq 500 | ottla produce kept && echo lost | ottla produce truncated");
     // The manifest cannot be written. The next run uploads nothing again, and deletes nothing while a lease exists.
-    shell.run(&format!("{BACKUP} && cd store/backups/* && rm -r chunks manifests && ln -s nowhere manifests"));
-    shell.fails(BACKUP, "manifests");
-    shell.run("rm store/backups/*/manifests");
-    assert_eq!(outcome(&shell, BACKUP)["bytes"], 0);
+    shell.run(BACKUP);
+    for line in [BACKUP.to_owned(), format!("{BACKUP} --full")] {
+        shell.run("cd store/backups/* && rm -rf chunks manifests leases/* && ln -s nowhere manifests");
+        shell.fails(&line, "manifests");
+        shell.run("cd store/backups/* && rm manifests && echo damaged > leases/stray");
+        assert_eq!(outcome(&shell, &line)["bytes"], 0);
+    }
     let count = |shell: &Shell| shell.cells("ottla backup list --store store.properties", "time").split("; ").count();
     shell.run(&format!("{BACKUP} --keep 0s"));
     assert_eq!(count(&shell), 2);
@@ -195,6 +210,39 @@ fn backups_survive_interruptions_overlaps_truncation_and_expiry() {
     shell.run(&format!("{RESTORE} --topic-config retention.ms=-1"));
     assert_eq!(records(&shell, "kept truncated"), expected);
     assert_eq!(shell.cells("ottla configs describe --topic kept retention.ms", "value"), "-1");
+}
+
+#[test]
+fn records_that_are_deleted_after_the_time_of_a_backup_stay_in_it() {
+    let (folder, runtime) = (tempfile::tempdir().unwrap(), Runtime::new().unwrap());
+    let ((shell, _old), (new, _broker)) = (Shell::with_broker(&[]), Shell::with_broker(&[]));
+    attach(&shell, &folder);
+    shell.run("ottla configs alter --broker-defaults --add-config message.max.bytes=2097152");
+    shell.run("seq 5 | ottla produce orders && ottla consume orders --group billing -n 2");
+    let store = Store::open(&shell.folder.path().join("store.properties")).unwrap();
+    let [source, target] = [&shell, &new]
+        .map(|shell| ottla_backup::Cluster { bootstrap: vec![shell.bootstrap.clone()], settings: Settings::default() });
+    let purge = || {
+        runtime.block_on(async {
+            let mut admin = Admin::connect(&source.bootstrap, Settings::default()).await.unwrap();
+            admin.delete_records(&[(("orders".to_owned(), 0), Offset(7))].into()).await.unwrap();
+        });
+    };
+    // These are the end of the first round and the start of the second.
+    let interfere = |done, total| match (done, total) {
+        (5, 5) => drop(shell.run("seq 6 7 | ottla produce orders")),
+        (5, 7) => std::thread::scope(|scope| scope.spawn(purge).join().unwrap()),
+        _ => {}
+    };
+    let options = create::Options { keep: Duration::ZERO, is_full: false, transaction_wait: create::TRANSACTION_WAIT };
+    let warnings = runtime.block_on(create::create(&source, &store, options, &interfere)).unwrap().warnings;
+    assert!(warnings.concat().contains("offsets 5 to 6 were deleted"), "{warnings:?}");
+
+    let options = restore::Options { own_keys: vec!["message.max.bytes".to_owned()], ..Default::default() };
+    runtime.block_on(restore::restore(&target, &store, &options, &|_, _| {})).unwrap();
+    assert_eq!(new.run("ottla consume orders --group billing -n 1"), "3\n");
+    let has_limit = |shell: &Shell| shell.run("ottla configs describe --broker-defaults").contains("message.max.bytes");
+    assert!(has_limit(&shell) && !has_limit(&new));
 }
 
 #[test]

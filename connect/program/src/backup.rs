@@ -46,6 +46,8 @@ enum Task {
         source: Option<String>,
         #[arg(long, num_args = 2, value_names = ["KEY", "VALUE"], allow_hyphen_values = true)]
         topic_config: Vec<String>,
+        #[arg(long, value_delimiter = ',')]
+        own_keys: Vec<String>,
     },
 }
 
@@ -73,9 +75,9 @@ pub(crate) fn run(Arguments { store, bootstrap, certificates, task }: Arguments)
             };
             runtime.block_on(create::create(&cluster, &store, options, &progress))?
         }
-        Task::Restore { to_ms, source, topic_config } => {
+        Task::Restore { to_ms, source, topic_config, own_keys } => {
             let topic_config = topic_config.as_chunks().0.iter().cloned().map(|[key, value]| (key, value)).collect();
-            let options = restore::Options { source, time: to_ms, topic_config };
+            let options = restore::Options { source, time: to_ms, topic_config, own_keys };
             runtime.block_on(restore::restore(&cluster, &store, &options, &progress))?
         }
     };
