@@ -10,7 +10,9 @@ use std::time::Duration;
 use ottla_balancing::Cluster;
 use ottla_client::{Admin, ClientError};
 use ottla_crds::KafkaTopic;
-use ottla_plan::topics::{Control, ObservedTopic, TopicCommand, TopicPlan, plan_topic, topic_failed, topic_name};
+use ottla_plan::topics::{
+    Control, ObservedTopic, TopicCommand, TopicPlan, keep_restored, plan_topic, topic_failed, topic_name,
+};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -107,13 +109,14 @@ impl<R: TopicResource> Task<R> {
 
 /// Reconciles the tasks in `open`, and moves each to `settled` when it is done. `open` must not contain tasks that have
 /// a [early verdict](Task::early_verdict): their topic names may be invalid. Changes of the replication factor follow the
-/// restarts, the scale-downs and the default throttle of `cluster`.
+/// restarts, the scale-downs and the default throttle of `cluster`. Topics that have `restored` settings keep them.
 ///
 /// # Errors
 /// When the brokers do not respond. `open` then holds the unsettled tasks.
 pub async fn reconcile<R: TopicResource>(
     admin: &mut Admin,
     cluster: Option<&Cluster>,
+    restored: &BTreeMap<String, String>,
     open: &mut Vec<Task<R>>,
     settled: &mut Vec<Verdict<R>>,
     now: impl Fn() -> Timestamp,
@@ -137,7 +140,8 @@ pub async fn reconcile<R: TopicResource>(
                     continue;
                 }
             };
-            let resource = task.resource.to_kafka_topic();
+            let mut resource = task.resource.to_kafka_topic();
+            keep_restored(&mut resource, observed.as_ref(), restored);
             let plan = task.plan(&resource, observed.as_ref(), now());
             if plan.commands.is_empty() {
                 resized.extend(plan.replication_factor.map(|factor| (settled.len(), factor)));

@@ -88,7 +88,7 @@ async fn work(
         return Ok(());
     }
     let mut admin = ottla_administration::connect(access).await?;
-    reconcile(&mut admin, Some(cluster), &mut open, verdicts, now).await
+    reconcile(&mut admin, Some(cluster), &Default::default(), &mut open, verdicts, now).await
 }
 
 /// Writes the reason into the status of each KafkaTopic that no cluster serves.

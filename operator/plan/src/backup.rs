@@ -6,6 +6,8 @@
 mod annotations;
 mod job;
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::jiff;
 use ottla_crds::Kafka;
 use ottla_vocabulary::Timestamp;
@@ -19,7 +21,7 @@ use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
 use crate::settings::Settings;
 use crate::world::{self, World};
-use crate::{difference, names, roll, status};
+use crate::{difference, names, reconfigure, roll, status};
 
 const BACKED_UP: &str = "BackedUp";
 const RESTORED: &str = "Restored";
@@ -27,6 +29,8 @@ const RESTORED: &str = "Restored";
 const HAS_SERVED: &str = "operatorLastSuccessfulVersion";
 /// How long a failed Job stays, with its logs.
 const RETRY_MS: i64 = 300_000;
+/// The number of intervals after which a successful backup no longer counts.
+const OVERDUE_INTERVALS: i64 = 3;
 /// Jobs are not watched.
 const POLL_MS: i64 = 10_000;
 
@@ -53,6 +57,27 @@ pub(crate) fn is_restoring(kafka: &Kafka, status: &Value, world: &World) -> bool
     kafka.annotation(RESTORE_FROM).is_some() && status[HAS_SERVED].is_null() && world.platform.machine().is_none()
 }
 
+/// Tells the topic and user controllers about the settings and passwords that a restore has written.
+pub(crate) fn inform_controllers(kafka: &Kafka, world: &World, plan: &mut Plan) {
+    if world.platform.machine().is_some() {
+        return;
+    }
+    if let Some(topics) = &mut plan.topics {
+        topics.restored = annotations::topic_config(kafka);
+    }
+    if let Some(users) = &mut plan.users {
+        users.restored = kafka.annotation(RESTORE_FROM).and(kafka.metadata.uid.clone());
+    }
+}
+
+/// Returns the dynamic settings that would override the spec if they were restored.
+fn own_keys(cluster: &Cluster) -> String {
+    let mut keys: BTreeSet<String> = reconfigure::changeable(cluster).into_keys().collect();
+    let coarse = cluster.config.keys().filter_map(|key| key.strip_suffix(".hours").or(key.strip_suffix(".minutes")));
+    keys.extend(coarse.map(|stem| format!("{stem}.ms")).chain([reconfigure::ALWAYS_SET.to_owned()]));
+    Vec::from_iter(keys).join(",")
+}
+
 /// Returns whether an object only serves backups.
 pub(crate) fn is_for_backups(key: &ObjectKey) -> bool {
     matches!(key.kind, ObjectKind::Job | ObjectKind::NetworkPolicy) && key.name.ends_with("-backup")
@@ -77,7 +102,7 @@ impl Jobs<'_> {
             plan.actions.extend(difference::changes(&[policy], world).actions);
         }
         let restored = match restore {
-            Some(request) if is_restoring(self.kafka, old, world) => Some(self.restore(&mut plan, &request)),
+            Some(request) if is_restoring(self.kafka, old, world) => Some(self.restore(&mut plan, request)),
             Some(_) => status::condition(old, RESTORED).cloned(),
             None => self.withdraw(&mut plan, "restore", RESTORED),
         };
@@ -93,14 +118,24 @@ impl Jobs<'_> {
 
     fn back_up(&self, plan: &mut Plan, request: &Request) -> Value {
         let last = status::condition(&self.kafka.status, BACKED_UP).filter(|last| last["status"] != "Unknown");
-        match (self.advance(plan, request), last) {
-            (State::Pending(_), Some(last)) => last.clone(),
-            (state, _) => state.condition(BACKED_UP),
+        let succeeded =
+            last.filter(|last| last["status"] == "True").and_then(|last| time_of(&last["lastTransitionTime"]));
+        let overdue = succeeded
+            .filter(|time| request.every_ms.is_some_and(|every| time + OVERDUE_INTERVALS * every <= self.now.0));
+        match (self.advance(plan, request), last, overdue) {
+            (State::Pending(why), _, Some(time)) => {
+                let since = status::text_of(Timestamp(time));
+                let message = format!("no backup has succeeded since {since}: {why}; delete the Job if it hangs");
+                json!({"type": BACKED_UP, "status": "False", "reason": "Overdue", "message": message})
+            }
+            (State::Pending(_), Some(last), _) => last.clone(),
+            (state, ..) => state.condition(BACKED_UP),
         }
     }
 
-    fn restore(&self, plan: &mut Plan, request: &Request) -> Value {
-        let state = self.advance(plan, request);
+    fn restore(&self, plan: &mut Plan, mut request: Request) -> Value {
+        request.arguments.push(format!("--own-keys={}", own_keys(self.cluster)));
+        let state = self.advance(plan, &request);
         let (is_stalled, reason, message) = match &state {
             State::Completed(_) => return state.condition(RESTORED),
             State::Pending(message) => (false, "Restoring", message),
@@ -114,6 +149,8 @@ impl Jobs<'_> {
             plan.status["phase"] = json!("Restoring");
         }
         plan.status.as_object_mut().map(|fields| fields.remove(HAS_SERVED));
+        // Registries and KafkaAccess resources wait for the addresses. A single record would spoil the restore.
+        plan.status.as_object_mut().map(|fields| fields.remove("listeners"));
         plan.upkeep.iter_mut().for_each(|upkeep| upkeep.has_been_ready = false);
         state.condition(RESTORED)
     }
@@ -141,17 +178,22 @@ impl Jobs<'_> {
             .map(|(_, pod)| pod)
             .filter(|pod| world::is_owned_by(pod, world::uid(job)));
         let pod = pods.max_by_key(|pod| pod["metadata"]["creationTimestamp"].as_str()).unwrap_or(&Value::Null);
-        let message = pod["status"]["containerStatuses"][0]["state"]["terminated"]["message"].as_str();
+        let containers = pod["status"]["containerStatuses"].as_array().map_or(&[][..], Vec::as_slice);
+        let own = containers.iter().find(|container| container["name"] == request.task);
+        let exit = &own.unwrap_or(&Value::Null)["state"]["terminated"];
+        let message = exit["message"].as_str();
+        // An injected sidecar keeps the Job from ending.
+        let code = exit["exitCode"].as_i64().filter(|_| 1 < containers.len());
         let (state, due) = if !self.owns(job) {
             (State::Failed(format!("{key} exists and does not belong to this resource; delete it")), soon)
         } else if !is_current || world::is_terminating(job) {
             (running, Some(self.now.0))
-        } else if ended("Complete").is_some() {
+        } else if ended("Complete").is_some() || code == Some(0) {
             let message = message.map_or_else(|| format!("{key} has completed"), str::to_owned);
             (State::Completed(message), request.every_ms.map(|every| (created / every + 1) * every))
-        } else if let Some(failure) = ended("Failed") {
+        } else if let Some(failure) = ended("Failed").or(code.map(|_| exit)) {
             let why = message.or(failure["message"].as_str()).unwrap_or_default();
-            let failed_at = time_of(&failure["lastTransitionTime"]).unwrap_or(created);
+            let failed_at = time_of(&failure["lastTransitionTime"]).or(time_of(&exit["finishedAt"])).unwrap_or(created);
             (State::Failed(format!("{key} has failed and will be repeated: {why}")), Some(failed_at + RETRY_MS))
         } else if created + RETRY_MS <= self.now.0 && (pod.is_null() || pod["status"]["phase"] == "Pending") {
             let advice =

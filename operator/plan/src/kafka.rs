@@ -69,6 +69,7 @@ pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, setting
     }
     plan.is_dormant = hibernation::is_dormant(kafka.name(), &plan.status, world);
     plan.is_dormant |= backup::is_restoring(kafka, &plan.status, world);
+    backup::inform_controllers(kafka, world, &mut plan);
     plan.questions = inquiry.questions();
     if !plan.questions.is_empty() {
         plan.actions.clear();

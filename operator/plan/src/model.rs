@@ -337,6 +337,8 @@ pub struct TopicController {
     pub namespace: String,
     /// The interval at which it checks every topic, even if nothing has changed.
     pub interval_ms: i64,
+    /// The settings that a restore gave all topics, and that KafkaTopics must not undo.
+    pub restored: Keys,
 }
 
 /// The user controller of a cluster, with the cluster settings that it needs.
@@ -348,6 +350,8 @@ pub struct UserController {
     pub interval_ms: i64,
     /// The prefix of the names of users' Secrets.
     pub secret_prefix: String,
+    /// The uid of the Kafka, if its brokers may have passwords from a backup.
+    pub restored: Option<String>,
     /// Users that are left alone although they have no KafkaUser.
     pub ignored: Option<KeyPattern>,
     /// The super users, by the names that their KafkaUsers would have.

@@ -65,6 +65,8 @@ pub const MANAGED: &str = "strimzi.io/managed";
 pub const ALLOW_ACCESS_FROM: &str = "ottla.io/allow-access-from";
 /// Annotation of a user's Secret whose password was copied from another Secret: the [`ALLOW_ACCESS_FROM`] of that Secret, or empty.
 pub const PASSWORD_CONSENT: &str = "ottla.io/password-consent";
+/// Annotation of a user's Secret: the uid of the restored Kafka whose brokers have accepted the password.
+pub const PASSWORD_SENT_TO: &str = "ottla.io/password-sent-to";
 /// Annotation that users set on a cluster: `false` leaves it out of the web console.
 pub const CONSOLE: &str = "ottla.io/console";
 /// Annotation of a pool's ConfigMap: brokers may have the console's user. It is `guarded` once all nodes check rights.

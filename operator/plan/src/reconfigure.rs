@@ -85,7 +85,7 @@ const ALL_DIRECTORIES: &str = "*";
 
 /// Every metadata log sets this key from the beginning (KIP-966), which overrides the configuration file of later
 /// starts.
-const ALWAYS_SET: &str = "min.insync.replicas";
+pub(crate) const ALWAYS_SET: &str = "min.insync.replicas";
 
 /// Returns the keys that were ever changed at run time, including those that this plan changes.
 pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSet<String> {

@@ -158,6 +158,17 @@ pub fn plan_topic(
     TopicPlan { topic, control, depends_on_topic: true, commands, replication_factor: target, status }
 }
 
+/// Makes a valid resource ask for those of the `restored` settings that its topic has. Its own retention might delete
+/// the restored records at once.
+pub fn keep_restored(resource: &mut KafkaTopic, observed: Option<&ObservedTopic>, restored: &BTreeMap<String, String>) {
+    for (key, value) in restored {
+        let present = observed.and_then(|topic| topic.config.get(key));
+        if present.is_some_and(|present| answered(key, present) == answered(key, value)) {
+            resource.spec["config"][key] = json!(value);
+        }
+    }
+}
+
 /// Returns the status of a KafkaTopic whose commands were refused or could not be sent.
 pub fn topic_failed(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
     let (warnings, _) = check(resource, &[]);
@@ -327,7 +338,10 @@ fn difference(resource: &KafkaTopic, observed: &ObservedTopic) -> (Vec<TopicComm
     };
     let set: BTreeMap<String, String> =
         wanted.iter().filter(is_other).map(|(key, value)| (key.clone(), value.clone())).collect();
-    let is_extra = |key: &&String| !wanted.contains_key(*key) && !THROTTLES.contains(&key.as_str());
+    // A mirror or a restore removes its own key when it has finished.
+    let is_extra = |key: &&String| {
+        !wanted.contains_key(*key) && *key != catalogue::IMPORT_KEY && !THROTTLES.contains(&key.as_str())
+    };
     let remove: BTreeSet<String> = observed.config.keys().filter(is_extra).cloned().collect();
     if !set.is_empty() || !remove.is_empty() {
         commands.push(TopicCommand::Configure { set, remove });

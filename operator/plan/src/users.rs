@@ -331,8 +331,11 @@ fn password_change(
     };
     let has_password = has_password
         .map_err(|why| refusal(Reason::NotSupported, format!("the brokers keep no passwords of users: {why}")))?;
+    // A restored cluster may have the name of its source, and an older password.
+    let restored = world::annotation(&wanted.body, names::PASSWORD_SENT_TO);
     let is_of_cluster = |present: &Value| {
         world::annotation(present, names::APPLIED).is_some()
+            && (restored.is_none() || world::annotation(present, names::PASSWORD_SENT_TO) == restored)
             && world::label(present, names::CLUSTER) == world::label(&wanted.body, names::CLUSTER)
     };
     // Others may have added entries.

@@ -355,7 +355,7 @@ pub(crate) fn topics(
     let section = [spec.field("entityOperator").field("topicOperator"), spec.field("topicOperator")];
     let section = section.into_iter().find(Place::is_present)?.enter();
     let namespace = watched_namespace(kafka, &section, "topics", settings, findings);
-    Some(TopicController { namespace, interval_ms: interval_ms(&section) })
+    Some(TopicController { namespace, interval_ms: interval_ms(&section), restored: Default::default() })
 }
 
 /// Returns the namespace whose topics or users a controller serves.

@@ -187,7 +187,11 @@ mod tests {
     }
 
     fn link(served: Option<&str>) -> Link {
-        let topics = served.map(|namespace| TopicController { namespace: namespace.to_owned(), interval_ms: 1 });
+        let topics = served.map(|namespace| TopicController {
+            namespace: namespace.to_owned(),
+            interval_ms: 1,
+            restored: Default::default(),
+        });
         Link::new(access(), topics, true)
     }
 

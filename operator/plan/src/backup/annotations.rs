@@ -6,15 +6,17 @@ use ottla_crds::Kafka;
 use super::{HAS_SERVED, RESTORED};
 use crate::finding::{Findings, Reason, Subject};
 use crate::world::World;
-use crate::{names, status};
+use crate::{names, quantity, status};
 
 const BACKUP_PREFIX: &str = "ottla.io/backup-";
 const BACKUP_TO: &str = "ottla.io/backup-to";
 const BACKUP_EVERY: &str = "ottla.io/backup-every";
 const BACKUP_KEEP: &str = "ottla.io/backup-keep";
 const BACKUP_FULL: &str = "ottla.io/backup-full";
+const BACKUP_MEMORY: &str = "ottla.io/backup-memory";
 pub(crate) const RESTORE_PREFIX: &str = "ottla.io/restore-";
 pub(super) const RESTORE_FROM: &str = "ottla.io/restore-from";
+const RESTORE_MEMORY: &str = "ottla.io/restore-memory";
 const RESTORE_TIME: &str = "ottla.io/restore-time";
 const RESTORE_SOURCE: &str = "ottla.io/restore-source";
 const RESTORE_TOPIC_CONFIG: &str = "ottla.io/restore-topic-config";
@@ -26,6 +28,8 @@ pub(super) struct Request {
     /// The Secret with the store's settings.
     pub(super) secret: String,
     pub(super) arguments: Vec<String>,
+    /// The container's memory limit.
+    pub(super) memory: String,
     pub(super) every_ms: Option<i64>,
 }
 
@@ -44,6 +48,11 @@ pub(crate) fn check(kafka: &Kafka, world: &World, findings: &mut Findings) {
         if let Err(why) = restore(kafka) {
             findings.refuse_as(&Subject::Kafka, Reason::InvalidAnnotation, why);
         }
+    } else if !topic_config(kafka).is_empty() {
+        warn(format!(
+            "annotation {RESTORE_TOPIC_CONFIG} overrides the KafkaTopics of restored topics; remove it when their own \
+             settings may apply"
+        ));
     } else if let Some(key) = keys(kafka, RESTORE_PREFIX).next()
         && status::condition(&kafka.status, RESTORED).is_none()
     {
@@ -52,7 +61,9 @@ pub(crate) fn check(kafka: &Kafka, world: &World, findings: &mut Findings) {
 }
 
 pub(super) fn backup(kafka: &Kafka) -> Result<Option<Request>, String> {
-    let Some(secret) = secret(kafka, BACKUP_PREFIX, &[BACKUP_TO, BACKUP_EVERY, BACKUP_KEEP, BACKUP_FULL])? else {
+    let Some(secret) =
+        secret(kafka, BACKUP_PREFIX, &[BACKUP_TO, BACKUP_EVERY, BACKUP_KEEP, BACKUP_FULL, BACKUP_MEMORY])?
+    else {
         return Ok(None);
     };
     let mut arguments = vec!["create".to_owned(), format!("--keep-ms={}", millis(kafka, BACKUP_KEEP, "7d")?)];
@@ -61,11 +72,17 @@ pub(super) fn backup(kafka: &Kafka) -> Result<Option<Request>, String> {
         Some("true") => arguments.push("--full".to_owned()),
         Some(other) => return Err(invalid(BACKUP_FULL, "\"true\" or \"false\"", other)),
     }
-    Ok(Some(Request { task: "backup", secret, arguments, every_ms: Some(millis(kafka, BACKUP_EVERY, "1h")?) }))
+    Ok(Some(Request {
+        task: "backup",
+        secret,
+        arguments,
+        memory: memory(kafka, BACKUP_MEMORY)?,
+        every_ms: Some(millis(kafka, BACKUP_EVERY, "1h")?),
+    }))
 }
 
 pub(super) fn restore(kafka: &Kafka) -> Result<Option<Request>, String> {
-    let known = [RESTORE_FROM, RESTORE_TIME, RESTORE_SOURCE, RESTORE_TOPIC_CONFIG];
+    let known = [RESTORE_FROM, RESTORE_TIME, RESTORE_SOURCE, RESTORE_TOPIC_CONFIG, RESTORE_MEMORY];
     let Some(secret) = secret(kafka, RESTORE_PREFIX, &known)? else { return Ok(None) };
     let mut arguments = vec!["restore".to_owned()];
     if let Some(text) = kafka.annotation(RESTORE_TIME) {
@@ -80,7 +97,19 @@ pub(super) fn restore(kafka: &Kafka) -> Result<Option<Request>, String> {
             .ok_or_else(|| invalid(RESTORE_TOPIC_CONFIG, "KEY=VALUE, separated by spaces", setting))?;
         arguments.extend(["--topic-config", key, value].map(str::to_owned));
     }
-    Ok(Some(Request { task: "restore", secret, arguments, every_ms: None }))
+    Ok(Some(Request { task: "restore", secret, arguments, memory: memory(kafka, RESTORE_MEMORY)?, every_ms: None }))
+}
+
+/// Returns the settings that a restore gives all topics.
+pub(super) fn topic_config(kafka: &Kafka) -> names::Keys {
+    let settings = kafka.annotation(RESTORE_TOPIC_CONFIG).unwrap_or_default().split_whitespace();
+    settings.filter_map(|setting| setting.split_once('=')).map(|(key, value)| (key.into(), value.into())).collect()
+}
+
+fn memory(kafka: &Kafka, key: &str) -> Result<String, String> {
+    let text = kafka.annotation(key).unwrap_or("1Gi");
+    let is_enough = quantity::parse("512Mi") <= quantity::parse(text);
+    is_enough.then(|| text.to_owned()).ok_or_else(|| invalid(key, "a quantity of at least 512Mi", text))
 }
 
 /// Returns the Secret that the first of the known annotations names, if any annotation has the prefix.

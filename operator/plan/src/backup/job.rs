@@ -1,11 +1,11 @@
 //! The Job of a backup or a restore, and the NetworkPolicy that admits it to the replication listener.
 //!
-//! It connects with the operator's certificate. It has the brokers' ServiceAccount, variables and additional volumes, so it
-//! reaches a store in the same ways as tiered storage.
+//! It connects with the operator's certificate. It has the brokers' ServiceAccount, pod metadata, variables and additional
+//! volumes, so it reaches a store in the same ways as tiered storage.
 
 use k8s_openapi::api::batch::v1::{Job, JobSpec};
 use k8s_openapi::api::core::v1::{
-    Container, KeyToPath, PodSpec, PodTemplateSpec, ResourceRequirements, SecretVolumeSource, Volume,
+    Affinity, Container, KeyToPath, PodSpec, PodTemplateSpec, ResourceRequirements, SecretVolumeSource, Volume,
 };
 use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
@@ -39,6 +39,7 @@ pub(super) fn render(cluster: &Cluster, request: &Request, settings: &Settings) 
         secret_volume(CERTIFICATES, &names::operator_certificates(&cluster.name), &files),
     ];
     volumes.extend(templates.pod_spec.spec.volumes.iter().flatten().cloned());
+    let node_affinity = templates.pod_spec.spec.affinity.as_ref().and_then(|all| all.node_affinity.clone());
     let pod = PodSpec {
         containers: vec![container(cluster, request, templates.container, settings)],
         volumes: Some(volumes),
@@ -46,17 +47,33 @@ pub(super) fn render(cluster: &Cluster, request: &Request, settings: &Settings) 
         service_account_name: Some(names::component(&cluster.name)),
         automount_service_account_token: Some(false),
         // The rules that keep brokers apart might leave no machine for this pod.
-        affinity: None,
+        affinity: node_affinity.map(|rules| Affinity { node_affinity: Some(rules), ..Affinity::default() }),
         topology_spread_constraints: None,
         ..parts::pod_spec(&templates.pod_spec.spec, settings)
     };
     let metadata = metadata(cluster, request.task);
-    let of_pod = ObjectMeta { labels: metadata.labels.clone(), ..ObjectMeta::default() };
+    let mut labels = cluster.inherited_labels.clone();
+    labels.extend(templates.pod.labels);
+    labels.retain(|key, _| !keeps_apart(&templates.pod_spec.spec, key));
+    labels.extend(selector(cluster));
+    let annotations = Some(templates.pod.annotations).filter(|all| !all.is_empty());
+    let of_pod = ObjectMeta { labels: Some(labels), annotations, ..ObjectMeta::default() };
     let template = PodTemplateSpec { metadata: Some(of_pod), spec: Some(pod) };
     let spec = JobSpec { backoff_limit: Some(RETRIES_MAX), template, ..JobSpec::default() };
     let mut object = Object::new(ObjectKind::Job, &Job { metadata, spec: Some(spec), status: None });
     parts::mark(&mut object);
     object
+}
+
+/// Returns whether the rules that keep brokers apart select this label. A pod with it would count as a broker.
+fn keeps_apart(pod: &PodSpec, key: &str) -> bool {
+    let rules = pod.affinity.iter().filter_map(|all| all.pod_anti_affinity.as_ref());
+    let terms = rules.flat_map(|rules| rules.required_during_scheduling_ignored_during_execution.iter().flatten());
+    let spread = pod.topology_spread_constraints.iter().flatten().map(|rule| &rule.label_selector);
+    terms.map(|term| &term.label_selector).chain(spread).flatten().any(|selector| {
+        selector.match_labels.as_ref().is_some_and(|labels| labels.contains_key(key))
+            || selector.match_expressions.iter().flatten().any(|expression| expression.key == key)
+    })
 }
 
 pub(super) fn policy(cluster: &Cluster) -> Object {
@@ -101,7 +118,7 @@ fn container(cluster: &Cluster, request: &Request, template: ContainerTemplate, 
         // A namespace with a quota rejects containers without limits.
         resources: Some(ResourceRequirements {
             requests: amounts("50m", "256Mi"),
-            limits: amounts("1", "1Gi"),
+            limits: amounts("1", request.memory.as_str()),
             claims: None,
         }),
         security_context: template.security_context.or_else(|| Some(parts::container_security())),

@@ -172,6 +172,8 @@ pub(super) fn render(
     let mut annotations = template.annotations.clone();
     annotations.extend(without_request(request, stored, FORCE_RENEW).annotations);
     annotations.extend(contents.consent.clone().map(|list| (names::PASSWORD_CONSENT.to_owned(), list)));
+    let restored = around.controller.restored.clone().filter(|_| contents.data.contains_key(PASSWORD));
+    annotations.extend(restored.map(|uid| (names::PASSWORD_SENT_TO.to_owned(), uid)));
     let mut labels = validate::inherited(&resource.metadata, around.settings);
     labels.extend(template.labels.clone());
     labels.extend(names::user_labels(resource.label(names::CLUSTER).unwrap_or_default(), resource.name()));

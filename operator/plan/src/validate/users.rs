@@ -43,6 +43,7 @@ pub(crate) fn read(
         has_authorization: !authorization.is_null(),
         manages_acls: super::authorization::manages_acls(authorization),
         term: clients_ca.term,
+        restored: None,
         trust: BTreeSet::new(),
         has_external_ca: clients_ca.cert_manager.is_some(),
         maintenance: authority::maintenance(&spec.field("maintenanceTimeWindows"), reported),

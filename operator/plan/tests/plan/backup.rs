@@ -5,6 +5,7 @@ use ottla_plan::status::{condition, text_of};
 use ottla_plan::{Object, ObjectKind};
 use serde_json::{Value, json};
 
+use crate::support::users::{Cluster, RANDOM, user};
 use crate::support::{Namespace, assert_same, built, messages, shown, smallest};
 
 const BACKUP: &str = "my-cluster-backup";
@@ -25,7 +26,7 @@ fn end(namespace: &mut Namespace, name: &str, outcome: &str, message: &str) -> V
     body["status"] = json!({"conditions": [{"type": outcome, "status": "True", "lastTransitionTime": now}]});
     let mut pod = body["spec"]["template"].clone();
     pod["metadata"]["ownerReferences"] = json!([{"kind": "Job", "uid": body["metadata"]["uid"]}]);
-    pod["status"] = json!({"containerStatuses": [{"state": {"terminated": {"message": message}}}]});
+    pod["status"] = json!({"containerStatuses": [{"name": pod["spec"]["containers"][0]["name"], "state": {"terminated": {"message": message}}}]});
     namespace.world.insert(Object { key: ObjectKind::Pod.named(name), body: pod });
     namespace.world.insert(Object { key: ObjectKind::Job.named(name), body: body.clone() });
     body
@@ -91,6 +92,80 @@ fn a_new_cluster_is_restored_once_before_anything_else_uses_it() {
     namespace.world.remove(&ObjectKind::Job.named(RESTORE));
     assert_eq!(report(namespace, kafka, "Restored"), "Ready True done");
     assert!(job(namespace, RESTORE).is_null());
+}
+
+#[test]
+fn a_restore_and_the_other_controllers_do_not_undo_each_other() {
+    let (namespace, kafka) = &mut (Namespace::default(), smallest());
+    kafka.spec["kafka"]["config"] = json!({"log.retention.hours": 1000, "message.max.bytes": 5000});
+    kafka.spec["entityOperator"] = json!({"topicOperator": {}, "userOperator": {}});
+    annotate(kafka, "restore-from", "store");
+    annotate(kafka, "restore-topic-config", "retention.ms=-1");
+    namespace.converge(kafka, &mut []);
+    assert!(kafka.status["listeners"].is_null());
+    let job = end(namespace, RESTORE, "Complete", "done").to_string();
+    assert!(job.contains("log.retention.ms,message.max.bytes,min.insync.replicas"), "{job}");
+    namespace.converge(kafka, &mut []);
+    let plan = namespace.plan(kafka, &[]);
+    assert!(
+        plan.status["listeners"].is_array() && messages(&plan.status).concat().contains("overrides the KafkaTopics")
+    );
+    assert_eq!(plan.topics.unwrap().restored["retention.ms"], "-1");
+
+    let (mut cluster, mut alice) =
+        (Cluster::default(), user("alice", json!({"authentication": {"type": "scram-sha-512"}})));
+    cluster.settle(&mut alice);
+    cluster.passwords.insert("alice".to_owned(), "from the backup".to_owned());
+    cluster.controller.restored = plan.users.unwrap().restored;
+    cluster.settle(&mut alice);
+    assert_eq!(cluster.passwords["alice"], RANDOM);
+    let steady = cluster.plan(&alice);
+    assert_eq!((steady.change.password, steady.secret), (None, None));
+}
+
+#[test]
+fn a_job_that_never_ends_is_overdue_unless_only_its_sidecar_runs() {
+    let (namespace, kafka) = &mut built(&smallest());
+    annotate(kafka, "backup-to", "store");
+    namespace.converge(kafka, &mut []);
+    end(namespace, BACKUP, "Complete", "done");
+    for _ in 0..2 {
+        assert_eq!(report(namespace, kafka, "BackedUp"), "Ready True done");
+        namespace.clock += 2 * 3_600_000;
+    }
+    end(namespace, BACKUP, "Running", "again");
+    assert!(report(namespace, kafka, "BackedUp").starts_with("Ready False no backup has succeeded since"));
+    for (code, expected) in [(1, "will be repeated: again"), (0, "Ready True again")] {
+        let mut body = namespace.world.named(ObjectKind::Pod, BACKUP).unwrap().clone();
+        let state = json!({"terminated": {"exitCode": code, "message": "again"}});
+        body["status"]["containerStatuses"] = json!([{"name": "a-mesh"}, {"name": "backup", "state": state}]);
+        namespace.world.insert(Object { key: ObjectKind::Pod.named(BACKUP), body });
+        assert!(report(namespace, kafka, "BackedUp").ends_with(expected));
+    }
+}
+
+#[test]
+fn a_job_has_the_identity_of_the_brokers_and_its_own_memory() {
+    let mut kafka = smallest();
+    let required = |rule| json!({"requiredDuringSchedulingIgnoredDuringExecution": rule});
+    let machines =
+        required(json!({"nodeSelectorTerms": [{"matchExpressions": [{"key": "kafka", "operator": "Exists"}]}]}));
+    let apart = required(json!([{"topologyKey": "zone", "labelSelector": {"matchLabels": {"apart": "yes"}}}]));
+    kafka.spec["kafka"]["template"]["pod"] = json!({
+        "metadata": {"labels": {"identity": "yes", "apart": "yes"}, "annotations": {"role": "store"}},
+        "affinity": {"nodeAffinity": machines, "podAntiAffinity": apart},
+    });
+    annotate(&mut kafka, "backup-to", "store");
+    annotate(&mut kafka, "backup-memory", "lots");
+    let (namespace, kafka) = &mut built(&kafka);
+    assert!(report(namespace, kafka, "BackedUp").contains("must be a quantity"));
+    annotate(kafka, "backup-memory", "4Gi");
+    namespace.converge(kafka, &mut []);
+    let pod = &job(namespace, BACKUP)["spec"]["template"];
+    assert!(pod["metadata"]["labels"]["identity"] == "yes" && pod["metadata"]["labels"]["apart"].is_null());
+    assert_eq!(pod["metadata"]["annotations"]["role"], "store");
+    assert_eq!(pod["spec"]["affinity"], json!({"nodeAffinity": machines}));
+    assert_eq!(pod["spec"]["containers"][0]["resources"]["limits"]["memory"], "4Gi");
 }
 
 #[test]

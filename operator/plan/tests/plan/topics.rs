@@ -6,7 +6,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff;
 use ottla_crds::KafkaTopic;
 use ottla_plan::topics::{
-    Control, ObservedTopic, TopicCommand, TopicPlan, deletes_topic, plan_topic, topic_failed, topic_name,
+    Control, ObservedTopic, TopicCommand, TopicPlan, deletes_topic, keep_restored, plan_topic, topic_failed, topic_name,
 };
 use ottla_vocabulary::Uuid;
 use serde_json::{Value, json};
@@ -322,4 +322,21 @@ fn a_setting_that_changes_nothing_is_warned_of() {
     let [copy] = said.as_slice() else { panic!("{said:#?}") };
     assert!(copy.starts_with("spec.config.preallocate has no effect"), "{copy}");
     assert_eq!(topic.status["conditions"][1]["reason"], "KafkaConfiguration");
+}
+
+#[test]
+fn the_settings_of_a_restore_or_a_mirror_stay() {
+    let restored = [("retention.ms".to_owned(), "-1".to_owned())].into();
+    for (present, config, expected) in [
+        (("ottla.import", "true"), json!({}), "true"),
+        (("ottla.import", "true"), json!({"ottla.import": false}), "false"),
+        (("retention.ms", "-1"), json!({}), "-1"),
+        (("retention.ms", "-1"), json!({"retention.ms": 5}), "-1"),
+        (("retention.ms", "9"), json!({"retention.ms": 5}), "5"),
+    ] {
+        let (mut topic, mut brokers) = (resource("t", json!({"config": config})), Brokers::with("t", 1, 1, &[present]));
+        keep_restored(&mut topic, brokers.0.get("t"), &restored);
+        run(&mut topic, &[], &mut brokers);
+        assert_eq!(brokers.0["t"].config[present.0], expected);
+    }
 }

@@ -16,7 +16,8 @@ use super::*;
 use crate::fake_api::{self, NAMESPACE, Server};
 
 fn link(bootstrap: &str) -> Link {
-    let topics = TopicController { namespace: NAMESPACE.to_owned(), interval_ms: 3_600_000 };
+    let topics =
+        TopicController { namespace: NAMESPACE.to_owned(), interval_ms: 3_600_000, restored: Default::default() };
     Link::new(Access::plaintext(bootstrap), Some(topics), true)
 }
 
@@ -251,7 +252,8 @@ async fn topics_stay_when_their_cluster_turns_to_the_kafkatopics_of_another_name
     let (server, broker) = (Server::start().await, Broker::start().await);
     let context = Arc::new(server.context());
     let serve = |namespace: &str| {
-        let topics = TopicController { namespace: namespace.to_owned(), interval_ms: 3_600_000 };
+        let topics =
+            TopicController { namespace: namespace.to_owned(), interval_ms: 3_600_000, restored: Default::default() };
         context.clusters.learn(
             NAMESPACE,
             "my-cluster",
