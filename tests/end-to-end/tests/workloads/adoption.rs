@@ -29,9 +29,13 @@ fn a_strimzi_cluster_is_adopted_in_part_returned_and_adopted_for_good() {
 fn a_cluster_changes_hands_repeatedly_while_the_operator_is_killed() {
     let mut requests = [("true", 3), ("false", 0)].repeat(3);
     requests.push(("true", 3));
-    for release in [KAFKA_4_4, KAFKA_4_3] {
-        Trial::new(&format!("adoption-{}", release.version.replace('.', "-")), true).run(release, &requests);
-    }
+    // Both mostly wait for pods.
+    std::thread::scope(|scope| {
+        for release in [KAFKA_4_4, KAFKA_4_3] {
+            let (name, requests) = (format!("adoption-{}", release.version.replace('.', "-")), &requests);
+            scope.spawn(move || Trial::new(&name, true).run(release, requests));
+        }
+    });
 }
 
 struct Trial {
@@ -112,9 +116,12 @@ impl Trial {
 
     fn kill_operator(&self) {
         let mut kubectl = kubernetes().command("kubectl");
-        kubectl.args(["delete", "pods", "--namespace", OPERATOR_NAMESPACE, "--grace-period=1"]);
+        kubectl.args(["delete", "pods", "--namespace", OPERATOR_NAMESPACE, "--grace-period=1", "--ignore-not-found"]);
         let deleted = run(kubectl.args(["--selector=strimzi.io/kind=cluster-operator", "--output=name"])).unwrap();
         self.kills.set(self.kills.get() + deleted.lines().count());
+        // The successor would otherwise wait until the lease expires.
+        let leases = ["delete", "leases", "--all", "--ignore-not-found", "--namespace", OPERATOR_NAMESPACE];
+        run(kubernetes().command("kubectl").args(leases)).unwrap();
     }
 
     /// Checks that the pods are ready and have an owner of this kind, and that `count` of them run Ottla's broker.
