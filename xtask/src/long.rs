@@ -364,8 +364,8 @@ fn connect_demo() -> Finding {
 
 fn strimzi() -> Result<Finding> {
     program::run(&mut cargo(&["build", "--package", "ottla-cli"]))?;
-    let mut command = cargo(&["test", "--package", "ottla-test-end-to-end", "--test", "workloads"]);
-    command.args(["--", "adoption::", "--ignored", "--nocapture"]);
+    let mut command = cargo(&["test", "--package", "ottla-test-end-to-end", "--test", "strimzi"]);
+    command.args(["--", "--ignored", "--nocapture"]);
     let (figures, failure) =
         listen(&mut command, "strimzi", "adoptions and returns", |line| line.contains("records arrived"))?;
     Ok(Finding { name: "strimzi", seeds: "three round trips each".to_owned(), figures: figures.join("; "), failure })

@@ -5,7 +5,6 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
-mod adoption;
 mod backup;
 mod connect;
 mod disruptions;

@@ -1,5 +1,7 @@
-//! A running Strimzi cluster is adopted in place and returned, while its clients keep working.
+//! A running Strimzi cluster is adopted in place and returned, while its clients keep working. Three JVMs keep two cores busy,
+//! so this test has a binary of its own.
 
+#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 #![allow(clippy::print_stdout)] // the long run reads its figures from the output
 
 use std::cell::Cell;
