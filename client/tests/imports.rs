@@ -32,7 +32,9 @@ fn batch(follows: i64, offsets: &[i64]) -> Vec<u8> {
 
 #[tokio::test]
 async fn imports_keep_their_offsets_and_producers_continue_after_them() {
-    let mut cluster = Cluster::start(Shape::Combined(3)).unwrap();
+    let properties =
+        ["transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1", "broker.session.timeout.ms=9000"];
+    let mut cluster = Cluster::start_with(Shape::Combined(3), |_| properties.map(str::to_owned).to_vec()).unwrap();
     let bootstrap: Vec<String> = cluster.brokers().into_values().collect();
     let config = [("ottla.import", "true"), ("message.timestamp.type", "LogAppendTime"), ("retention.ms", "-1")];
     let config = config.map(|(key, value)| (key.to_owned(), value.to_owned())).into();

@@ -11,7 +11,7 @@ use ottla_client::{
 use ottla_harness::ottla_broker::OttlaBroker;
 use ottla_harness::ports;
 use ottla_harness::s3::{self, BUCKET, KEY_ID, S3Server, SECRET};
-use ottla_test_cluster::{Cluster, Shape};
+use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -204,7 +204,7 @@ fn backups_survive_interruptions_overlaps_truncation_and_expiry() {
     shell.run("! grep -r lost store/backups/*/chunks");
 
     let expected = records(&shell, "kept truncated");
-    let mut cluster = Cluster::start(Shape::Combined(3)).unwrap();
+    let mut cluster = Cluster::start_with(Shape::Combined(3), |_| vec![LONG_SESSIONS.to_owned()]).unwrap();
     cluster.create("all-brokers-are-there", 1, 3, 1).unwrap();
     shell.bootstrap.clone_from(&cluster.brokers()[&1]);
     shell.run(&format!("{RESTORE} --topic-config retention.ms=-1"));

@@ -15,6 +15,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use crate::Namespace;
+use crate::load::await_names;
 use crate::repeater::Repeater;
 use crate::strimzi::{PASSWORD, bootstrap, create_topic};
 
@@ -78,6 +79,7 @@ impl<'a> Pipeline<'a> {
     /// # Errors
     /// When the records stop flowing.
     pub fn await_progress(&self) -> Result<()> {
+        await_names(self.namespace);
         let count = self.sent.load(Ordering::Relaxed) + 1;
         self.namespace.consume(&bootstrap(self.namespace, 9092), OUTPUT, &format!("first-{count}"), count).map(drop)
     }

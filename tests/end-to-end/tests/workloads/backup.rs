@@ -59,10 +59,10 @@ fn a_new_cluster_is_created_from_the_backup_of_a_deleted_one() {
     let (door, mut ledger) = (Door { driver: &namespace, kafka: kafka() }, Ledger::default());
     // The group reads only the new records if it still has its offsets.
     let mut write_and_read = || {
+        await_names(&namespace);
         ledger.write(&door, "orders", 100).unwrap();
         ledger.read(&door, "orders", "early").unwrap();
     };
-    await_names(&namespace);
     write_and_read();
     namespace.ask(&["annotate", &kafka(), "ottla.io/backup-to=store"]).unwrap();
     namespace.wait(&kafka(), "backed up", |found| is_true(found, "BackedUp")).unwrap();
