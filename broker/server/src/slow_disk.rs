@@ -307,7 +307,7 @@ fn with_threads(test: impl AsyncFn(Broker)) {
         let folder = tempfile::tempdir().unwrap();
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(threads).enable_all().build().unwrap();
         runtime.block_on(async {
-            let broker = Broker::start(folder.path()).await;
+            let broker = Box::pin(Broker::start(folder.path())).await;
             let disk = broker.disk.clone();
             test(broker).await;
             disk.set(Hangs::Nothing); // or the runtime's threads would never end
