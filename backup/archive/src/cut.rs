@@ -55,7 +55,7 @@ pub struct Cut<'a> {
     read: Offset,
     /// The offset after the last import.
     written: Offset,
-    /// Whether a record outside a transaction was too late.
+    /// Set once a record outside a transaction is newer than the point in time.
     is_past: bool,
 }
 

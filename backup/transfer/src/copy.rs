@@ -25,7 +25,7 @@ pub(crate) struct Round {
     pub(crate) time: i64,
     pub(crate) starts: Offsets,
     pub(crate) ends: Offsets,
-    /// Whether the backup's time is fixed. Chunks must stay from then on, because the brokers may no longer have
+    /// Set once the backup's time is chosen. Chunks must be kept after that, because the brokers may no longer have
     /// the records of that time.
     pub(crate) is_last: bool,
 }

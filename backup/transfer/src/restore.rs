@@ -42,7 +42,7 @@ pub struct Options {
 struct Marker {
     time: i64,
     source: String,
-    /// Whether only the opening of the topics remains.
+    /// Set once everything is written. The topics may still be closed to producers.
     is_written: bool,
     is_finished: bool,
 }

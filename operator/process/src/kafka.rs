@@ -110,7 +110,7 @@ impl Kafkas {
     async fn carry_out(&self, id: &Reference, seen: Observed, mut plan: Plan) -> Result<Action, Error> {
         let Kafkas { context, watched, .. } = self;
         let (namespace, name) = (id.namespace.as_str(), id.name.as_str());
-        // Planning can take many seconds when brokers do not answer, as they do not while their cluster is being deleted. A
+        // Planning can take many seconds while a cluster is being deleted, because its brokers stop answering. A
         // StatefulSet that is applied after the deletion would leave empty claims behind.
         if !plan.actions.is_empty() && !observe::is_alive(&context.client, Owner::from(&seen.kafka)).await? {
             return Ok(Action::requeue(AFTER_ACTIONS));

@@ -23,7 +23,7 @@ const INDEX_CACHE: &str = "remote-log-index-cache";
 pub struct Inheritance {
     /// The partitions that start before their first segment.
     pub partitions: Vec<Inherited>,
-    /// Whether the last stop was clean. After a power failure, outdated files can make any partition look like that.
+    /// True after a clean stop. After a power failure, outdated files can make any partition look tiered.
     pub is_certain: bool,
     /// Kafka's cache of remote indexes, if it is here.
     pub index_cache: Option<PathBuf>,

@@ -25,7 +25,7 @@ pub struct Preview {
 /// What happens to one object.
 #[derive(Debug)]
 pub struct Change {
-    /// Whether it waits for the confirmation.
+    /// True if the change happens only after the user confirms.
     pub is_final: bool,
     /// The object's kind and name.
     pub object: String,
