@@ -17,7 +17,6 @@ use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_vocabulary::Timestamp;
-use serde_json::Value;
 
 pub(crate) use self::nodes::{FROM_STRIMZI, keep_user};
 pub use self::preview::{Change, Preview, preview};
@@ -85,11 +84,7 @@ struct Adoption<'a> {
 /// Returns whether Strimzi runs the workers or servers of a resource, and so writes its status.
 pub fn is_run_by_strimzi(world: &World) -> bool {
     let is_workload = |kind| matches!(kind, ObjectKind::Pod | ObjectKind::StrimziPodSet | ObjectKind::Deployment);
-    world.iter().any(|(key, body)| is_workload(key.kind) && is_strimzis(body))
-}
-
-fn is_strimzis(body: &Value) -> bool {
-    world::label(body, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR)
+    world.iter().any(|(key, body)| is_workload(key.kind) && world::is_strimzis(body))
 }
 
 /// Plans for a cluster that Strimzi runs, or whose adoption is unfinished. Returns `None` for any other.
@@ -113,15 +108,12 @@ pub(crate) fn plan(
     if is_recovered {
         return Some(adoption.confirm());
     }
-    if stage == Some(CONFIRMED) {
-        return Some(adoption.hand_over());
-    }
-    let mut plan = adoption.follow_request();
+    let mut plan = if stage == Some(CONFIRMED) { adoption.hand_over() } else { adoption.follow_request() };
     // A pod that was evicted needs these to start, whatever else is going on.
-    let restarted: Vec<_> = plan.actions.iter().map(Action::target).collect();
+    let handled: Vec<_> = plan.actions.iter().map(Action::target).collect();
     let racks = racks::decide(kafka.name(), inquiry, &mut Findings::default());
     let facts = racks.into_iter().chain(hosts::decide(kafka.name(), inquiry, &mut Findings::default()));
-    plan.actions.extend(facts.filter(|action| !restarted.contains(&action.target())));
+    plan.actions.extend(facts.filter(|action| !handled.contains(&action.target())));
     Some(plan)
 }
 

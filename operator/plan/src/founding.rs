@@ -240,8 +240,7 @@ pub(crate) fn mark(founding: &Founding) -> &'static str {
 }
 
 fn is_of_strimzi(claim: &Value) -> bool {
-    world::label(claim, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR)
-        || world::annotation(claim, names::FOUNDED) == Some(BY_STRIMZI)
+    world::is_strimzis(claim) || world::annotation(claim, names::FOUNDED) == Some(BY_STRIMZI)
 }
 
 /// Returns the uid of the claim on which the cluster was founded. Returns `None` if the ConfigMap is left over from a

@@ -68,10 +68,7 @@ pub(crate) fn foreign(cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'
     keys.extend(objects.iter().filter(is_way).map(|object| object.key.clone()));
     keys.extend(objects.iter().map(|object| &object.key).filter(|key| key.kind == ObjectKind::Certificate).cloned());
     // Any StrimziPodSet with this cluster's label shows that Strimzi runs it, whatever its name.
-    let pod_sets = inquiry.world.of_kind(ObjectKind::StrimziPodSet);
-    let pod_sets = pod_sets
-        .filter(|(_, body)| world::label(body, names::CLUSTER) == Some(&cluster.name))
-        .filter(|(_, body)| !world::is_of_other_kind(body));
+    let pod_sets = world::pod_sets(&cluster.name, inquiry.world).into_iter();
     keys.extend(pod_sets.map(|(name, _)| ObjectKind::StrimziPodSet.named(name)));
     keys.sort();
     keys.dedup();
@@ -99,7 +96,7 @@ fn is_ours(cluster: &Cluster, succeeds_strimzi: bool, key: &ObjectKey, body: &Va
         ObjectKind::StrimziPodSet => false,
         // Strimzi's objects are owned by the same Kafka resource as ours.
         _ => {
-            let is_strimzis = world::label(body, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR);
+            let is_strimzis = world::is_strimzis(body);
             // CA Secrets may have no owner, so that they outlive the resource. A broker's Service belongs to a pool.
             let is_of_cluster = (key.kind == ObjectKind::Secret || cluster.adopts_claims)
                 && world::label(body, names::CLUSTER) == Some(&cluster.name);
@@ -111,10 +108,7 @@ fn is_ours(cluster: &Cluster, succeeds_strimzi: bool, key: &ObjectKey, body: &Va
 
 /// Returns whether a claim holds data of this cluster.
 pub(crate) fn is_claim_of(cluster: &str, adopts_claims: bool, claim: &Value) -> bool {
-    let is_of_strimzi = || {
-        world::label(claim, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR)
-            && world::label(claim, names::CLUSTER) == Some(cluster)
-    };
+    let is_of_strimzi = || world::is_strimzis(claim) && world::label(claim, names::CLUSTER) == Some(cluster);
     world::has_our_labels(claim, cluster) || (adopts_claims && is_of_strimzi())
 }
 

@@ -151,6 +151,17 @@ pub fn has_our_labels(body: &Value, cluster: &str) -> bool {
         && !is_of_other_kind(body)
 }
 
+/// Returns whether Strimzi's operator manages an object.
+pub(crate) fn is_strimzis(body: &Value) -> bool {
+    label(body, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR)
+}
+
+/// Returns the StrimziPodSets of a Kafka cluster, with their names.
+pub(crate) fn pod_sets<'a>(cluster: &str, world: &'a World) -> Vec<(&'a str, &'a Value)> {
+    let is_its = |set| label(set, names::CLUSTER) == Some(cluster) && !is_of_other_kind(set);
+    world.of_kind(ObjectKind::StrimziPodSet).filter(|(_, set)| is_its(set)).collect()
+}
+
 /// Returns whether an object was created for a resource other than a Kafka. A KafkaConnect may have the same name as a
 /// Kafka, and then their objects have the same cluster label.
 pub fn is_of_other_kind(body: &Value) -> bool {

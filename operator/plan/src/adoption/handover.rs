@@ -5,7 +5,7 @@
 use ottla_vocabulary::Timestamp;
 use serde_json::{Map, Value, json};
 
-use super::{Adoption, POLL_MS, PROGRESS, Report, STAGE, VOTERS, is_strimzis, members, nodes, obstacles};
+use super::{Adoption, POLL_MS, PROGRESS, Report, STAGE, VOTERS, members, nodes, obstacles};
 use crate::object::{ObjectKey, ObjectKind};
 use crate::plan::{Action, Plan};
 use crate::{names, status, world};
@@ -16,7 +16,7 @@ const COMPONENTS: [&str; 3] = ["entity-operator", "kafka-exporter", "cruise-cont
 impl<'a> Adoption<'a> {
     /// Plans the next step of a confirmed adoption.
     pub(super) fn hand_over(&self) -> Plan {
-        let sets = members::sets(self.kafka.name(), self.inquiry.world);
+        let sets = world::pod_sets(self.kafka.name(), self.inquiry.world);
         if self.members.iter().any(|member| !members::is_ottla(member.entry)) {
             return self.blocked(obstacles::STRIMZI_IS_BACK);
         }
@@ -122,7 +122,7 @@ impl<'a> Adoption<'a> {
 
     /// Returns whether Strimzi created an object for this cluster.
     fn is_of_cluster(&self, body: &Value) -> bool {
-        is_strimzis(body)
+        world::is_strimzis(body)
             && world::label(body, names::CLUSTER) == Some(self.kafka.name())
             && !world::is_of_other_kind(body)
     }

@@ -25,16 +25,10 @@ pub(super) struct Member<'a> {
     pub(super) pod: Option<&'a Value>,
 }
 
-/// Returns the StrimziPodSets of a cluster.
-pub(super) fn sets<'a>(cluster: &str, world: &'a World) -> Vec<(&'a str, &'a Value)> {
-    let is_its = |set| world::label(set, names::CLUSTER) == Some(cluster) && !world::is_of_other_kind(set);
-    world.of_kind(ObjectKind::StrimziPodSet).filter(|(_, set)| is_its(set)).collect()
-}
-
 /// Returns the nodes in the order of their adoption. Brokers come first, because a faulty one cannot harm the quorum.
 pub(super) fn of<'a>(cluster: &str, world: &'a World) -> Vec<Member<'a>> {
     let mut members = Vec::new();
-    for (_, set) in sets(cluster, world) {
+    for (_, set) in world::pod_sets(cluster, world) {
         members.extend(set["spec"]["pods"].as_array().into_iter().flatten().filter_map(|entry| {
             let name = entry["metadata"]["name"].as_str()?;
             let id = NodeId(name.rsplit_once('-')?.1.parse().ok()?);

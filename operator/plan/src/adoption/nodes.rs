@@ -5,9 +5,9 @@ use ottla_pki::{Certificate, Role};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
+use super::Adoption;
 use super::members::{Member, ORIGINAL};
 use super::obstacles::VERSION;
-use super::{Adoption, is_strimzis};
 use crate::finding::Findings;
 use crate::model::{Cluster, ListenerType, Pool};
 use crate::object::{Object, ObjectKey, ObjectKind};
@@ -167,7 +167,7 @@ fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
 pub(crate) fn keep_user(cluster: &mut Cluster, world: &World, settings: &Settings) {
     let is_inherited = |pool: &&mut Pool| {
         world.of_kind(ObjectKind::PersistentVolumeClaim).any(|(name, claim)| {
-            (is_strimzis(claim) || world::annotation(claim, FROM_STRIMZI).is_some())
+            (world::is_strimzis(claim) || world::annotation(claim, FROM_STRIMZI).is_some())
                 && pool.nodes.iter().any(|node| names::is_claim_of(name, &node.pod))
         })
     };

@@ -62,8 +62,9 @@ pub fn preview(
     }
     let superseded = adoption.superseded();
     superseded.iter().for_each(|(key, _)| add(true, key, "deleted"));
-    let kept =
-        world.iter().filter(|(key, body)| super::is_strimzis(body) && superseded.iter().all(|(gone, _)| gone != *key));
+    let kept = world
+        .iter()
+        .filter(|(key, body)| super::world::is_strimzis(body) && superseded.iter().all(|(gone, _)| gone != *key));
     for (key, _) in kept {
         match key.kind {
             ObjectKind::Pod => {}
