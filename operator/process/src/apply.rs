@@ -19,6 +19,7 @@ use serde_json::{Value, json};
 use crate::context::Context;
 use crate::error::{Attempt, Error};
 use crate::kubernetes::{self, FIELD_MANAGER};
+use crate::observe;
 use crate::owner::Owner;
 use crate::report;
 
@@ -34,8 +35,18 @@ pub(crate) struct Applied {
 }
 
 /// Carries out the actions of a plan. Stops early only if the API server does not respond, since nothing else would
-/// succeed.
-pub(crate) async fn apply(context: &Context, owner: Owner<'_>, plan: &Plan, world: &World) -> Applied {
+/// succeed. Returns `None` if the resource was deleted during planning.
+pub(crate) async fn apply(
+    context: &Context,
+    owner: Owner<'_>,
+    plan: &Plan,
+    world: &World,
+) -> Result<Option<Applied>, Error> {
+    // Planning can take many seconds while a cluster is being deleted, because its pods stop answering. A StatefulSet
+    // that is applied after the deletion would leave empty claims behind.
+    if !plan.actions.is_empty() && !observe::is_alive(&context.client, owner).await? {
+        return Ok(None);
+    }
     let mut applied = Applied { progress: Progress::default(), error: None };
     for certificate in &plan.issued {
         tracing::info!(cluster = %format_args!("{}/{}", owner.namespace(), owner.name()), "{certificate}");
@@ -59,7 +70,7 @@ pub(crate) async fn apply(context: &Context, owner: Owner<'_>, plan: &Plan, worl
             break;
         }
     }
-    applied
+    Ok(Some(applied))
 }
 
 async fn execute(

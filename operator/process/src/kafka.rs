@@ -30,7 +30,7 @@ use crate::{console, observe, report, wake};
 /// The number of clusters that are reconciled at the same time. More of them would only wait for the API server.
 pub(crate) const CONCURRENT_MAX: u16 = 8;
 /// The requeue delay after a pass with actions, in case no watch event follows.
-const AFTER_ACTIONS: Duration = Duration::from_secs(2);
+pub(crate) const AFTER_ACTIONS: Duration = Duration::from_secs(2);
 /// The spacing between retries of clusters that found the queue for new keys full. Each retry reads everything from the
 /// API server, and if all retried together, most would be turned away again.
 const KEY_TURNS_APART: Duration = Duration::from_secs(2);
@@ -110,17 +110,14 @@ impl Kafkas {
     async fn carry_out(&self, id: &Reference, seen: Observed, mut plan: Plan) -> Result<Action, Error> {
         let Kafkas { context, watched, .. } = self;
         let (namespace, name) = (id.namespace.as_str(), id.name.as_str());
-        // Planning can take many seconds while a cluster is being deleted, because its brokers stop answering. A
-        // StatefulSet that is applied after the deletion would leave empty claims behind.
-        if !plan.actions.is_empty() && !observe::is_alive(&context.client, Owner::from(&seen.kafka)).await? {
-            return Ok(Action::requeue(AFTER_ACTIONS));
-        }
         let expiries = ottla_plan::metrics::expiries(name, &seen.world);
         // A pass does not always read the Secrets.
         if !expiries.is_empty() {
             context.metrics.set_expiries(namespace, name, expiries);
         }
-        let applied = apply(context, Owner::from(&seen.kafka), &plan, &seen.world).await;
+        let Some(applied) = apply(context, Owner::from(&seen.kafka), &plan, &seen.world).await? else {
+            return Ok(Action::requeue(AFTER_ACTIONS));
+        };
         context.keys.applied(namespace, name, &applied.progress);
         plan.conclude(&seen.kafka, &seen.pools, &applied.progress, now());
         // Even if actions failed, topics and users are served as long as there are brokers.

@@ -28,10 +28,7 @@ pub(crate) async fn cluster(client: &Client, seen: &Observed, plan: &Plan) -> Re
     let annotations = adoption.changes(&seen.kafka);
     if !annotations.is_empty() && plan.questions.is_empty() {
         // The user may have withdrawn the request since the plan saw it.
-        let patch =
-            json!({"metadata": {"resourceVersion": owner.metadata.resource_version, "annotations": annotations}});
-        let api = kubernetes::of_kind(client, Some(owner.namespace()), owner.kind);
-        let patched = api.patch(owner.name(), &kubernetes::patch_params(), &Patch::Merge(&patch)).await;
+        let patched = annotate(client, owner, owner.metadata.resource_version.clone(), json!(annotations)).await;
         patched.attempt(|| format!("record the adoption of {owner}"))?;
     }
     if !adoption.leaves_status {
@@ -100,11 +97,15 @@ pub(crate) async fn answered(client: &Client, owner: Owner<'_>, answered: &Keys)
     let present = observe::any(client, &reference(owner.kind, owner.namespace(), owner.name())).await?;
     let Some(present) = present.filter(|present| present.meta().uid == owner.metadata.uid) else { return Ok(()) };
     let removed = still_answered(answered, present.annotations()).into_keys().map(|key| (key, Value::Null));
-    let metadata = json!({"resourceVersion": present.resource_version(), "annotations": Map::from_iter(removed)});
+    let patched = annotate(client, owner, present.resource_version(), Map::from_iter(removed).into()).await;
+    patched.attempt(|| format!("remove the answered annotations of {owner}"))
+}
+
+/// Sets or removes annotations, provided that the resource still has this version.
+async fn annotate(client: &Client, owner: Owner<'_>, version: Option<String>, changes: Value) -> kube::Result<()> {
+    let patch = json!({"metadata": {"resourceVersion": version, "annotations": changes}});
     let api = kubernetes::of_kind(client, Some(owner.namespace()), owner.kind);
-    let patched =
-        api.patch(owner.name(), &kubernetes::patch_params(), &Patch::Merge(&json!({"metadata": metadata}))).await;
-    patched.map(drop).attempt(|| format!("remove the answered annotations of {owner}"))
+    api.patch(owner.name(), &kubernetes::patch_params(), &Patch::Merge(&patch)).await.map(drop)
 }
 
 /// Publishes an event on a resource, where `kubectl describe` shows it. A failure is only logged.

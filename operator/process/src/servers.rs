@@ -125,7 +125,9 @@ impl Servers<'_> {
         {
             self.wake(id, Part::Api);
         }
-        let applied = apply(self.context, Owner::from(&resource), &plan.plan, &world).await;
+        let Some(applied) = apply(self.context, Owner::from(&resource), &plan.plan, &world).await? else {
+            return Ok(Some(AFTER_ACTIONS));
+        };
         plan.conclude(&resource, &applied.progress, now());
         if !ottla_plan::adoption::is_run_by_strimzi(&world) {
             report::status(&self.context.client, Owner::from(&resource), &plan.plan.status).await?;

@@ -43,7 +43,9 @@ impl Connect<'_> {
         // Connectors are served even if actions fail.
         self.learn(id, Link::new(compact, &resource, &plan, is_strimzis, self.link(id).as_deref()));
         let (client, owner) = (&self.context.client, Owner::from(&resource));
-        let applied = apply(self.context, owner, &plan.plan, &world).await;
+        let Some(applied) = apply(self.context, owner, &plan.plan, &world).await? else {
+            return Ok(Some(AFTER_ACTIONS));
+        };
         plan.conclude(&resource, &applied.progress, now());
         if !is_strimzis {
             report::status(client, owner, &self.status(id, &resource, &plan)).await?;
