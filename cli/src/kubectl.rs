@@ -4,7 +4,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use ottla_plan::settings::WATCHED_NAMESPACES;
+use ottla_plan::settings::Variables;
 use ottla_plan::{Settings, names};
 use serde_json::{Value, json};
 
@@ -58,17 +58,10 @@ impl Kubectl<'_> {
             let variables = operators.first()?["spec"]["template"]["spec"]["containers"][0]["env"].as_array()?;
             variables.iter().find(|variable| variable["name"] == name)?["value"].as_str().map(str::to_owned)
         };
-        let flag = |name: &str, default| variable(name).map_or(default, |text| text.eq_ignore_ascii_case("true"));
-        let (secrets, defaults) = (variable("STRIMZI_IMAGE_PULL_SECRETS").unwrap_or_default(), Settings::default());
         Ok(Settings {
             image: variable("OTTLA_BROKER_IMAGE").unwrap_or_default(),
-            image_pull_policy: variable("STRIMZI_IMAGE_PULL_POLICY"),
-            image_pull_secrets: secrets.split_terminator(',').map(|name| name.trim().to_owned()).collect(),
             assigned_users: self.run(&["api-versions"])?.contains("security.openshift.io/"),
-            service_domain: variable("KUBERNETES_SERVICE_DNS_DOMAIN").unwrap_or(defaults.service_domain),
-            network_policies: flag("STRIMZI_NETWORK_POLICY_GENERATION", defaults.network_policies),
-            watched_namespaces: flag(WATCHED_NAMESPACES, defaults.watched_namespaces),
-            ..defaults
+            ..Variables(&variable).settings().context("read the operator's Deployment")?
         })
     }
 

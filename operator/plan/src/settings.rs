@@ -1,8 +1,12 @@
 //! The operator's own settings. They apply to all resources and are fixed at startup.
 
+mod variables;
+
 use std::collections::BTreeMap;
 
 use regex_lite::Regex;
+
+pub use self::variables::{InvalidVariable, Variables};
 
 /// The environment variable for [`Settings::watched_namespaces`], for use in messages.
 pub const WATCHED_NAMESPACES: &str = "STRIMZI_ENTITY_OPERATOR_WATCHED_NAMESPACE_ENABLED";

@@ -3,14 +3,12 @@
 //!
 //! An invalid value is reported with the name of the variable and the allowed values.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use ottla_config::ottla::LogFormat;
-use ottla_plan::console::ConsoleSettings;
-use ottla_plan::settings::{IGNORED_USERS, KeyPattern, WATCHED_NAMESPACES};
+use ottla_plan::settings::Variables;
 
 use crate::logging::LogSettings;
 
@@ -76,136 +74,55 @@ impl Settings {
             .unwrap_or("ottla-operator".into());
         let http_address = variables.text("OTTLA_HTTP_ADDRESS").unwrap_or_else(|| "[::]:8080".to_owned());
         Ok(Settings {
-            scope: scope(variables.text("STRIMZI_NAMESPACE").as_deref())?,
+            scope: variables.namespaces()?.map_or(Scope::All, Scope::Some),
             selector: variables.text("STRIMZI_CUSTOM_RESOURCE_SELECTOR"),
             full_interval: Duration::from_millis(variables.millis("STRIMZI_FULL_RECONCILIATION_INTERVAL_MS", 120_000)?),
             operation_timeout: Duration::from_millis(variables.millis("STRIMZI_OPERATION_TIMEOUT_MS", 300_000)?),
-            election: variables.election(&instance)?,
+            election: election(&variables, &instance)?,
             http_address: http_address
                 .parse()
                 .with_context(|| format!("OTTLA_HTTP_ADDRESS is {http_address:?} and must be address:port"))?,
             instance,
-            plan: variables.plan()?,
-            log: variables.log()?,
+            plan: variables.settings()?,
+            log: log(&variables)?,
         })
     }
 }
 
-/// Typed access to environment variables.
-struct Variables<'a>(&'a dyn Fn(&str) -> Option<String>);
+fn log(variables: &Variables<'_>) -> Result<LogSettings> {
+    let format = match variables.text("OTTLA_LOG_FORMAT").as_deref() {
+        None | Some("text") => LogFormat::Text,
+        Some("json") => LogFormat::Json,
+        Some(other) => bail!("OTTLA_LOG_FORMAT is {other:?} and must be text or json"),
+    };
+    let levels = variables.text("STRIMZI_LOG_LEVEL").unwrap_or_else(|| "info".to_owned());
+    let levels = levels.parse().map_err(|error| anyhow!("STRIMZI_LOG_LEVEL is {levels:?}: {error}"))?;
+    Ok(LogSettings { levels, format, file: variables.text("OTTLA_LOG_CONFIGURATION").map(Into::into) })
+}
 
-impl Variables<'_> {
-    fn log(&self) -> Result<LogSettings> {
-        let format = match self.text("OTTLA_LOG_FORMAT").as_deref() {
-            None | Some("text") => LogFormat::Text,
-            Some("json") => LogFormat::Json,
-            Some(other) => bail!("OTTLA_LOG_FORMAT is {other:?} and must be text or json"),
-        };
-        let levels = self.text("STRIMZI_LOG_LEVEL").unwrap_or_else(|| "info".to_owned());
-        let levels = levels.parse().map_err(|error| anyhow!("STRIMZI_LOG_LEVEL is {levels:?}: {error}"))?;
-        Ok(LogSettings { levels, format, file: self.text("OTTLA_LOG_CONFIGURATION").map(Into::into) })
+fn election(variables: &Variables<'_>, instance: &str) -> Result<Option<Election>> {
+    if !variables.flag("STRIMZI_LEADER_ELECTION_ENABLED", true)? {
+        return Ok(None);
     }
-
-    fn plan(&self) -> Result<ottla_plan::Settings> {
-        let defaults = ottla_plan::Settings::default();
-        Ok(ottla_plan::Settings {
-            image: self.text("OTTLA_BROKER_IMAGE").unwrap_or(defaults.image),
-            connect_image: self.text("OTTLA_CONNECT_IMAGE").unwrap_or(defaults.connect_image),
-            mirror_image: self.text("OTTLA_MIRROR_IMAGE").unwrap_or(defaults.mirror_image),
-            http_image: self.text("OTTLA_HTTP_IMAGE").unwrap_or(defaults.http_image),
-            image_pull_policy: self.text("STRIMZI_IMAGE_PULL_POLICY"),
-            image_pull_secrets: self.text("STRIMZI_IMAGE_PULL_SECRETS").map(|list| words(&list)).unwrap_or_default(),
-            operator_namespace: self.text("STRIMZI_OPERATOR_NAMESPACE").unwrap_or(defaults.operator_namespace),
-            service_domain: self.text("KUBERNETES_SERVICE_DNS_DOMAIN").unwrap_or(defaults.service_domain),
-            // Set later, by API discovery.
-            assigned_users: defaults.assigned_users,
-            network_policies: self.flag("STRIMZI_NETWORK_POLICY_GENERATION", true)?,
-            disruption_budgets: self.flag("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", true)?,
-            watched_namespaces: self.flag(WATCHED_NAMESPACES, false)?,
-            namespaces: match scope(self.text("STRIMZI_NAMESPACE").as_deref())? {
-                Scope::All => None,
-                Scope::Some(namespaces) => Some(namespaces),
-            },
-            labels_exclusion: self.pattern("STRIMZI_LABELS_EXCLUSION_PATTERN")?,
-            ignored_users: self.pattern(IGNORED_USERS)?,
-            console: match self.text("OTTLA_CONSOLE_SECRET") {
-                Some(secret) => {
-                    Some(ConsoleSettings { secret, impersonates: self.flag("OTTLA_CONSOLE_IMPERSONATES", false)? })
-                }
-                None => None,
-            },
-            operator_labels: defaults.operator_labels,
-            operator_version: defaults.operator_version,
-        })
-    }
-
-    fn election(&self, instance: &str) -> Result<Option<Election>> {
-        if !self.flag("STRIMZI_LEADER_ELECTION_ENABLED", true)? {
-            return Ok(None);
-        }
-        // A Lease stores its duration in seconds.
-        let duration = self.millis("STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS", 15_000)?.div_ceil(1000) * 1000;
-        let renew_deadline = self.millis("STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS", 10_000)?;
-        let retry = self.millis("STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS", 2_000)?;
-        if !(retry < renew_deadline && renew_deadline < duration) {
-            bail!(
-                "STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS ({retry}) must be less than \
+    // A Lease stores its duration in seconds.
+    let duration = variables.millis("STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS", 15_000)?.div_ceil(1000) * 1000;
+    let renew_deadline = variables.millis("STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS", 10_000)?;
+    let retry = variables.millis("STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS", 2_000)?;
+    if !(retry < renew_deadline && renew_deadline < duration) {
+        bail!(
+            "STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS ({retry}) must be less than \
                  STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS ({renew_deadline}), which must be less than \
                  STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS ({duration})"
-            );
-        }
-        Ok(Some(Election {
-            lease: self.text("STRIMZI_LEADER_ELECTION_LEASE_NAME").unwrap_or("ottla-cluster-operator".into()),
-            namespace: self.text("STRIMZI_LEADER_ELECTION_LEASE_NAMESPACE").unwrap_or_default(),
-            identity: self.text("STRIMZI_LEADER_ELECTION_IDENTITY").unwrap_or_else(|| instance.to_owned()),
-            duration: Duration::from_millis(duration),
-            renew_deadline: Duration::from_millis(renew_deadline),
-            retry: Duration::from_millis(retry),
-        }))
+        );
     }
-
-    fn text(&self, name: &str) -> Option<String> {
-        (self.0)(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
-    }
-
-    fn millis(&self, name: &str, default: u64) -> Result<u64> {
-        let Some(value) = self.text(name) else { return Ok(default) };
-        let millis = value.parse::<u64>().ok().filter(|millis| 0 < *millis);
-        millis.with_context(|| format!("{name} is {value:?} and must be a number of milliseconds above 0"))
-    }
-
-    fn flag(&self, name: &str, default: bool) -> Result<bool> {
-        match self.text(name).as_deref() {
-            Some("true") => Ok(true),
-            Some("false") => Ok(false),
-            Some(other) => bail!("{name} is {other:?} and must be true or false"),
-            None => Ok(default),
-        }
-    }
-
-    fn pattern(&self, name: &str) -> Result<Option<KeyPattern>> {
-        let Some(value) = self.text(name) else { return Ok(None) };
-        KeyPattern::read(&value)
-            .map_err(|error| anyhow!("{name} is {value:?} and must be a regular expression: {error}"))
-    }
-}
-
-fn scope(namespaces: Option<&str>) -> Result<Scope> {
-    match namespaces {
-        Some("*") => Ok(Scope::All),
-        Some(list) if list.contains('*') => {
-            bail!("STRIMZI_NAMESPACE is {list:?} and must be a list of namespaces, or * alone")
-        }
-        Some(list) => Ok(Scope::Some(words(list))),
-        None => Ok(Scope::Some(Vec::new())),
-    }
-}
-
-/// Splits a comma-separated list, dropping duplicates.
-fn words(list: &str) -> Vec<String> {
-    let mut known = BTreeSet::new();
-    let words = list.split(',').map(str::trim).filter(|word| !word.is_empty());
-    words.filter(|word| known.insert(*word)).map(str::to_owned).collect()
+    Ok(Some(Election {
+        lease: variables.text("STRIMZI_LEADER_ELECTION_LEASE_NAME").unwrap_or("ottla-cluster-operator".into()),
+        namespace: variables.text("STRIMZI_LEADER_ELECTION_LEASE_NAMESPACE").unwrap_or_default(),
+        identity: variables.text("STRIMZI_LEADER_ELECTION_IDENTITY").unwrap_or_else(|| instance.to_owned()),
+        duration: Duration::from_millis(duration),
+        renew_deadline: Duration::from_millis(renew_deadline),
+        retry: Duration::from_millis(retry),
+    }))
 }
 
 #[cfg(test)]

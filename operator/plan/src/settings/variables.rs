@@ -1,0 +1,106 @@
+//! Reads settings from the operator's environment variables. `ottla` finds the same variables in its Deployment.
+
+use std::collections::BTreeSet;
+
+use super::{IGNORED_USERS, KeyPattern, Settings, WATCHED_NAMESPACES};
+use crate::console::ConsoleSettings;
+
+/// Typed access to the variables that a function returns by name. An empty variable counts as unset.
+pub struct Variables<'a>(pub &'a dyn Fn(&str) -> Option<String>);
+
+/// A variable whose value breaks a rule.
+#[derive(Debug, thiserror::Error)]
+#[error("{name} is {value:?} and must be {rule}")]
+pub struct InvalidVariable {
+    name: String,
+    value: String,
+    rule: String,
+}
+
+impl Variables<'_> {
+    /// Reads the settings that affect plans.
+    ///
+    /// # Errors
+    /// When a variable has an invalid value.
+    pub fn settings(&self) -> Result<Settings, InvalidVariable> {
+        let defaults = Settings::default();
+        Ok(Settings {
+            image: self.text("OTTLA_BROKER_IMAGE").unwrap_or(defaults.image),
+            connect_image: self.text("OTTLA_CONNECT_IMAGE").unwrap_or(defaults.connect_image),
+            mirror_image: self.text("OTTLA_MIRROR_IMAGE").unwrap_or(defaults.mirror_image),
+            http_image: self.text("OTTLA_HTTP_IMAGE").unwrap_or(defaults.http_image),
+            image_pull_policy: self.text("STRIMZI_IMAGE_PULL_POLICY"),
+            image_pull_secrets: self.text("STRIMZI_IMAGE_PULL_SECRETS").map(|list| words(&list)).unwrap_or_default(),
+            operator_namespace: self.text("STRIMZI_OPERATOR_NAMESPACE").unwrap_or(defaults.operator_namespace),
+            service_domain: self.text("KUBERNETES_SERVICE_DNS_DOMAIN").unwrap_or(defaults.service_domain),
+            // Set later, by API discovery.
+            assigned_users: defaults.assigned_users,
+            network_policies: self.flag("STRIMZI_NETWORK_POLICY_GENERATION", true)?,
+            disruption_budgets: self.flag("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", true)?,
+            watched_namespaces: self.flag(WATCHED_NAMESPACES, false)?,
+            namespaces: self.namespaces()?,
+            labels_exclusion: self.pattern("STRIMZI_LABELS_EXCLUSION_PATTERN")?,
+            ignored_users: self.pattern(IGNORED_USERS)?,
+            console: match self.text("OTTLA_CONSOLE_SECRET") {
+                Some(secret) => {
+                    Some(ConsoleSettings { secret, impersonates: self.flag("OTTLA_CONSOLE_IMPERSONATES", false)? })
+                }
+                None => None,
+            },
+            operator_labels: defaults.operator_labels,
+            operator_version: defaults.operator_version,
+        })
+    }
+
+    /// Reads the watched namespaces. `None` means all.
+    ///
+    /// # Errors
+    /// When a list contains `*`.
+    pub fn namespaces(&self) -> Result<Option<Vec<String>>, InvalidVariable> {
+        let name = "STRIMZI_NAMESPACE";
+        match self.text(name).unwrap_or_default().as_str() {
+            "*" => Ok(None),
+            list if list.contains('*') => Err(self.invalid(name, "a list of namespaces, or * alone")),
+            list => Ok(Some(words(list))),
+        }
+    }
+
+    /// Reads a variable, without surrounding spaces.
+    pub fn text(&self, name: &str) -> Option<String> {
+        (self.0)(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
+    }
+
+    /// Reads a number of milliseconds.
+    ///
+    /// # Errors
+    /// When the value is not a positive number.
+    pub fn millis(&self, name: &str, default: u64) -> Result<u64, InvalidVariable> {
+        let Some(value) = self.text(name) else { return Ok(default) };
+        let millis = value.parse::<u64>().ok().filter(|millis| 0 < *millis);
+        millis.ok_or_else(|| self.invalid(name, "a number of milliseconds above 0"))
+    }
+
+    /// Reads a switch.
+    ///
+    /// # Errors
+    /// When the value is neither `true` nor `false`.
+    pub fn flag(&self, name: &str, default: bool) -> Result<bool, InvalidVariable> {
+        self.text(name).map_or(Ok(default), |value| value.parse().map_err(|_| self.invalid(name, "true or false")))
+    }
+
+    fn pattern(&self, name: &str) -> Result<Option<KeyPattern>, InvalidVariable> {
+        let Some(value) = self.text(name) else { return Ok(None) };
+        KeyPattern::read(&value).map_err(|error| self.invalid(name, &format!("a regular expression: {error}")))
+    }
+
+    fn invalid(&self, name: &str, rule: &str) -> InvalidVariable {
+        InvalidVariable { name: name.to_owned(), value: self.text(name).unwrap_or_default(), rule: rule.to_owned() }
+    }
+}
+
+/// Splits a comma-separated list, dropping duplicates.
+fn words(list: &str) -> Vec<String> {
+    let mut known = BTreeSet::new();
+    let words = list.split(',').map(str::trim).filter(|word| !word.is_empty());
+    words.filter(|word| known.insert(*word)).map(str::to_owned).collect()
+}
