@@ -13,6 +13,7 @@ use ottla_crds::Kafka;
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
+pub use self::annotations::BACKUP_TO;
 use self::annotations::{RESTORE_FROM, Request};
 pub(crate) use self::annotations::{RESTORE_PREFIX, check};
 use crate::model::Cluster;
@@ -23,8 +24,11 @@ use crate::settings::Settings;
 use crate::world::{self, World};
 use crate::{difference, names, reconfigure, roll, status};
 
-const BACKED_UP: &str = "BackedUp";
+/// The condition with the outcome of the last backup.
+pub const BACKED_UP: &str = "BackedUp";
 const RESTORED: &str = "Restored";
+/// Marks the claims of a cluster that needs no restore. Unlike the status, they outlive the Kafka resource.
+const RESTORE_ENDED: &str = "ottla.io/restored";
 /// The field of the status that tells a cluster that has served from a new one.
 const HAS_SERVED: &str = "operatorLastSuccessfulVersion";
 /// How long a failed Job stays, with its logs.
@@ -54,7 +58,26 @@ enum State {
 
 /// Returns whether a cluster with this status still waits for its restore.
 pub(crate) fn is_restoring(kafka: &Kafka, status: &Value, world: &World) -> bool {
-    kafka.annotation(RESTORE_FROM).is_some() && status[HAS_SERVED].is_null() && world.platform.machine().is_none()
+    let is_marked = |(_, claim)| {
+        world::has_our_labels(claim, kafka.name())
+            && !world::is_terminating(claim)
+            && world::annotation(claim, RESTORE_ENDED).is_some()
+    };
+    kafka.annotation(RESTORE_FROM).is_some()
+        && status[HAS_SERVED].is_null()
+        && world.platform.machine().is_none()
+        && status::condition(status, RESTORED).is_none_or(|restored| restored["status"] != "True")
+        && !world.of_kind(ObjectKind::PersistentVolumeClaim).any(is_marked)
+}
+
+/// Keeps clients away during a restore, and records its end on the claims.
+pub(crate) fn observe(kafka: &Kafka, cluster: &mut Cluster, world: &World) {
+    cluster.is_restoring = is_restoring(kafka, &kafka.status, world);
+    if kafka.annotation(RESTORE_FROM).is_some() && !cluster.is_restoring {
+        for pool in &mut cluster.pools {
+            pool.templates.claim.annotations.insert(RESTORE_ENDED.to_owned(), "true".to_owned());
+        }
+    }
 }
 
 /// Tells the topic and user controllers about the settings and passwords that a restore has written.
@@ -102,7 +125,7 @@ impl Jobs<'_> {
             plan.actions.extend(difference::changes(&[policy], world).actions);
         }
         let restored = match restore {
-            Some(request) if is_restoring(self.kafka, old, world) => Some(self.restore(&mut plan, request)),
+            Some(request) if self.cluster.is_restoring => Some(self.restore(&mut plan, request)),
             Some(_) => status::condition(old, RESTORED).cloned(),
             None => self.withdraw(&mut plan, "restore", RESTORED),
         };
@@ -137,9 +160,12 @@ impl Jobs<'_> {
         request.arguments.push(format!("--own-keys={}", own_keys(self.cluster)));
         let state = self.advance(plan, &request);
         let (is_stalled, reason, message) = match &state {
-            State::Completed(_) => return state.condition(RESTORED),
-            State::Pending(message) => (false, "Restoring", message),
-            State::Stuck(message) | State::Failed(message) => (true, "RestoreFailed", message),
+            State::Completed(_) => {
+                plan.again_at = Some(self.now);
+                (false, "Restoring", "opening the listeners")
+            }
+            State::Pending(message) => (false, "Restoring", message.as_str()),
+            State::Stuck(message) | State::Failed(message) => (true, "RestoreFailed", message.as_str()),
         };
         if status::condition(&plan.status, "Ready").is_some() {
             let others =

@@ -180,6 +180,7 @@ fn decide(
     inquiry.need_ports(platform::missing_ports(cluster));
     let removal = removal::decide(kafka, cluster, inquiry, now, findings);
     upkeep::observe(cluster, world, findings);
+    backup::observe(kafka, cluster, world);
     cruise_control::observe(cluster, world, findings);
     let replacement = lost_disks::decide(cluster, inquiry, now, findings);
     let has_rejected_listener = validate::listener_count(kafka) != cluster.listeners.len();

@@ -38,7 +38,7 @@ mod access;
 mod add_volume;
 mod addresses;
 pub mod adoption;
-mod backup;
+pub mod backup;
 pub mod binding;
 mod certificates;
 pub mod console;

@@ -79,6 +79,8 @@ pub struct Cluster {
     pub console: Option<crate::console::Console>,
     /// True if brokers may have the console's user.
     pub may_have_console_user: bool,
+    /// True until the restore of a new cluster has finished.
+    pub is_restoring: bool,
     /// The image of every pod.
     pub image: String,
     /// The user's templates for cluster-wide objects.

@@ -193,6 +193,7 @@ fn read(
         may_have_default_quotas: false,
         console: None,
         may_have_console_user: false,
+        is_restoring: false,
         image: image(&part, settings, findings),
         templates: template::of_cluster(&template, &listeners::types(&part), findings),
         rack: rack::read(&part.field("rack"), &Subject::Kafka, findings),

@@ -9,7 +9,8 @@ use crate::world::World;
 use crate::{names, quantity, status};
 
 const BACKUP_PREFIX: &str = "ottla.io/backup-";
-const BACKUP_TO: &str = "ottla.io/backup-to";
+/// The annotation that enables backups.
+pub const BACKUP_TO: &str = "ottla.io/backup-to";
 const BACKUP_EVERY: &str = "ottla.io/backup-every";
 const BACKUP_KEEP: &str = "ottla.io/backup-keep";
 const BACKUP_FULL: &str = "ottla.io/backup-full";

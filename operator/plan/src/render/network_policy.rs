@@ -18,7 +18,10 @@ pub(super) fn render(cluster: &Cluster, settings: &Settings) -> Object {
         ingress_rule(names::CONTROL_PLANE_PORT, Some(vec![nodes.clone(), operator.clone()])),
         ingress_rule(names::REPLICATION_PORT, Some(vec![nodes, operator])),
     ];
-    ingress.extend(cluster.served_listeners().map(|listener| ingress_rule(listener.port, listener.peers.clone())));
+    // A single record would spoil a restore.
+    if !cluster.is_restoring {
+        ingress.extend(cluster.served_listeners().map(|listener| ingress_rule(listener.port, listener.peers.clone())));
+    }
     ingress.push(ingress_rule(names::METRICS_PORT, None));
     let policy = NetworkPolicy {
         metadata: metadata(cluster, &names::network_policy(&cluster.name), &Keys::new(), &Metadata::default()),

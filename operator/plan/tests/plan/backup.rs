@@ -19,6 +19,10 @@ fn job(namespace: &Namespace, name: &str) -> Value {
     namespace.world.named(ObjectKind::Job, name).cloned().unwrap_or_default()
 }
 
+fn admits_clients(namespace: &Namespace) -> bool {
+    namespace.world.of_kind(ObjectKind::NetworkPolicy).any(|(_, policy)| policy["spec"].to_string().contains("9092"))
+}
+
 /// Ends a Job as its controller would, and returns it.
 fn end(namespace: &mut Namespace, name: &str, outcome: &str, message: &str) -> Value {
     let (mut body, now) = (job(namespace, name), text_of(namespace.now()));
@@ -85,13 +89,19 @@ fn a_new_cluster_is_restored_once_before_anything_else_uses_it() {
     assert!(end(namespace, RESTORE, "Failed", "too early").to_string().contains("--to-ms=1000"));
     assert!(report(namespace, kafka, "Stalled").ends_with("too early"));
     assert!(namespace.plan(kafka, &[]).is_dormant && job(namespace, BACKUP).is_null());
+    assert!(!admits_clients(namespace));
 
     end(namespace, RESTORE, "Complete", "done");
     assert_eq!(report(namespace, kafka, "Restored"), "Ready True done");
     assert!(!namespace.plan(kafka, &[]).is_dormant && job(namespace, BACKUP).is_object());
     namespace.world.remove(&ObjectKind::Job.named(RESTORE));
     assert_eq!(report(namespace, kafka, "Restored"), "Ready True done");
-    assert!(job(namespace, RESTORE).is_null());
+    assert!(job(namespace, RESTORE).is_null() && admits_clients(namespace));
+
+    // A Kafka that is recreated on its claims has no status.
+    kafka.status = Value::Null;
+    assert_eq!(report(namespace, kafka, "Restored"), "Ready - -");
+    assert!(job(namespace, RESTORE).is_null() && admits_clients(namespace));
 }
 
 #[test]
