@@ -137,6 +137,9 @@ OttlaCertificateExpiring:
     series: {'strimzi_certificate_expiration_timestamp_ms{resource_namespace="n",cluster="c",type="clients-ca"}': 432000000x90}
   in 25 days, waiting for a maintenance window:
     series: {'strimzi_certificate_expiration_timestamp_ms{resource_namespace="n",cluster="c",type="clients-ca"}': 2160000000x90}
+OttlaBackupFailing:
+  again and again: {fires: '@', series: {'ottla_backed_up{resource_namespace="n",cluster="c"}': '0x90'}}
+  once: {series: {'ottla_backed_up{resource_namespace="n",cluster="c"}': 1x10 0x10 1x70}}
 OttlaConnectorFailed:
   a task, with the exporter: {fires: '@,connector="x"', series: {'kafka_connect_worker_connector_failed_task_count{@,connector="x"}': 1x90}}
   a task, with the reporter: {fires: '@', series: {'kafka_connect_connect_worker_metrics_connector_failed_task_count{@,connector="x"}': 1x90}}

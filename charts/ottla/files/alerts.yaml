@@ -142,6 +142,12 @@ groups:
         for: 15m
         labels: {severity: critical, namespace: "{{ $labels.resource_namespace }}", strimzi_io_cluster: "{{ $labels.cluster }}"}
         annotations: {summary: "The {{ $labels.type }} certificate of {{ $labels.resource_namespace }}/{{ $labels.cluster }} expires in less than a week."}
+      # A failed backup is repeated after five minutes.
+      - alert: OttlaBackupFailing
+        expr: max by (resource_namespace, cluster) (ottla_backed_up) == 0
+        for: 30m
+        labels: {severity: warning, namespace: "{{ $labels.resource_namespace }}", strimzi_io_cluster: "{{ $labels.cluster }}"}
+        annotations: {summary: "{{ $labels.resource_namespace }}/{{ $labels.cluster }} has no current backup."}
 
   - name: ottla-connect
     rules:

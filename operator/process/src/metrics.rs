@@ -121,7 +121,7 @@ mod tests {
         let metrics = Metrics::new();
         metrics.count(Kind::Kafka, || {
             let ready = json!([{"type": "Ready", "status": "True"}, {"type": "Warning", "status": "True", "reason": "DeprecatedFields"}]);
-            let paused = json!({"strimzi.io/pause-reconciliation": "true"});
+            let paused = json!({"strimzi.io/pause-reconciliation": "true", "ottla.io/backup-to": "store"});
             let resources = [
                 json!({"metadata": {"namespace": "a", "name": "fine"}, "status": {"conditions": ready}}),
                 json!({"metadata": {"namespace": "a", "name": "odd"}, "status": {"conditions": 7}}),
@@ -143,6 +143,7 @@ mod tests {
             r#"strimzi_resources_paused{kind="Kafka",namespace="a"} 1"#,
             r#"ottla_resources_not_ready{kind="Kafka",namespace="a"} 1"#,
             r#"ottla_resource_ready{kind="Kafka",resource_namespace="a",name="odd"} 0"#,
+            r#"ottla_backed_up{resource_namespace="a",cluster="paused"} 0"#,
             r#"strimzi_kafka_resource_info{name="fine",exported_namespace="a",ready="True",warnings="True",deprecated="Warning"} 1"#,
             r#"strimzi_certificate_expiration_timestamp_ms{cluster="fine",type="clients-ca",resource_namespace="a"} 5"#,
             r#"strimzi_auto_restarts_total{kind="KafkaConnector",namespace="a"} 0"#,
@@ -150,6 +151,7 @@ mod tests {
         ] {
             assert!(text.lines().any(|present| present == line), "{line} is missing:\n{text}");
         }
+        assert_eq!(text.matches("ottla_backed_up{").count(), 1);
         metrics.set_expiries("a", "fine", Vec::new());
         assert!(!metrics.text().contains("expiration"));
     }

@@ -70,6 +70,7 @@ fn every_alert_fires_and_ends_and_panels_have_data_in_both_spellings() {
     for problem in [
         problems::topic_is_refused,
         problems::certificate_expires,
+        problems::backup_fails,
         problems::operator_stops,
         problems::compaction_fails,
         problems::transaction_hangs,

@@ -152,6 +152,13 @@ pub(crate) fn topic_is_refused(testbed: &mut Testbed) {
     patch(testbed, "kafkatopic/orders", &json!({"partitions": 3}));
 }
 
+/// Asks for backups at an invalid interval, and then for none.
+pub(crate) fn backup_fails(testbed: &mut Testbed) {
+    testbed.run("kubectl annotate kafka shop -n $NAMESPACE ottla.io/backup-to=store ottla.io/backup-every=never");
+    testbed.await_alert("OttlaBackupFailing");
+    testbed.run("kubectl annotate kafka shop -n $NAMESPACE ottla.io/backup-to- ottla.io/backup-every-");
+}
+
 /// Renews the clients CA for five days, and then again by the runbook.
 pub(crate) fn certificate_expires(testbed: &mut Testbed) {
     testbed.await_quiet(&["OttlaCertificateExpiring"]);

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use ottla_crds::Kind;
 use ottla_crds::resource::Marker;
 use ottla_metrics::Page;
+use ottla_plan::backup::{BACKED_UP, BACKUP_TO};
 use ottla_plan::hibernation::HIBERNATED;
 use ottla_plan::names;
 use serde::Deserialize;
@@ -23,6 +24,7 @@ pub(crate) struct Present {
     name: String,
     is_paused: bool,
     is_template: bool,
+    wants_backups: bool,
     conditions: Vec<Condition>,
 }
 
@@ -49,6 +51,7 @@ impl Present {
             name: resource.name().to_owned(),
             is_paused: resource.is_paused() || resource.annotation(names::PAUSE) == Some("true"),
             is_template: resource.annotation(TEMPLATE) == Some("true"),
+            wants_backups: resource.annotation(BACKUP_TO).is_some(),
             conditions: status.unwrap_or_default().conditions,
         }
     }
@@ -72,6 +75,10 @@ pub(super) fn render(page: &mut Page, kind: Kind, resources: &[Present]) {
         *not_ready += u64::from(should_be_ready && !is_ready);
         if has_readiness && should_be_ready && !matches!(kind, Kind::KafkaTopic | Kind::KafkaUser) {
             page.add("ottla_resource_ready", &[kind.name(), &resource.namespace, &resource.name], is_ready);
+        }
+        // A paused or rejected cluster accepts records but takes no backups, so it counts as failing.
+        if kind == Kind::Kafka && resource.wants_backups && resource.status(HIBERNATED) != "True" {
+            page.add("ottla_backed_up", &[&resource.namespace, &resource.name], resource.status(BACKED_UP) == "True");
         }
         render_info(page, kind, resource);
     }
