@@ -92,6 +92,7 @@ fn a_new_cluster_is_restored_once_before_anything_else_uses_it() {
     assert!(!admits_clients(namespace));
 
     end(namespace, RESTORE, "Complete", "done");
+    assert_eq!(report(namespace, kafka, "NotReady"), "Restoring True opening the listeners");
     assert_eq!(report(namespace, kafka, "Restored"), "Ready True done");
     assert!(!namespace.plan(kafka, &[]).is_dormant && job(namespace, BACKUP).is_object());
     namespace.world.remove(&ObjectKind::Job.named(RESTORE));
@@ -115,6 +116,7 @@ fn a_restore_and_the_other_controllers_do_not_undo_each_other() {
     assert!(kafka.status["listeners"].is_null());
     let job = end(namespace, RESTORE, "Complete", "done").to_string();
     assert!(job.contains("log.retention.ms,message.max.bytes,min.insync.replicas"), "{job}");
+    namespace.reconcile(kafka, &mut []);
     namespace.converge(kafka, &mut []);
     let plan = namespace.plan(kafka, &[]);
     assert!(

@@ -159,3 +159,22 @@ fn an_obstacle_is_named_by_the_check_and_by_the_operator_and_nothing_changes() {
     refuses(own_budget, "PodDisruptionBudget my-cluster-kafka is not Strimzi's");
     refuses(|it| it.annotate(PAUSE, "true"), "remove it");
 }
+
+#[test]
+fn a_pod_gets_its_rack_at_every_step() {
+    let mut cluster = Strimzi::new();
+    cluster.kafka.spec["kafka"]["rack"] = json!({"topologyKey": "rack"});
+    cluster.namespace.machines = (0..3).map(|number| (format!("machine-{number}"), "north".to_owned())).collect();
+    cluster.ask("1");
+    cluster.annotate(adoption::ADOPT, "confirm");
+    let key = ObjectKind::Pod.named("my-cluster-b-3");
+    while cluster.step() && cluster.namespace.world.of_kind(ObjectKind::StrimziPodSet).next().is_some() {
+        let mut evicted = cluster.namespace.clone();
+        let mut body = evicted.world.get(&key).unwrap().clone();
+        body["spec"]["nodeName"] = json!("machine-0");
+        evicted.world.insert(ottla_plan::Object { key: key.clone(), body });
+        let plan = evicted.plan(&cluster.kafka, &cluster.pools);
+        assert!(plan.actions.iter().any(|action| action.target() == key), "{plan}");
+    }
+    assert_eq!(cluster.adopted().len(), 5);
+}
