@@ -126,7 +126,7 @@ impl Servers<'_> {
             self.wake(id, Part::Api);
         }
         let Some(applied) = apply(self.context, Owner::from(&resource), &plan.plan, &world).await? else {
-            return Ok(Some(AFTER_ACTIONS));
+            return Ok(Some(kafka::AFTER_ACTIONS));
         };
         plan.conclude(&resource, &applied.progress, now());
         if !ottla_plan::adoption::is_run_by_strimzi(&world) {

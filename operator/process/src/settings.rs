@@ -127,6 +127,8 @@ fn election(variables: &Variables<'_>, instance: &str) -> Result<Option<Election
 
 #[cfg(test)]
 mod tests {
+    use ottla_plan::settings::{IGNORED_USERS, WATCHED_NAMESPACES};
+
     use super::*;
 
     fn settings(variables: &[(&str, &str)]) -> Result<Settings> {

@@ -44,7 +44,7 @@ impl Connect<'_> {
         self.learn(id, Link::new(compact, &resource, &plan, is_strimzis, self.link(id).as_deref()));
         let (client, owner) = (&self.context.client, Owner::from(&resource));
         let Some(applied) = apply(self.context, owner, &plan.plan, &world).await? else {
-            return Ok(Some(AFTER_ACTIONS));
+            return Ok(Some(kafka::AFTER_ACTIONS));
         };
         plan.conclude(&resource, &applied.progress, now());
         if !is_strimzis {
