@@ -12,7 +12,7 @@ use ottla_client::{
     Timestamp, TransactionalProducer,
 };
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
-use ottla_test_clients::Client;
+use ottla_test_clients::{Client, Place};
 use ottla_test_cluster::{Cluster, Shape, TIMEOUT};
 
 const TOPIC: &str = "flights";
@@ -89,4 +89,22 @@ async fn imports_keep_their_offsets_and_producers_continue_after_them() {
         let records = client.consume(&bootstrap[0], TOPIC, &format!("{client:?}"), offsets.len()).unwrap();
         assert_eq!(Vec::from_iter(records.iter().map(|record| record.offset)), offsets, "{client:?}");
     }
+}
+
+#[tokio::test]
+async fn apache_kafka_recovers_and_serves_an_imported_log() {
+    let folder = tempfile::tempdir().unwrap();
+    let place = Place::new(folder.path(), &["log.retention.ms=-1", "offsets.topic.num.partitions=1"]).unwrap();
+    let (mut ottla, bootstrap) = (place.start_ottla().unwrap(), [place.bootstrap()]);
+    let config = [("ottla.import".to_owned(), "true".to_owned())].into();
+    let topic = NewTopic { name: TOPIC.to_owned(), partitions: Some(1), replication_factor: Some(1), config };
+    Admin::connect(&bootstrap, Default::default()).await.unwrap().create_topic(&topic).await.unwrap();
+    let mut relay = Relay::new(&bootstrap, Default::default());
+    for batch in [batch(0, &[7, 9]), import::encode_end(Offset(20), Offset(10)), batch(20, &[FAR, FAR + 5])] {
+        relay.import(&(TOPIC.to_owned(), 0), batch).await.unwrap();
+    }
+    ottla.kill().unwrap();
+    let _kafka = place.start_kafka().unwrap();
+    let records = Client::Librdkafka.consume(&bootstrap[0], TOPIC, "readers", 4).unwrap();
+    assert_eq!(Vec::from_iter(records.iter().map(|record| record.offset)), [7, 9, FAR, FAR + 5]);
 }
