@@ -16,6 +16,7 @@ use crate::certificates::stored;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authentication, Cluster, Listener, Pool};
 use crate::names;
+use crate::names::PROVIDERS;
 use crate::object::{Object, ObjectKind};
 use crate::parts;
 use crate::plan::Action;
@@ -34,7 +35,6 @@ pub(crate) const TOKEN_KEY_FILE: &str = "delegation-token-key";
 /// The entry with the password in the Secret of the console's user.
 const PASSWORD: &str = "password";
 const TOKEN_KEY: &str = "delegation.token.secret.key";
-const PROVIDERS: &str = "config.providers";
 /// The value of [`names::CONSOLE_USER`] once all nodes refuse whatever nobody has allowed.
 const GUARDED: &str = "guarded";
 /// The retry interval for brokers that did not answer.

@@ -38,6 +38,8 @@ pub const DISCOVERY: &str = "strimzi.io/discovery";
 pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 /// Kubernetes label: the installation that an object belongs to. Argo CD finds the objects of an application by it.
 pub const INSTANCE: &str = "app.kubernetes.io/instance";
+/// The broker setting that lists the configuration providers.
+pub(crate) const PROVIDERS: &str = "config.providers";
 /// The value of [`MANAGED_BY`] on Strimzi's objects.
 pub const STRIMZI_OPERATOR: &str = "strimzi-cluster-operator";
 /// The value of [`MANAGED_BY`] on our objects. It differs from Strimzi's, so neither operator mistakes the other's

@@ -16,6 +16,7 @@ mod ids;
 mod listeners;
 mod machine;
 mod nodes;
+mod providers;
 pub mod rack;
 mod services;
 mod storage;
@@ -83,6 +84,7 @@ pub(crate) fn validate(
     // If reading ended early, unread fields mean nothing.
     if let Some(cluster) = &mut cluster {
         crate::adoption::keep_user(cluster, world, settings);
+        providers::declare(cluster, &mut findings);
         cluster.console = crate::console::read(kafka, cluster, settings, &mut findings);
         unread::report(&document, &Subject::Kafka, &mut findings);
         if !settings.network_policies {

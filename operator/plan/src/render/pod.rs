@@ -178,9 +178,18 @@ fn init_container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Contai
         format!("$({QUORUM})"),
         "--ignore-formatted".to_owned(),
     ];
-    let mut container = common(cluster, pool, &pool.templates.init_container, settings);
+    // Formatting resolves every placeholder of the configuration, so it needs the same variables and files as the node.
+    let (own, node) = (&pool.templates.init_container, &pool.templates.container);
+    let mut template = own.clone();
+    if cluster.config.contains_key(names::PROVIDERS) {
+        let variables = node.environment.iter().filter(|one| own.environment.iter().all(|it| it.name != one.name));
+        template.environment.extend(variables.cloned());
+        let mounts =
+            node.volume_mounts.iter().filter(|one| own.volume_mounts.iter().all(|it| it.mount_path != one.mount_path));
+        template.volume_mounts.extend(mounts.cloned());
+    }
+    let mut container = common(cluster, pool, &template, settings);
     if cluster.has_token_key_file() {
-        // Formatting resolves every placeholder of the configuration.
         container.volume_mounts.get_or_insert_default().insert(1, mount(CERTIFICATES_VOLUME, CERTIFICATES_PATH, true));
     }
     // Read at each container start rather than stored in the pod, because only the first pod may found the cluster.

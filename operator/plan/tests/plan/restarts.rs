@@ -371,3 +371,24 @@ fn providers_are_read_at_the_start_and_java_classes_are_refused() {
         assert!(said.iter().any(|one| one.contains(&format!("spec.kafka.config[\"{key}\"]"))), "{key}: {said:?}");
     }
 }
+
+#[test]
+fn a_placeholder_of_strimzi_is_resolved_in_both_containers_or_refused() {
+    let with_password = |password: &str| {
+        let jaas = format!("org.apache.kafka.common.security.plain.PlainLoginModule required user_a=\"{password}\";");
+        let settings = json!({"sasl.enabled.mechanisms": "PLAIN", "plain.sasl.jaas.config": jaas});
+        let mut kafka = smallest();
+        kafka.spec["kafka"]["listeners"][0]["authentication"] =
+            json!({"type": "custom", "sasl": true, "listenerConfig": settings});
+        kafka.spec["kafka"]["template"] = json!({"kafkaContainer": {"env": [{"name": "OF_A", "value": "pencil"}]}});
+        kafka
+    };
+    let (namespace, _) = built(&with_password("${strimzienv:OF_A}"));
+    let config = namespace.world.named(ObjectKind::ConfigMap, "my-cluster-kafka-config").unwrap();
+    assert!(config.to_string().contains("config.providers=strimzienv"), "{config:#}");
+    let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap();
+    assert!(pod["spec"]["initContainers"][0]["env"].to_string().contains("pencil"));
+
+    let status = namespace.plan(&with_password("${strimzisecrets:streams/users:a}"), &[]).status;
+    assert!(state(&status).starts_with("NotReady") && messages(&status)[0].contains("strimzisecrets"), "{status:#}");
+}
