@@ -147,8 +147,9 @@ impl Adoption<'_> {
 
     /// Pauses Strimzi, unless there is an obstacle.
     fn begin(&self) -> Plan {
-        let (_, mut findings) = self.render();
+        let (rendered, mut findings) = self.render();
         self.inquiry.withdraw_key_requests();
+        self.check_machines(rendered.map(|rendered| rendered.pods).unwrap_or_default(), &mut findings);
         self.check_rest(&mut findings);
         if !findings.refusals.is_empty() {
             return self.refused(&findings);

@@ -32,25 +32,33 @@ pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findin
     for (name, pod) in pods.filter(|(_, pod)| world::has_our_labels(pod, cluster) && !world::is_terminating(pod)) {
         let awaited: Vec<&str> =
             render::awaited_hosts(pod).filter(|key| world::annotation(pod, key).is_none()).collect();
-        let Some(machine) = pod["spec"]["nodeName"].as_str().filter(|_| !awaited.is_empty()) else { continue };
-        let why = match inquiry.machine_addresses(machine) {
-            None => continue,
-            Some(Ok(addresses)) => {
-                let found = awaited.iter().map(|key| Some(((*key).to_owned(), choose(key, addresses)?)));
-                let found: Option<BTreeMap<String, String>> = found.collect();
-                if let Some(found) = found {
-                    let annotations = found.into_iter().map(|(key, address)| (key, Some(address))).collect();
-                    actions.push(Action::Relabel { pod: name.to_owned(), labels: BTreeMap::new(), annotations });
-                    continue;
-                }
-                format!("node {machine} has no address")
+        let Some(machine) = pod["spec"]["nodeName"].as_str() else { continue };
+        match of_machine(machine, &awaited, inquiry) {
+            None => {}
+            Some(Ok(found)) => {
+                let annotations = found.into_iter().map(|(key, address)| (key, Some(address))).collect();
+                actions.push(Action::Relabel { pod: name.to_owned(), labels: BTreeMap::new(), annotations });
             }
-            Some(Err(why)) => format!("node {machine} cannot be read: {why}"),
-        };
-        let message = format!("node port listeners of pod {name} can only advertise the pod's host IP: {why}");
-        findings.warn(&Subject::Kafka, Reason::ListenerIncomplete, message);
+            Some(Err(why)) => {
+                let message = format!("node port listeners of pod {name} can only advertise the pod's host IP: {why}");
+                findings.warn(&Subject::Kafka, Reason::ListenerIncomplete, message);
+            }
+        }
     }
     actions
+}
+
+/// Returns a machine's address for each annotation, or why one is unknown. Returns `None` while the question is open, and
+/// without annotations.
+pub(crate) fn of_machine(machine: &str, keys: &[&str], inquiry: &Inquiry<'_>) -> Option<Result<names::Keys, String>> {
+    keys.first()?;
+    Some(match inquiry.machine_addresses(machine)? {
+        Ok(addresses) => {
+            let found = keys.iter().map(|key| Some(((*key).to_owned(), choose(key, addresses)?)));
+            found.collect::<Option<_>>().ok_or_else(|| format!("node {machine} has no address"))
+        }
+        Err(why) => Err(format!("node {machine} cannot be read: {why}")),
+    })
 }
 
 /// Returns the address of the type that an annotation names, or else the first available one.

@@ -44,17 +44,23 @@ pub fn decide_labels(is_ours: impl Fn(&Value) -> bool, inquiry: &Inquiry<'_>) ->
     for (name, pod) in pods.filter(|(_, pod)| is_ours(pod) && !world::is_terminating(pod)) {
         let Some(key) = render::awaited_rack(pod).filter(|key| world::label(pod, key).is_none()) else { continue };
         let Some(machine) = pod["spec"]["nodeName"].as_str() else { continue };
-        let why = match inquiry.machine_label(machine, key) {
-            None => continue,
-            Some(Ok(Some(rack))) => {
-                let labels = BTreeMap::from([(key.to_owned(), Some(rack.to_owned()))]);
+        match of_machine(machine, key, inquiry) {
+            None => {}
+            Some(Ok(rack)) => {
+                let labels = BTreeMap::from([(key.to_owned(), Some(rack))]);
                 actions.push(Action::Relabel { pod: name.to_owned(), labels, annotations: BTreeMap::new() });
-                continue;
             }
-            Some(Ok(None)) => format!("node {machine} has no such label"),
-            Some(Err(why)) => format!("node {machine} cannot be read: {why}"),
-        };
-        unknown.push(Unknown { pod: name.to_owned(), key: key.to_owned(), why });
+            Some(Err(why)) => unknown.push(Unknown { pod: name.to_owned(), key: key.to_owned(), why }),
+        }
     }
     (actions, unknown)
+}
+
+/// Returns a machine's rack, or why it is unknown. Returns `None` while the question is open.
+pub(crate) fn of_machine(machine: &str, key: &str, inquiry: &Inquiry<'_>) -> Option<Result<String, String>> {
+    Some(match inquiry.machine_label(machine, key)? {
+        Ok(Some(rack)) => Ok(rack.to_owned()),
+        Ok(None) => Err(format!("node {machine} has no such label")),
+        Err(why) => Err(format!("node {machine} cannot be read: {why}")),
+    })
 }

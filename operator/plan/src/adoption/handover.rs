@@ -26,6 +26,9 @@ impl<'a> Adoption<'a> {
         if actions.is_empty() {
             actions = self.release();
         }
+        if actions.is_empty() {
+            actions = self.take_spare_claims();
+        }
         if !actions.is_empty() {
             return self.moving("Confirming: removing what only Strimzi needed", actions);
         }
@@ -95,6 +98,23 @@ impl<'a> Adoption<'a> {
             (kept.len() < owners.len()).then_some(Action::Patch { key, patch, because })
         };
         objects.filter_map(release).collect()
+    }
+
+    /// Labels the claims of nodes that Strimzi has removed as Ottla's, so that a pool can grow onto them again.
+    fn take_spare_claims(&self) -> Vec<Action> {
+        // Without the StrimziPodSets, spare claims cannot be told from the others.
+        let is_spare =
+            |name| !self.members.is_empty() && !self.members.iter().any(|it| names::is_claim_of(name, it.name));
+        let claims = self.inquiry.world.of_kind(ObjectKind::PersistentVolumeClaim);
+        let take = |(name, _)| Action::Patch {
+            key: ObjectKind::PersistentVolumeClaim.named(name),
+            patch: json!({"metadata": {
+                "labels": {names::MANAGED_BY: names::OPERATOR},
+                "annotations": {names::CLUSTER_ID: self.kafka.status["clusterId"], nodes::FROM_STRIMZI: "true"},
+            }}),
+            because: "a later node may use it".to_owned(),
+        };
+        claims.filter(|(name, claim)| self.is_of_cluster(claim) && is_spare(*name)).map(take).collect()
     }
 
     /// Returns the ordinary plan, with the progress of the adoption.

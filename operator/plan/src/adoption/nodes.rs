@@ -147,6 +147,11 @@ fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
     metadata["annotations"][ORIGINAL] = original.to_string().into();
     let spec = &mut pod["spec"];
     (spec["hostname"], spec["subdomain"]) = (member.name.into(), set["spec"]["serviceName"].clone());
+    // In a mixed cluster, nothing would correct a broker that has fallen back to its host IP.
+    let arguments = spec["containers"][0]["args"].as_array_mut()?;
+    if let Some(place) = arguments.iter().position(|argument| argument == "--host-default") {
+        arguments.drain(place..place + 2);
+    }
     // Strimzi's Services refer to ports by name.
     let theirs = || original["spec"]["containers"][0]["ports"].as_array().into_iter().flatten();
     for port in spec["containers"][0]["ports"].as_array_mut()? {

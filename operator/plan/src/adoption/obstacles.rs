@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use ottla_config::Properties;
+use serde_json::Value;
 
 use super::members::{Member, ORIGINAL};
 use super::{Adoption, PAUSED};
@@ -11,7 +12,7 @@ use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, VolumeSource};
 use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::settings::WATCHED_NAMESPACES;
-use crate::{inspect, names, ownership, pool_size, render, status, validate, world};
+use crate::{hosts, inspect, names, ownership, pool_size, racks, render, status, validate, world};
 
 /// The annotation in which Strimzi records a pod's Kafka version.
 pub(super) const VERSION: &str = "strimzi.io/kafka-version";
@@ -41,6 +42,25 @@ impl Adoption<'_> {
             return;
         };
         findings.refuse_as(&Subject::Kafka, Reason::MissingResource, why);
+    }
+
+    /// Checks that these pods would learn their racks and addresses where Strimzi's run. This depends on the operator's
+    /// permissions, so a preview cannot tell.
+    pub(super) fn check_machines(&self, pods: Vec<Value>, findings: &mut Findings) {
+        for (member, new) in self.members.iter().zip(pods) {
+            let Some(old) = member.pod else { continue };
+            let Some(machine) = old["spec"]["nodeName"].as_str() else { continue };
+            let rack = render::awaited_rack(&new).filter(|key| world::label(old, key).is_none());
+            let no_rack = rack.and_then(|key| racks::of_machine(machine, key, self.inquiry)?.err());
+            let keys = Vec::from_iter(render::awaited_hosts(&new));
+            if let Some(why) = no_rack.or_else(|| hosts::of_machine(machine, &keys, self.inquiry)?.err()) {
+                let message = format!(
+                    "pod {} would not learn its rack or address: {why}; check that node, and the chart's rbac.readNodes",
+                    member.name
+                );
+                return findings.refuse_as(&Subject::Kafka, Reason::MissingResource, message);
+            }
+        }
     }
 
     /// Checks that Ottla's nodes can take the places of Strimzi's.

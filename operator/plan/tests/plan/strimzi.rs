@@ -178,3 +178,41 @@ fn a_pod_gets_its_rack_at_every_step() {
     }
     assert_eq!(cluster.adopted().len(), 5);
 }
+
+#[test]
+fn an_adoption_does_not_begin_without_the_racks_and_addresses_of_the_machines() {
+    let mut start = Strimzi::with_listener("nodeport");
+    let key = ObjectKind::Pod.named("my-cluster-b-4");
+    let mut body = start.namespace.world.get(&key).unwrap().clone();
+    for (machine, rack, expected) in [
+        ("unreadable", json!(null), "node unreadable cannot be read: forbidden"),
+        ("machine-1", json!({"topologyKey": "rack"}), "node machine-1 has no such label"),
+        ("machine-1", json!(null), "Adopted 1 of 5"),
+    ] {
+        body["spec"]["nodeName"] = json!(machine);
+        start.namespace.world.insert(ottla_plan::Object { key: key.clone(), body: body.clone() });
+        start.kafka.spec["kafka"]["rack"] = rack;
+        let progress = start.ask("1");
+        assert!(progress.contains(expected), "{progress}");
+    }
+    let pod = start.namespace.world.named(ObjectKind::Pod, "my-cluster-b-3").unwrap()["spec"].to_string();
+    assert!(pod.contains("--host-file") && !pod.contains("--host-default"), "{pod}");
+}
+
+#[test]
+fn an_adopted_pool_grows_onto_a_claim_that_strimzi_has_left() {
+    let mut cluster = Strimzi::new();
+    let key = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-b-5");
+    let mut body = cluster.namespace.world.named(key.kind, "data-my-cluster-b-4").unwrap().clone();
+    (body["metadata"]["name"], body["metadata"]["uid"]) = (json!(key.name), json!("left"));
+    cluster.namespace.world.insert(ottla_plan::Object { key, body });
+    cluster.namespace.has_static_quorum = false;
+    assert!(cluster.ask("confirm").starts_with("Confirmed"));
+    cluster.is_running = false;
+    cluster.kafka.metadata.annotations.as_mut().unwrap().remove(PAUSE);
+    cluster.ask("confirm");
+    assert_eq!(cluster.adopted().len(), 5);
+    cluster.pools[1].spec["replicas"] = json!(3);
+    cluster.namespace.converge(&mut cluster.kafka, &mut cluster.pools);
+    assert_eq!((state(&cluster.kafka.status).as_str(), cluster.adopted().len()), ("Ready", 6));
+}

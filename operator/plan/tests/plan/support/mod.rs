@@ -225,6 +225,9 @@ impl Namespace {
             Question::MachineLabel { machine, key } => {
                 Answer::MachineLabel(Ok(self.machines.get(machine).filter(|_| key == "rack").cloned()))
             }
+            Question::MachineAddresses(machine) if machine == "unreadable" => {
+                Answer::MachineAddresses(Err("forbidden".to_owned()))
+            }
             Question::MachineAddresses(machine) => {
                 let number = machine.rsplit('-').next().unwrap_or_default();
                 let addresses =

@@ -20,11 +20,15 @@ pub struct Strimzi {
 }
 
 impl Strimzi {
-    /// Builds the cluster with Ottla's operator, and then rewrites its objects as Strimzi has them.
     pub fn new() -> Strimzi {
+        Strimzi::with_listener("cluster-ip")
+    }
+
+    /// Builds the cluster with Ottla's operator, and then rewrites its objects as Strimzi has them.
+    pub fn with_listener(kind: &str) -> Strimzi {
         let mut pools = [pool("a", 3, &json!(["controller"])), pool("b", 2, &json!(["broker"]))];
         let mut kafka = with(&pooled(), "/kafka/authorization", json!({"type": "simple"}));
-        let outer = json!({"name": "outer", "port": 9095, "type": "cluster-ip", "tls": true});
+        let outer = json!({"name": "outer", "port": 9095, "type": kind, "tls": true});
         kafka.spec["kafka"]["listeners"].as_array_mut().unwrap().push(outer);
         let mut namespace = Namespace::default();
         namespace.converge(&mut kafka, &mut pools);
