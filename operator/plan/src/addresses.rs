@@ -162,7 +162,8 @@ fn find_brokers(cluster: &Cluster, listener: &mut Listener, world: &World) -> (b
     for (pool, node) in brokers(cluster) {
         let before = last(cluster, pool, node, listener, world);
         is_open |= before.is_some();
-        let found = of_broker(cluster, pool, node, listener, world);
+        let (entrance, found) = of_broker(cluster, pool, node, listener, world);
+        listener.entrance_hosts.extend(entrance.map(|host| (node.pod.clone(), host)));
         if let Err(source) = &found
             && before.is_none()
         {
@@ -181,14 +182,15 @@ fn brokers(cluster: &Cluster) -> impl Iterator<Item = (&Pool, &Node)> {
     pools.flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node)))
 }
 
-/// Returns the address of a broker, or the key of the object that has yet to provide it.
+/// Returns the host of a broker's Service or route, and the address that it advertises or the key of the object that has
+/// yet to provide that.
 fn of_broker(
     cluster: &Cluster,
     pool: &Pool,
     node: &Node,
     listener: &Listener,
     world: &World,
-) -> Result<Address, ObjectKey> {
+) -> (Option<String>, Result<Address, ObjectKey>) {
     let name = names::broker_service(&cluster.name, &pool.name, &listener.name, listener.port, node.id);
     let source = listener.kind.route().unwrap_or(ObjectKind::Service).named(name);
     let present = world.get(&source);
@@ -207,10 +209,8 @@ fn of_broker(
             (host_of_user().or_else(|| present.and_then(admitted_host)), Some(ROUTER_PORT))
         }
     };
-    match (announced.host.or(host), announced.port.or(port)) {
-        (Some(host), Some(port)) => Ok(Address { host, port }),
-        _ => Err(source),
-    }
+    let address = announced.host.or(host.clone()).zip(announced.port.or(port));
+    (host, address.map(|(host, port)| Address { host, port }).ok_or(source))
 }
 
 /// Returns whether the stored configuration of any broker has this listener.

@@ -322,6 +322,7 @@ fn names_of_node(cluster: &Cluster, pool: &Pool, node: &Node) -> Wanted {
     for listener in cluster.listeners.iter().filter(shows) {
         all.extend(listener.alternative_names.iter().cloned());
         all.extend(addresses::hosts(cluster, listener, node));
+        all.extend(listener.entrance_hosts.get(&node.pod).filter(|host| !host.is_empty()).cloned());
         if listener.kind == ListenerType::ClusterIp {
             let (cluster_name, name) = (&cluster.name, &listener.name);
             let own = names::broker_service(cluster_name, &pool.name, name, listener.port, node.id);

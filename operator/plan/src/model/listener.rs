@@ -41,6 +41,8 @@ pub struct Listener {
     pub has_routes: bool,
     /// The known addresses of the brokers, by pod. Empty for internal listeners.
     pub addresses: BTreeMap<String, Address>,
+    /// The hosts of the brokers' own Services or routes, by pod. Clients may bootstrap there, whatever is advertised.
+    pub entrance_hosts: BTreeMap<String, String>,
     /// The bootstrap addresses.
     pub bootstrap: Vec<Address>,
     /// Its dynamic broker settings, with keys that omit the listener prefix.

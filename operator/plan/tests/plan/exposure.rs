@@ -56,6 +56,15 @@ fn bootstrap(kafka: &Kafka) -> Vec<&str> {
 }
 
 #[test]
+fn a_certificate_also_names_the_load_balancer_behind_an_advertised_host() {
+    let (mut kafka, mut pools) = exposed("loadbalancer", &json!({"advertisedHostTemplate": "b{nodeId}.example.com"}));
+    let mut namespace = complete();
+    converge(&mut namespace, &mut kafka, &mut pools);
+    let shown = &Certificate::read_all(&namespace.data("my-cluster-a-node-certs")["my-cluster-a-1.pem"]).unwrap()[0];
+    assert!(shown.names.iter().any(|name| name.to_string() == "my-cluster-a-out-1.balancer.example"));
+}
+
+#[test]
 fn every_broker_advertises_its_address_and_has_a_certificate_for_it() {
     let hosts = json!({
         "hostTemplate": "broker-{nodeId}.example.com",
