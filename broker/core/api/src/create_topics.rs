@@ -47,12 +47,8 @@ pub(crate) fn handle<F: Files>(
             continue;
         }
         let resource = Resource::Topic(&topic.name);
-        if topic.name == METADATA_TOPIC {
-            let message = format!("Creation of internal topic {METADATA_TOPIC} is prohibited.");
-            results.push(refused(&topic.name, Refusal::new(ErrorCode::InvalidRequest, message)));
-            continue;
-        }
-        if !may_create_all && !context.allows(Operation::Create, resource) {
+        // The decision refuses the metadata topic, whoever asks for it.
+        if topic.name != METADATA_TOPIC && !may_create_all && !context.allows(Operation::Create, resource) {
             let refusal = Refusal::new(ErrorCode::TopicAuthorizationFailed, "Authorization failed.");
             results.push(refused(&topic.name, refusal));
             continue;

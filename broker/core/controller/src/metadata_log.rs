@@ -10,6 +10,7 @@ use ottla_commit_log::{
     AppendError, FileError, Files, FlushOutcome, FlushWork, Log, LogDirectory, LogFile, LogSettings, NewBatch, Origin,
     ReadLimits, SpanOf,
 };
+pub use ottla_metadata::METADATA_TOPIC;
 use ottla_metadata::log::{Control, LogError, read_controls, replay_batch};
 use ottla_metadata::{Metadata, SnapshotId};
 use ottla_quorum::{ElectionState, LogEnd, LogView};
@@ -29,9 +30,6 @@ const READ_BYTES: u32 = 1 << 20;
 
 /// How many snapshots are kept.
 const SNAPSHOTS_RETAINED: usize = 2;
-
-/// The reserved name of the metadata topic.
-pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
 /// Returns the metadata topic's only partition.
 pub fn metadata_partition() -> TopicPartition {

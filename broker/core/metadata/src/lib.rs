@@ -27,3 +27,6 @@ pub use replay::{Metadata, ReplayError};
 pub use sessions::Sessions;
 pub use snapshot::SnapshotId;
 pub use versions::{record_bytes, record_version};
+
+/// The reserved name of the metadata topic.
+pub const METADATA_TOPIC: &str = "__cluster_metadata";

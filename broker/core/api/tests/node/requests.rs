@@ -332,6 +332,20 @@ fn a_topic_is_auto_created_only_on_request() {
 }
 
 #[test]
+fn the_metadata_topic_is_never_auto_created() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    let name = Some("__cluster_metadata".into());
+    let topics = Some(vec![ottla_wire::metadata_request::MetadataRequestTopic { name, ..Default::default() }].into());
+    let request = MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() };
+    for _ in 0..2 {
+        let bytes = world.ask(&request, 12);
+        let topic = read::<MetadataResponse<'_>>(&bytes, 12).topics.iter().next().unwrap();
+        assert_eq!(ErrorCode::from_code(topic.error_code), ErrorCode::UnknownTopicOrPartition);
+    }
+}
+
+#[test]
 fn a_malformed_or_unserved_request_closes_the_connection() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = World::new(folder.path(), "");

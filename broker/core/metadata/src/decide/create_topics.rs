@@ -13,6 +13,7 @@ use super::configs::{ConfigChange, alter_new_topic};
 use super::effective::effective;
 use super::place::{Random, place, placer};
 use super::{Admit, Context, Outcome, RECORDS_MAX, Record, Refusal, draw_id, outcome};
+use crate::METADATA_TOPIC;
 use crate::image::{Partition, Resource, Settings};
 
 /// Creates topics, or only validates the request. The caller has already removed unauthorized and duplicate topics.
@@ -120,6 +121,11 @@ fn check_partition_total(context: Context<'_>, topics: &[CreatableTopic<'_>]) ->
 }
 
 fn check_name(context: Context<'_>, text: &str) -> Result<TopicName, Refusal> {
+    // A replica of this topic would take the folder of the metadata log.
+    if text == METADATA_TOPIC {
+        let message = format!("Creation of internal topic {METADATA_TOPIC} is prohibited.");
+        return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+    }
     // Kafka checks for collisions first. The order does not matter, because the image holds only valid names and an
     // invalid name cannot collide with those.
     let name = TopicName::new(text).map_err(|error| {
