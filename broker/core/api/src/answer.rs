@@ -175,6 +175,9 @@ pub enum Close {
     /// The client's principal is too long to be forwarded or stored.
     #[error("the principal has {0} bytes, which is too long")]
     LongPrincipal(usize),
+    /// A request would occupy the controller for too long. The client has to split it.
+    #[error("a request for the controller may have {max} bytes (got {0})", max = crate::decided::CLIENT_BYTES_MAX)]
+    TooLargeForController(usize),
     /// The controller's backlog is full. The client has to retry.
     #[error("too many requests are waiting for the controller")]
     Crowded,

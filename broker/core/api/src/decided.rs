@@ -18,6 +18,9 @@ use crate::envelope;
 use crate::request::{self, Body};
 use crate::response::{Encoded, Head};
 
+/// The largest request of a client that the controller decides. Decoding and authorizing it delays votes and heartbeats.
+pub(crate) const CLIENT_BYTES_MAX: usize = 16 << 20;
+
 /// The result of handling a request on the controller thread.
 pub(crate) enum Decided<F: Files> {
     /// A reply that can be sent immediately: a refusal, or state that only the controller has.
@@ -57,6 +60,9 @@ impl<F: Files> Apis<F> {
     /// Hands a request to the active controller, forwarding it if that is another node. Requests on a controller
     /// listener are never forwarded: an inactive controller rejects them.
     pub(crate) fn hand_over<'a>(self: &Arc<Self>, context: &Context<'a>, body: Body<'a>) -> Answered<F> {
+        if CLIENT_BYTES_MAX < body.frame.len() && envelope::is_forwarded(context.head.api) {
+            return Ok(MaybeReady::Now(Answer::Close(Close::TooLargeForController(body.frame.len()))));
+        }
         let is_here = self.node.controller.active() == ActiveController::Here;
         if !is_here && !context.is_at_controller() && envelope::is_forwarded(context.head.api) {
             return request::forward(self, context, body);

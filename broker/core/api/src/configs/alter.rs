@@ -131,8 +131,12 @@ fn conclude<F: Files, T>(
     refused: Vec<(Resource, Refusal)>,
     decision: Option<Decision<Vec<Checked<()>>>>,
 ) -> Result<Decided<F>, Failure> {
-    let decision = decision.ok_or(Failure::NoController)?;
     let head = context.head;
+    // Log levels need no active controller.
+    if tried.is_empty() {
+        return Ok(encode(head, &[], &refused)?.into());
+    }
+    let decision = decision.ok_or(Failure::NoController)?;
     let tried: Vec<_> = tried.into_iter().map(|(resource, _)| resource).zip(decision.reply).collect();
     let reply = encode(head, &tried, &refused)?;
     let commit_point = controller.append(&decision.records, context.now);

@@ -326,3 +326,12 @@ fn a_produce_cannot_multiply_a_bomb_by_many_batches() {
     assert_eq!(codes, [vec![0; 5], vec![ErrorCode::RequestTimedOut.code(); 95]].concat());
     assert_eq!(world.produce("flights", &bomb, 1), Some((ErrorCode::None, 5)), "the next request starts afresh");
 }
+
+#[test]
+fn a_huge_request_does_not_reach_the_thread_of_the_quorum() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "");
+    let topic_names = (0..600).map(|place| format!("{place:>30000}").into()).collect();
+    let came = world.send(&DeleteTopicsRequest { topic_names, ..Default::default() }, 5);
+    assert!(matches!(came, Came::Close(why) if why.to_string().contains("for the controller")));
+}
