@@ -19,6 +19,7 @@ use tokio::time::timeout;
 
 use crate::connection_set::Activity;
 use crate::frames::{Ended, Frames};
+use crate::listener::is_for_clients;
 use crate::login::Client;
 use crate::metrics::Started;
 use crate::responses::Responses;
@@ -80,7 +81,8 @@ async fn requests(
 ) -> Result<Infallible, End> {
     // A re-authentication brings a new token.
     let peer = &mut peer.clone();
-    let mut frames = Frames::new(Arc::clone(&shell.pool), limits.frame_bytes_max, limits.idle_max);
+    let pool = if is_for_clients(&shell.node.config(), &peer.listener.name) { &shell.pool } else { &shell.node_pool };
+    let mut frames = Frames::new(Arc::clone(pool), limits.frame_bytes_max, limits.idle_max);
     let mut out = Output { shell, owed: Responses::new(&shell.traffic.requests), idle_max: limits.idle_max };
     loop {
         let is_early = !out.owed.is_empty();

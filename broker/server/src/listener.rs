@@ -64,7 +64,7 @@ fn is_protected(config: &BrokerConfig, listener: &str) -> bool {
     config.listeners.inter_broker == listener && 1 < config.listeners.advertised_broker.len()
 }
 
-fn is_for_clients(config: &BrokerConfig, listener: &str) -> bool {
+pub(crate) fn is_for_clients(config: &BrokerConfig, listener: &str) -> bool {
     !is_protected(config, listener) && !config.listeners.is_controller(listener)
 }
 

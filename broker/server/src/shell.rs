@@ -52,6 +52,8 @@ pub(crate) struct Shell {
     pub(crate) disks: Disks,
     pub(crate) clocks: Clocks,
     pub(crate) pool: Arc<Pool>,
+    /// The same for the listeners between nodes, so that the unfinished frames of clients cannot stall replication.
+    pub(crate) node_pool: Arc<Pool>,
     /// Buffers for clients that have not logged in yet. This pool has no budget: `login_memory` bounds them.
     pub(crate) login_pool: Arc<Pool>,
     pub(crate) traffic: Traffic,
@@ -105,6 +107,7 @@ impl Shell {
             disks,
             clocks,
             pool,
+            node_pool: Pool::new(budget),
             login_pool,
             traffic: Traffic::default(),
             tracer: Tracer::default(),
@@ -127,6 +130,7 @@ pub(crate) async fn free_buffers(shell: Arc<Shell>) {
         let handled = shell.node.requests_handled();
         if handled == handled_before {
             shell.pool.shrink();
+            shell.node_pool.shrink();
             shell.login_pool.shrink();
         }
         handled_before = handled;

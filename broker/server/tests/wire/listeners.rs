@@ -120,3 +120,26 @@ async fn listeners_come_and_go_and_one_that_cannot_be_bound_harms_nothing() {
     drop(blocker);
     log_in(new).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unfinished_frames_of_clients_do_not_delay_other_nodes() {
+    let folder = tempfile::tempdir().unwrap();
+    let limits = ["--override", "socket.request.max.bytes=50000", "--override", "queued.max.request.bytes=50000"];
+    let broker = broker(folder.path(), &limits).await;
+    let mut stalled = Vec::new();
+    for _ in 0..8 {
+        let mut stream = connect(broker.address.port()).await;
+        brokers(&mut stream).await;
+        stream.write_all(&[&50_000_u32.to_be_bytes()[..], &vec![0; 49_999]].concat()).await.unwrap();
+        stalled.push(stream);
+    }
+    let mut node = connect(broker.controller.port()).await;
+    let request =
+        ottla_wire::ApiVersionsRequest { client_software_name: "a".repeat(20_000).into(), ..Default::default() };
+    ask(&mut node, &request, 3, 1).await;
+    hear(&mut node).await;
+    for stream in stalled {
+        let is_open = stream.try_read(&mut [0]).is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock);
+        assert!(is_open, "the answer came only after a client had timed out");
+    }
+}
