@@ -14,6 +14,7 @@ use ottla_plan::finding::{Findings, Reason};
 pub use self::address::Address;
 use self::flow::Flow;
 use super::{Role, WORKERS};
+use crate::model::State;
 
 /// Reports the conflicts of a resource with itself, and with the resources that take precedence over it.
 pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerResource], findings: &mut Findings) {
@@ -39,8 +40,12 @@ pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerRes
         let document = Document::new("spec", &other.spec);
         let theirs = super::role(other, &document.place(), &mut Findings::default());
         // A pause or a refusal keeps a resource from being scaled down.
-        let has_workers = other.status["replicas"].as_i64().is_some_and(|count| 0 < count);
-        let Some(theirs) = theirs.filter(|theirs| 0 < theirs.replicas || has_workers) else { continue };
+        let claims = |theirs: &Role| has_workers(other) || (0 < theirs.replicas && !is_paused(other));
+        let Some(mut theirs) = theirs.filter(claims) else { continue };
+        // For the same reasons, a connector may run although its spec says otherwise.
+        for connector in theirs.connectors.iter_mut().filter(|connector| is_running(other, &connector.name)) {
+            connector.state = State::Running;
+        }
         let owner = format!("{} {}/{}", other.kind.name(), other.namespace(), other.name());
         let address = Address::new(&role.connection.bootstrap_servers, resource.namespace());
         if address.is_same_cluster(&Address::new(&theirs.connection.bootstrap_servers, other.namespace())) {
@@ -71,19 +76,33 @@ fn precedence(resource: &WorkerResource) -> impl Ord {
     let is_accepted = observed.is_some()
         && observed == resource.metadata.generation
         && !refusals.contains(&Reason::InvalidResource.name());
-    // Nothing validates the edits of a paused resource.
-    let is_paused = ottla_plan::status::condition(&resource.status, "ReconciliationPaused").is_some();
     let created = resource.metadata.creation_timestamp.as_ref().map(|time| time.0);
     (
         has_lost,
+        is_paused(resource) && !has_workers(resource),
         has_lost || !is_accepted,
-        is_accepted && is_paused,
+        // Nothing validates the edits of a paused resource.
+        is_accepted && is_paused(resource),
         created.is_none(),
         created,
         resource.namespace(),
         resource.name(),
         resource.kind,
     )
+}
+
+fn has_workers(resource: &WorkerResource) -> bool {
+    resource.status["replicas"].as_i64().is_some_and(|count| 0 < count)
+}
+
+fn is_paused(resource: &WorkerResource) -> bool {
+    ottla_plan::status::condition(&resource.status, "ReconciliationPaused").is_some()
+}
+
+/// Returns whether the workers of a mirror last reported one of its connectors as running.
+fn is_running(resource: &WorkerResource, connector: &str) -> bool {
+    let mut reported = resource.status["connectors"].as_array().into_iter().flatten();
+    has_workers(resource) && reported.any(|one| one["name"] == connector && one["connector"]["state"] == "RUNNING")
 }
 
 /// Refuses a group or storage topics that other workers use on the same cluster.

@@ -25,7 +25,7 @@ pub fn connector(resource: &KafkaConnector) -> (Option<Connector>, Findings) {
     // Workers have no such provider, and would take the placeholder itself for the value.
     for (key, _) in connector.config.iter().filter(|(_, value)| value.contains(names::SECRET_PLACEHOLDER)) {
         let rule = "must not use the provider strimzisecrets, which works only in the settings of workers and mirrors; \
-                    give the KafkaConnect the Secret as a volume or a variable, and use strimzidir or strimzienv";
+                    give the KafkaConnect the Secret as a variable, and use strimzienv";
         findings.refuse(subject, spec.field("config").field(key).path(), rule);
     }
     if !findings.refusals.is_empty() {

@@ -93,7 +93,22 @@ fn an_edit_does_not_push_aside_a_resource_that_runs() {
     assert_eq!(refused(state(1, ready), state(1, ready)), [false, true]);
     let paused = "{type: ReconciliationPaused, status: 'True'}";
     assert_eq!(refused(state(1, paused), state(1, ready)), [true, false]);
-    assert_eq!(refused(state(2, ready), state(1, paused)), [true, false]);
+    assert_eq!(refused(state(2, ready), state(1, paused)), [false, true], "it has never had workers");
+    let mut running = state(1, paused);
+    running["status"]["replicas"] = json!(1);
+    assert_eq!(refused(state(2, ready), running), [true, false]);
+}
+
+#[test]
+fn a_reverse_mirror_waits_until_the_other_has_really_stopped() {
+    let mut there = mirror("one", ["east", "west"], ".*", true);
+    there["spec"]["mirrors"][0]["sourceConnector"]["state"] = json!("stopped");
+    for (state, is_refused) in [("RUNNING", true), ("STOPPED", false)] {
+        let connector = json!({"name": "source->target.MirrorSourceConnector", "connector": {"state": state}});
+        there["status"] = json!({"replicas": 1, "connectors": [connector]});
+        let findings = of_newer(there.clone(), mirror("two", ["west", "east"], ".*", true));
+        assert_eq!(findings.contains("back and forth"), is_refused, "{findings}");
+    }
 }
 
 #[test]
