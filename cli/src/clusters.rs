@@ -53,6 +53,7 @@ impl Target {
             Some(file) => login::read(file)?,
             None => Default::default(),
         };
+        self.check_unambiguous(!named.is_empty())?;
         let addresses = match (self.bootstrap_server.is_empty(), named.is_empty()) {
             (false, _) => self.bootstrap_server.clone(),
             (true, false) => named,
@@ -69,6 +70,17 @@ impl Target {
             }
         };
         Ok((addresses, settings))
+    }
+
+    /// Fails if `--cluster` and an address may mean different clusters.
+    fn check_unambiguous(&self, file_has_address: bool) -> Result<()> {
+        match &self.cluster {
+            Some(name) if file_has_address || !self.bootstrap_server.is_empty() => Err(anyhow!(
+                "--cluster {name} cannot be combined with --bootstrap-server, or with a --command-config that has \
+                 bootstrap.servers\nhint: OTTLA_BOOTSTRAP_SERVER and OTTLA_COMMAND_CONFIG set these options too"
+            )),
+            _ => Ok(()),
+        }
     }
 
     /// Returns whether the options name a cluster by its address or by a properties file.
@@ -88,6 +100,7 @@ impl Target {
     pub(crate) fn client_properties(&self, state: &Path) -> Result<Properties> {
         let mut properties =
             self.command_config.as_deref().map(ottla_http::program::load).transpose()?.unwrap_or_default();
+        self.check_unambiguous(properties.contains("bootstrap.servers"))?;
         if !self.bootstrap_server.is_empty() {
             properties.set("bootstrap.servers", self.bootstrap_server.join(","));
         } else if !properties.contains("bootstrap.servers") {

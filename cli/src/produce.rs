@@ -77,8 +77,10 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         let mut sender = Sender::connect(connection, topic, &arguments.sending).await?;
         let is_transactional = arguments.sending.transactional_id.is_some();
         let sent = tokio::select! {
-            sent = send_all(&mut sender, arguments) => sent,
+            // Ctrl-C also ends the input of a pipe, which must not be committed as if it were complete.
+            biased;
             _ = tokio::signal::ctrl_c(), if is_transactional => Err(anyhow!("interrupted")),
+            sent = send_all(&mut sender, arguments) => sent,
         };
         if let Err(error) = sent {
             return Err(error.context(sender.give_up().await));

@@ -88,6 +88,10 @@ fn quotas_and_features_are_changed_and_the_quorum_is_shown() {
     let upgraded = shell.run("ottla features upgrade --feature transaction.version=2");
     assert_eq!(upgraded, "changed transaction.version from 1 to 2\n");
 
+    shell.run("echo bootstrap.servers=$OTTLA_BOOTSTRAP_SERVER > other.properties");
+    let line = "env -u OTTLA_BOOTSTRAP_SERVER ottla quorum --command-config other.properties --cluster dev";
+    shell.fails(line, "--cluster dev cannot be combined");
+
     assert_eq!(shell.cells("ottla quorum", "node role lag"), "1 Leader 0");
     assert_eq!(shell.cells("ottla quorum describe --status", "leader voters"), "1 [1]");
 }
