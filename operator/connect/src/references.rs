@@ -184,7 +184,7 @@ fn source_of(volume: &Volume) -> Option<(ObjectKey, &[KeyToPath], Option<bool>)>
 }
 
 /// Decodes the entries of a Secret or ConfigMap.
-pub(crate) fn entries(kind: ObjectKind, body: &Value) -> Entries {
+pub fn entries(kind: ObjectKind, body: &Value) -> Entries {
     let encoded = &body[if kind == ObjectKind::Secret { "data" } else { "binaryData" }];
     let decoded: BTreeMap<String, ByteString> = serde_json::from_value(encoded.clone()).unwrap_or_default();
     let mut entries: Entries = decoded.into_iter().map(|(key, value)| (key, value.0)).collect();

@@ -42,19 +42,16 @@ pub(crate) struct Localized<T> {
 }
 
 impl Localizer<'_> {
+    /// Translates a resource of workers or of servers.
     pub(crate) fn workers(&self, original: &WorkerResource) -> Localized<WorkerResource> {
         let (mut resource, sources) = (original.clone(), Sources::of(original));
-        for alias in sources.providers() {
-            resource.spec["config"][format!("config.providers.{alias}.class")] = DIRECTORY_PROVIDER.into();
+        for key in sources.providers().map(|alias| format!("config.providers.{alias}.class")) {
+            for class in configs(&mut resource.spec).into_iter().filter_map(|config| config.get_mut(&key)) {
+                *class = DIRECTORY_PROVIDER.into();
+            }
         }
         let (mounts, awaited) = self.translate(&mut resource.spec, original.namespace(), &sources);
         Localized { resource, mounts, awaited }
-    }
-
-    pub(crate) fn servers(&self, original: &WorkerResource) -> Localized<WorkerResource> {
-        let (mut resource, mut awaited) = (original.clone(), None);
-        replace_texts(&mut resource.spec, &mut |text| self.with_addresses(text, original.namespace(), &mut awaited));
-        Localized { resource, mounts: BTreeMap::new(), awaited }
     }
 
     /// Returns the name of a local cluster, if it has never been ready.
@@ -82,7 +79,7 @@ impl Localizer<'_> {
             mounts.insert(folder.clone(), object.clone());
             folder
         };
-        if let Some(config) = spec.get_mut("config") {
+        for config in configs(spec) {
             replace_texts(config, &mut |text| sources.relocate(text, &mut folder_of));
         }
         replace_texts(spec, &mut |text| self.with_addresses(text, home, &mut awaited));
@@ -149,8 +146,7 @@ pub(crate) fn write_mounts(
             ObjectKind::Secret => client_files::entries(state, home, &key.name),
             _ => {
                 let body = state.object(home, key).map(|object| object.body).unwrap_or_default();
-                let texts = body["data"].as_object().into_iter().flatten();
-                texts.filter_map(|(entry, text)| Some((entry.clone(), text.as_str()?.into()))).collect()
+                ottla_connect_plan::references::entries(key.kind, &body).into_iter().collect()
             }
         };
         // An API server would have rejected such a key.
@@ -158,6 +154,18 @@ pub(crate) fn write_mounts(
         files::write_folder(Path::new(folder), &entries)?;
     }
     Ok(())
+}
+
+/// Returns the fields named `config`, at any depth.
+fn configs(value: &mut Value) -> Vec<&mut Value> {
+    match value {
+        Value::Array(elements) => elements.iter_mut().flat_map(configs).collect(),
+        Value::Object(fields) => fields
+            .iter_mut()
+            .flat_map(|(name, field)| if name == "config" { vec![field] } else { configs(field) })
+            .collect(),
+        _ => Vec::new(),
+    }
 }
 
 fn replace_texts(value: &mut Value, replace: &mut dyn FnMut(&str) -> String) {
@@ -201,6 +209,26 @@ mod tests {
             let mut awaited = None;
             assert_eq!(localizer.with_addresses(text, "streams", &mut awaited), expected.unwrap_or(text));
             assert_eq!(awaited.is_some(), expected.is_some());
+        }
+    }
+
+    #[test]
+    fn mirrors_and_servers_get_their_files_too() {
+        let state = State::default();
+        let localizer = Localizer { kafkas: &[], state: &state, host: LOOPBACK, root: Path::new("/state") };
+        let login = json!({"config": {"ssl.keystore.location": "/mnt/keys/store.p12"}});
+        for (kind, container, mut spec) in [
+            ("KafkaMirrorMaker2", "connectContainer", json!({"mirrors": [{"source": login}]})),
+            ("KafkaBridge", "bridgeContainer", json!({"producer": login})),
+        ] {
+            spec["template"] = json!({
+                "pod": {"volumes": [{"name": "v", "secret": {"secretName": "keys"}}]},
+                container: {"volumeMounts": [{"name": "v", "mountPath": "/mnt/keys"}]},
+            });
+            let metadata = json!({"name": "a", "namespace": "n"});
+            let body = json!({"apiVersion": "kafka.strimzi.io/v1", "kind": kind, "metadata": metadata, "spec": spec});
+            let localized = localizer.workers(&serde_json::from_value(body).unwrap());
+            assert!(localized.resource.spec.to_string().contains("/state/n/mounts/secret-keys/store.p12"), "{kind}");
         }
     }
 }

@@ -167,6 +167,14 @@ impl Manifests {
             "KafkaNodePool" => self.pools.push(serde_json::from_value(document)?),
             "KafkaTopic" => self.topics.push(serde_json::from_value(document)?),
             "Secret" | "ConfigMap" => {
+                for field in ["data", "stringData"] {
+                    let mut entries = document[field].as_object().into_iter().flatten();
+                    if let Some((key, _)) = entries.find(|(_, value)| !value.is_string() && !value.is_null()) {
+                        return Err(serde::de::Error::custom(format!(
+                            "{resource}: {field}.{key} must be a string; put it in quotes"
+                        )));
+                    }
+                }
                 let namespace = namespace_of(&document).to_owned();
                 self.objects.extend(Object::observed(with_data(document)).map(|object| (namespace, object)));
             }
@@ -269,6 +277,10 @@ mod tests {
             (
                 "apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nmetadata: {name: t}\n",
                 "there is no Kafka resource in",
+            ),
+            (
+                "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\nstringData: {pin: 1234}\n",
+                "Secret default/s: stringData.pin must be a string",
             ),
             ("kind: [\n", "a.yaml is not a valid manifest: "),
             ("kind: Kafka\nmetadata: {}\n", "a.yaml: a Kafka has no metadata.name"),

@@ -8,6 +8,7 @@ use ottla_plan::{ObjectKey, ObjectKind, names as shared};
 use serde_json::Value;
 
 use crate::names;
+use crate::validate::templates::container_field;
 
 /// The config providers that read objects through the Kubernetes API.
 const PROVIDERS: [(&str, ObjectKind); 2] = [
@@ -35,7 +36,7 @@ struct Mount {
 }
 
 impl Sources {
-    /// Reads the providers and volumes of a KafkaConnect. Invalid ones are skipped; validation reports them.
+    /// Reads the providers and volumes of workers or servers. Invalid ones are skipped; validation reports them.
     pub fn of(connect: &WorkerResource) -> Sources {
         let spec = &connect.spec;
         let provider = |(key, class): (&String, &Value)| {
@@ -47,7 +48,7 @@ impl Sources {
             let path = format!("{}/{}", names::EXTERNAL_PATH, volume["name"].as_str().unwrap_or_default());
             mounts.extend(mounts_of(volume, &path, None));
         }
-        for mount in elements(&spec["template"]["connectContainer"]["volumeMounts"]) {
+        for mount in elements(&spec["template"][container_field(connect.kind)]["volumeMounts"]) {
             let volume = elements(&spec["template"]["pod"]["volumes"]).find(|volume| volume["name"] == mount["name"]);
             if let Some((volume, path)) = volume.zip(mount["mountPath"].as_str()) {
                 mounts.extend(mounts_of(volume, path.trim_end_matches('/'), mount["subPath"].as_str()));
@@ -55,7 +56,10 @@ impl Sources {
         }
         mounts.retain(|mount| !mount.path.is_empty());
         mounts.sort_by(|one, other| other.path.cmp(&one.path));
-        let providers = spec["config"].as_object().into_iter().flatten().filter_map(provider).collect();
+        // The workers of a mirror take the settings of its target.
+        let holders = [spec, &spec["target"]].into_iter().chain(elements(&spec["clusters"]));
+        let providers =
+            holders.filter_map(|holder| holder["config"].as_object()).flatten().filter_map(provider).collect();
         Sources { namespace: connect.namespace().to_owned(), providers, mounts }
     }
 

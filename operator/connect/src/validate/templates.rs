@@ -14,12 +14,7 @@ use crate::model::{Jmx, Templates};
 pub fn read(kind: Kind, spec: &Place<'_>, has_pods: bool, jmx: Option<Jmx>, findings: &mut Findings) -> Templates {
     let templates = spec.field("template").enter();
     let section = |name: &str| templates.field(name).enter();
-    let container = section(match kind {
-        Kind::KafkaMirrorMaker => "mirrorMakerContainer",
-        Kind::KafkaBridge => "bridgeContainer",
-        Kind::SchemaRegistry => "registryContainer",
-        _ => "connectContainer",
-    });
+    let container = section(container_field(kind));
     if !has_pods {
         return of_process(&section("pod"), &container, findings);
     }
@@ -43,6 +38,16 @@ pub fn read(kind: Kind, spec: &Place<'_>, has_pods: bool, jmx: Option<Jmx>, find
         service_account: metadata(&section("serviceAccount"), findings),
         disruption_budget: metadata(&section("podDisruptionBudget"), findings),
         jmx_secret: if has_jmx_secret { metadata(&section("jmxSecret"), findings) } else { Metadata::default() },
+    }
+}
+
+/// Returns the field of `spec.template` that describes the main container.
+pub(crate) fn container_field(kind: Kind) -> &'static str {
+    match kind {
+        Kind::KafkaMirrorMaker => "mirrorMakerContainer",
+        Kind::KafkaBridge => "bridgeContainer",
+        Kind::SchemaRegistry => "registryContainer",
+        _ => "connectContainer",
     }
 }
 

@@ -63,6 +63,7 @@ impl Supervisor {
     /// Writes the Secrets and ConfigMaps that workers and connectors read as files.
     pub(super) fn write_mounts(&self, workers: &[Localized<WorkerResource>]) -> Result<(), LocalError> {
         let mut mounts: BTreeMap<String, ObjectKey> = workers.iter().flat_map(|one| one.mounts.clone()).collect();
+        mounts.extend(self.manifests.servers.iter().flat_map(|servers| self.localizer().workers(servers).mounts));
         for resource in &self.manifests.connectors {
             let connect = self.connect_of(resource).ok();
             mounts.extend(connect.into_iter().flat_map(|connect| self.localizer().connector(resource, connect).mounts));

@@ -130,7 +130,7 @@ impl Supervisor {
                 namespace.nodes.values().filter(|node| node.cluster == name).map(|node| node.pod.clone()).collect();
             if !pods.is_empty() {
                 tracing::info!(
-                    "Kafka {home}/{name} was removed from the manifests; stopping its nodes and keeping its data"
+                    "Kafka {home}/{name} was removed from the manifests; stopping its nodes and keeping its persistent volumes"
                 );
             }
             for pod in pods {

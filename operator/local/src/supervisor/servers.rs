@@ -46,7 +46,7 @@ impl Supervisor {
     }
 
     async fn reconcile_servers(&mut self, place: usize) -> Result<(Duration, Option<RegistryApi>), LocalError> {
-        let localized = self.localizer().servers(&self.manifests.servers[place]);
+        let localized = self.localizer().workers(&self.manifests.servers[place]);
         let resource = &localized.resource;
         let named = kafka_of(resource).and_then(|name| self.localizer().unready(resource.namespace(), name));
         if let Some(kafka) = localized.awaited.or(named) {
