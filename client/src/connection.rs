@@ -5,6 +5,8 @@
 
 use std::time::Duration;
 
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use ottla_wire::Message;
 use ottla_wire::exchange::Asked;
 use tokio::time::Instant;
@@ -12,6 +14,9 @@ use tokio::time::Instant;
 use crate::admin::Settings;
 use crate::error::ClientError;
 use crate::socket::{Bounds, Socket};
+
+/// How long an address may take before the next one is tried beside it.
+const HEAD_START: Duration = Duration::from_secs(2);
 
 /// A connection to the first of some addresses that answers.
 #[derive(Debug)]
@@ -135,21 +140,29 @@ impl Connection {
 
     /// Returns the socket, connecting if necessary.
     pub(crate) async fn socket(&mut self) -> Result<&Socket, ClientError> {
+        self.socket.take_if(Socket::is_closed);
         if self.socket.is_none() {
             self.socket = Some(self.connected().await?);
         }
         Ok(self.socket.as_ref().expect("it is connected"))
     }
 
+    /// Tries the addresses in order, without waiting long for a silent one. A refused login outweighs other failures.
     async fn connected(&self) -> Result<Socket, ClientError> {
-        let mut failure = None;
-        for address in &self.addresses {
-            match Socket::connect(address, &self.settings).await {
-                Ok(socket) => return Ok(socket),
-                Err(error) => {
-                    tracing::debug!(%address, %error, "cannot connect to a broker");
-                    failure = Some(error);
+        let (mut attempts, mut failure) = (FuturesUnordered::new(), None);
+        for turn in 0.. {
+            if let Some(address) = self.addresses.get(turn) {
+                attempts.push(Socket::connect(address, &self.settings));
+            }
+            let is_refused = matches!(failure, Some(ClientError::Login { .. }));
+            match tokio::time::timeout(HEAD_START, attempts.next()).await {
+                Ok(Some(Ok(socket))) => return Ok(socket),
+                Ok(Some(Err(error))) => {
+                    tracing::debug!(%error, "cannot connect to a broker");
+                    failure = failure.filter(|_| is_refused).or(Some(error));
                 }
+                Err(_) if !is_refused => {}
+                Err(_) | Ok(None) => break,
             }
         }
         Err(failure.unwrap_or_else(ClientError::no_address))

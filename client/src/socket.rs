@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use ottla_sasl::{Next, PendingLogin};
 use ottla_vocabulary::{Login, SaslMechanism};
 use ottla_wire::Message;
@@ -146,6 +147,11 @@ impl Socket {
                 }
             }
         }
+    }
+
+    /// Returns whether the broker has closed this idle connection, as it does after `connections.max.idle.ms`.
+    pub(crate) fn is_closed(&mut self) -> bool {
+        self.stream.read(&mut [0]).now_or_never().is_some()
     }
 
     /// Returns the `host:port` that was connected to.

@@ -44,6 +44,13 @@ async fn a_client_logs_in_and_renews_its_login() {
         let said = refusal.to_string();
         assert!(said.contains(expected) && !said.contains("guess"), "{said}");
     }
+    // A silent broker hides neither the others nor their refusal.
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let both = [silent.local_addr().unwrap().to_string(), bootstrap[0].clone()];
+    let patient = Settings { timeout: Duration::from_secs(3600), ..settings(SaslMechanism::Plain, "guess") };
+    let refusal = tokio::time::timeout(Duration::from_secs(60), Admin::connect(&both, patient)).await.unwrap();
+    assert!(matches!(refusal, Err(ClientError::Login { .. })));
+
     let mut anonymous = Admin::connect(&bootstrap, Settings::default()).await.unwrap();
     assert!(anonymous.cluster().await.is_err(), "only the versions are told to everybody");
 }
