@@ -327,3 +327,44 @@ async fn a_producer_follows_its_topic_when_it_grows_or_is_made_anew() {
     let written = producer.send("flights", &[NewRecord { partition: Some(0), ..record(None, "value") }]).await.unwrap();
     assert_eq!(written, [Written { partition: 0, offset: Some(Offset(0)) }]);
 }
+
+#[tokio::test]
+async fn a_recreated_topic_is_read_from_its_beginning() {
+    let (_folder, _broker, bootstrap) = broker(&[]);
+    let send = async |value: &str, count: usize| {
+        let mut producer = Producer::connect(&bootstrap, ProducerSettings::default()).await.unwrap();
+        for _ in 0..count {
+            producer.send("flights", &[record(None, value)]).await.unwrap();
+        }
+    };
+    send("old", 20).await;
+    let settings = ConsumerSettings { reset: Some(Edge::Beginning), ..ConsumerSettings::default() };
+    let mut consumer = Consumer::read_topic(&bootstrap, settings, "flights", Edge::Beginning).await.unwrap();
+    // The consumer fetches nothing more until the other batches have been taken.
+    while next(&mut consumer).await.unwrap().is_empty() {}
+    Admin::connect(&bootstrap, Default::default()).await.unwrap().delete_topic("flights").await.unwrap();
+    send("new", 1).await;
+    while !next(&mut consumer).await.unwrap().iter().any(|record| record.value.as_deref() == Some(b"new")) {}
+}
+
+#[tokio::test]
+async fn a_connection_that_the_broker_has_closed_is_opened_again() {
+    let (_folder, _broker, [address]) = broker(&[]);
+    let relay = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let serve = async || {
+        let (mut near, mut far) =
+            (relay.accept().await.unwrap().0, tokio::net::TcpStream::connect(&address).await.unwrap());
+        tokio::io::copy_bidirectional(&mut near, &mut far).await
+    };
+    let bootstrap = [relay.local_addr().unwrap().to_string()];
+    let mut admin = tokio::select! {
+        admin = Admin::connect(&bootstrap, Default::default()) => admin.unwrap(),
+        ended = serve() => panic!("{ended:?}"),
+    };
+    // A round trip, during which the runtime learns that the relay has closed the connection.
+    Admin::connect(std::slice::from_ref(&address), Default::default()).await.unwrap();
+    tokio::select! {
+        cluster = admin.cluster() => assert_eq!(cluster.unwrap().brokers.len(), 1),
+        ended = serve() => panic!("{ended:?}"),
+    }
+}

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_records::{BatchError, Decompressor, batches};
-use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
+use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, TopicId};
 use ottla_wire::ErrorCode;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -26,6 +26,7 @@ use crate::admin::unanswered;
 use crate::connection::Connection;
 use crate::error::ClientError;
 use crate::leaders::{AGE_MAX, Leaders, QUIET_MAX, SILENCE_MAX, State};
+use crate::metadata::Missing;
 use crate::record::Record;
 
 /// How long the rack is left out after a failure. A leader would name the same replica again, even if this consumer
@@ -59,6 +60,8 @@ struct Partition {
     position: Start,
     /// The epoch of the last batch that was read before this position.
     last_epoch: LeaderEpoch,
+    /// The id of the topic that this position belongs to.
+    topic_id: Option<TopicId>,
     state: State,
     /// When records last arrived.
     quiet_since: Instant,
@@ -94,7 +97,7 @@ impl Reader {
             let topic = Arc::from(name.0.as_str());
             let (last_epoch, quiet_since) = (LeaderEpoch::NONE, Instant::now());
             let (state, failing, nearer) = (State::Failed, None, None);
-            (name, Partition { topic, position, last_epoch, state, quiet_since, failing, nearer })
+            (name, Partition { topic, position, last_epoch, topic_id: None, state, quiet_since, failing, nearer })
         });
         Reader {
             leaders: Leaders::new(bootstrap, settings.connection.clone()),
@@ -233,14 +236,8 @@ impl Reader {
                 let partition = self.partition(&name);
                 (partition.nearer, partition.state) = (Some((replica, Instant::now())), State::Ready);
             }
-            Ok(fetch::Answer::Found(Found::Truncated(mut position))) if !is_from_follower => {
-                // If the leader lacks the last epoch that was read, it reports the end of an earlier one, which can be
-                // ahead of this consumer. Jumping there would skip records.
-                if let Start::At(current) = self.partition(&name).position {
-                    position.offset = position.offset.min(current);
-                }
-                tracing::warn!(topic = name.0, partition = name.1, to = %position.offset, "the log was cut back");
-                self.progress(&name, position, Vec::new()).await;
+            Ok(fetch::Answer::Found(Found::Truncated(position))) if !is_from_follower => {
+                self.on_truncated(name, position).await
             }
             Err(error) if !is_from_follower => self.reset_or_fail(name, error).await,
             // The replica is unknown, lags or has lost the partition. Only the leader may move the position.
@@ -250,6 +247,28 @@ impl Reader {
                 (partition.nearer, partition.state) = (None, State::Ready);
             }
         }
+    }
+
+    async fn on_truncated(&mut self, name: PartitionName, mut position: Position) {
+        // A recreated topic looks the same to the leader, but none of its records has been read.
+        if let Err(error) = self.leaders.refresh(&[&name.0], Missing::StaysMissing).await {
+            return self.fail(vec![name], error).await;
+        }
+        let Some(topic_id) = self.leaders.topic_id(&name.0) else {
+            let error = self.leaders.absence(&name.0, name.1);
+            return self.fail(vec![name], error).await;
+        };
+        if self.partition(&name).topic_id.is_some_and(|known| known != topic_id) {
+            let (code, message) = (ErrorCode::OffsetOutOfRange, "the topic was recreated".to_owned());
+            return self.reset_or_fail(name, ClientError::Refused { request: "Fetch", code, message }).await;
+        }
+        // If the leader lacks the last epoch that was read, it reports the end of an earlier one, which can be
+        // ahead of this consumer. Jumping there would skip records.
+        if let Start::At(current) = self.partition(&name).position {
+            position.offset = position.offset.min(current);
+        }
+        tracing::warn!(topic = name.0, partition = name.1, to = %position.offset, "the log was cut back");
+        self.progress(&name, position, Vec::new()).await;
     }
 
     /// Passes the records of a partition to the caller, batch by batch.
@@ -282,7 +301,9 @@ impl Reader {
 
     /// Passes records to the caller. Waits until there is room for them.
     async fn progress(&mut self, name: &PartitionName, position: Position, records: Vec<Record>) {
+        let topic_id = self.leaders.topic_id(&name.0);
         let partition = self.partition(name);
+        partition.topic_id = topic_id.or(partition.topic_id);
         partition.state = State::Ready;
         partition.failing = None;
         partition.position = Start::At(position.offset);
