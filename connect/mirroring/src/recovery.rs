@@ -89,6 +89,33 @@ pub fn decide_recovery(stored: Stored, logs: Logs, producer: ProducerId) -> Reco
     Recovery::Compare(cursor)
 }
 
+/// Returns the last mirrored record that both logs may still have, if a topic has a new id. If they do have it, the topic
+/// was restored or moved and not recreated, and the partition continues after that record.
+pub fn witness(stored: Stored, logs: Logs, source_end: Offset) -> Option<Run> {
+    let Stored::Cursor(Cursor { ids, run, .. }) = stored else { return None };
+    let is_same = is_same_topic(ids.source, logs.ids.source) && is_same_topic(ids.target, logs.ids.target);
+    let last = run.count.min(source_end.0 - run.source.0).min(logs.target_end.0 - run.target.0) - 1;
+    (!is_same && 0 <= last).then(|| Run {
+        source: Offset(run.source.0 + last),
+        target: Offset(run.target.0 + last),
+        count: 1,
+    })
+}
+
+/// Returns the timestamp and the hash of the record at an offset, if the batch has it.
+///
+/// # Errors
+/// If the batch is malformed.
+pub fn fingerprint(
+    batch: &BatchView<'_>,
+    offset: Offset,
+    decompressor: &mut Decompressor,
+) -> Result<Option<(Timestamp, u64)>, BatchError> {
+    let found =
+        records(batch, decompressor)?.find(|record| !record.as_ref().is_ok_and(|record| record.offset != offset));
+    Ok(found.transpose()?.map(|record| (record.timestamp, content(&record))))
+}
+
 /// Continues from a cursor whose tail is unknown, with an unused producer id. The records of the tail are repeated.
 pub fn abandon_tail(cursor: Cursor, target_end: Offset, producer: ProducerId) -> Progress {
     Progress::resume(Cursor { target_end, producer, epoch: ProducerEpoch(0), sequence: Sequence(0), ..cursor })

@@ -14,8 +14,8 @@ use ottla_mirroring::copier::UNSAVED_RECORDS_MAX;
 use ottla_mirroring::identical::{Excerpt, Obstacle, Standing, decide_start};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
-use ottla_mirroring::recovery::{Logs, Recovery, Tail, abandon_tail, decide_recovery};
-use ottla_mirroring::runs::TopicIds;
+use ottla_mirroring::recovery::{Logs, Recovery, Tail, abandon_tail, decide_recovery, fingerprint, witness};
+use ottla_mirroring::runs::{Run, TopicIds};
 use ottla_records::{BatchError, BatchView, Decompressor};
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerId};
 
@@ -177,7 +177,14 @@ impl Recoverer {
             let start = start.map_err(|error| Failure::of(format_args!("{reading}, or its copy"), &error))?;
             return start.map_err(|obstacle| Failure::lasting(format!("cannot {writing}: {obstacle}")));
         }
-        let mut progress = match decide_recovery(request.stored, logs, facts.producer) {
+        let mut stored = request.stored;
+        if let Some(record) = witness(stored, logs, source_end)
+            && self.is_in_both((&source, &target), record).await.map_err(|error| Failure::of(&reading, &error))?
+        {
+            tracing::info!(topic, partition, "a topic has a new id and the same records; continuing after them");
+            stored = Stored::Position(Offset(record.source.0 + 1));
+        }
+        let mut progress = match decide_recovery(stored, logs, facts.producer) {
             Recovery::Ready(progress, None) => progress,
             Recovery::Ready(progress, Some(warning)) => {
                 tracing::warn!(topic, partition, "{warning}");
@@ -204,6 +211,20 @@ impl Recoverer {
         };
         adjust(&mut progress, request, facts, (source_start..=source_end, reset));
         Ok(progress)
+    }
+
+    /// Returns whether both clusters have the same record at the start of a run.
+    async fn is_in_both(&mut self, (source, target): (&Route, &Route), run: Run) -> Result<bool, ClientError> {
+        let mut found = Vec::new();
+        for (relay, route, offset) in [(&mut self.source, source, run.source), (&mut self.target, target, run.target)] {
+            let range = (offset, Offset(offset.0 + 1));
+            let reading = read(relay, (route, Isolation::ReadUncommitted), range, |batch, decompressor| {
+                found.extend(fingerprint(batch, offset, decompressor)?);
+                Ok(false)
+            });
+            reading.await.or_else(|error| if error.is_retriable() { Err(error) } else { Ok(false) })?;
+        }
+        Ok(matches!(found[..], [original, copy] if original == copy))
     }
 
     /// Finds where a partition with identical offsets continues.

@@ -219,3 +219,29 @@ async fn an_unreachable_source_is_named() {
     let expected = "cannot list the topics of source cluster a: cannot connect to 127.0.0.1:1";
     assert!(problem.starts_with(expected) && problem.contains("check its bootstrap servers"), "{problem}");
 }
+
+#[tokio::test]
+async fn a_restored_topic_is_not_mirrored_again() {
+    let mut pair = Pair::start("").await;
+    let send = async |bootstrap: &[String], topic: &str, numbers| {
+        let mut producer = Producer::connect(bootstrap, Default::default()).await.unwrap();
+        producer.send(topic, &records(0, numbers, 10)).await.unwrap();
+    };
+    pair.source.create("logs", 1, &[FOREVER]).await;
+    send(&pair.source.bootstrap, "logs", 0..20).await;
+    let keys = pair.connector(Kind::Source).first_task().await;
+    // A restore gives a topic a new id, and may end before the stored cursor.
+    for (is_source, topic, count) in [(true, "logs", 20), (false, "a.logs", 23)] {
+        let task = pair.task(Kind::Source, keys.clone());
+        let end = pair.wait_until_equal("logs", 1).await.0[0].len();
+        until("the cursor", async || pair.store.offset("logs", 0).filter(|last| end as i64 - 1 <= *last)).await;
+        task.stop().await;
+        let cluster = if is_source { &mut pair.source } else { &mut pair.target };
+        cluster.admin.delete_topic(topic).await.unwrap();
+        cluster.create(topic, 1, &[FOREVER]).await;
+        send(&cluster.bootstrap, topic, 0..count).await;
+        send(&pair.source.bootstrap, "logs", end..end + 5).await;
+    }
+    let _task = pair.task(Kind::Source, keys);
+    pair.wait_until_equal("logs", 1).await;
+}
