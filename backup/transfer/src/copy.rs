@@ -41,7 +41,6 @@ pub(crate) struct Copier<'a> {
     /// When the rate limit allows the next upload.
     turn: Cell<Instant>,
     pub(crate) bytes: Cell<u64>,
-    pub(crate) warnings: RefCell<BTreeSet<String>>,
 }
 
 /// The outcome of a fetch.
@@ -74,8 +73,8 @@ impl Round {
 
 impl<'a> Copier<'a> {
     pub(crate) fn new(cluster: &'a Cluster, lease: &'a Lease<'a>, progress: Progress<'a>) -> Copier<'a> {
-        let (offsets, chunks, bytes, warnings) = Default::default();
-        Copier { cluster, lease, progress, offsets, chunks, turn: Instant::now().into(), bytes, warnings }
+        let (offsets, chunks, bytes) = Default::default();
+        Copier { cluster, lease, progress, offsets, chunks, turn: Instant::now().into(), bytes }
     }
 
     /// Brings the lease's copies up to date. Returns the partitions that were found truncated or deleted.
@@ -260,7 +259,7 @@ impl<'a> Copier<'a> {
     }
 
     fn warn(&self, message: String) {
-        self.warnings.borrow_mut().insert(message);
+        self.lease.warnings.borrow_mut().insert(message);
     }
 
     fn chunk_bytes(&self) -> usize {

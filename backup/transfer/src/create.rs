@@ -95,7 +95,7 @@ async fn take(admin: &mut Admin, lease: &Lease<'_>, copier: &Copier<'_>, options
     commits
         .filter(|commit| altered.contains(&(commit.topic.clone(), commit.partition)))
         .for_each(|commit| commit.offset = 0);
-    manifest.warnings.extend(copier.warnings.take());
+    manifest.warnings.extend(lease.warnings.borrow().iter().cloned());
     Ok(manifest)
 }
 

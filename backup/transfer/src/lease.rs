@@ -27,6 +27,8 @@ struct Stored {
     topics: Topics,
     #[serde(default)]
     full_runs: BTreeSet<String>,
+    #[serde(default)]
+    warnings: BTreeSet<String>,
 }
 
 /// The lease of this run.
@@ -37,25 +39,29 @@ pub(crate) struct Lease<'a> {
     pub(crate) topics: RefCell<Topics>,
     /// The runs that have worked on this full copy, whose chunks it may keep. Empty for an ordinary backup.
     pub(crate) full_runs: RefCell<BTreeSet<String>>,
+    /// The warnings about these copies, including those of the run that this one continues.
+    pub(crate) warnings: RefCell<BTreeSet<String>>,
     renewed_at: Cell<i64>,
 }
 
 impl<'a> Lease<'a> {
     pub(crate) async fn take(archive: &'a Archive<'a>) -> Result<Lease<'a>> {
         let run = format!("{:016x}", fastrand::u64(..));
-        let lease =
-            Lease { archive, run, topics: RefCell::default(), full_runs: RefCell::default(), renewed_at: now().into() };
+        let (topics, full_runs, warnings) = Default::default();
+        let lease = Lease { archive, run, topics, full_runs, warnings, renewed_at: now().into() };
         lease.renew().await?;
         Ok(lease)
     }
 
     /// Returns the copies and the full runs of the unfinished run that was active last, if that was after `time`.
+    /// Takes over its warnings.
     pub(crate) async fn unfinished_after(&self, time: i64) -> Result<Option<(Topics, BTreeSet<String>)>> {
         let (mut newest, mut topics) = (time.max(now() - TRUSTED_MS), None);
         for run in self.archive.list("leases").await? {
             let stored = read(self.archive, &run).await?;
             if let Some(stored) = stored.filter(|stored| newest < stored.renewed_at && !stored.topics.is_empty()) {
                 (newest, topics) = (stored.renewed_at, Some((stored.topics, stored.full_runs)));
+                self.warnings.replace(stored.warnings);
             }
         }
         Ok(topics)
@@ -66,6 +72,7 @@ impl<'a> Lease<'a> {
             renewed_at: now(),
             topics: self.topics.borrow().clone(),
             full_runs: self.full_runs.borrow().clone(),
+            warnings: self.warnings.borrow().clone(),
         };
         ensure!(
             stored.renewed_at - self.renewed_at.get() < TRUSTED_MS,

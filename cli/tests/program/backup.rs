@@ -266,3 +266,18 @@ fn a_real_s3_server_holds_backups() {
     shell.run(&format!("{RESTORE} --bootstrap-server {}", new.bootstrap));
     assert_eq!(records(&new, "orders"), records(&shell, "orders"));
 }
+
+#[test]
+fn a_continued_backup_repeats_the_warnings_of_the_interrupted_one() {
+    let store = tempfile::tempdir().unwrap();
+    let (shell, _broker) = Shell::with_broker(&[]);
+    attach(&shell, &store);
+    shell.run(&format!("seq 5 | ottla produce a && {BACKUP}"));
+    shell.run("cd store/backups/* && rm -rf chunks manifests && ln -s nowhere manifests");
+    shell.fails(BACKUP, "manifests");
+    shell.run("seq 5 | ottla produce a && ottla topics delete-records a --partition 0 --before 8");
+    shell.fails(BACKUP, "manifests");
+    shell.run("rm store/backups/*/manifests");
+    let warnings = outcome(&shell, BACKUP)["warnings"].to_string();
+    assert!(warnings.contains("3 offsets were deleted before any backup had them"), "{warnings}");
+}
