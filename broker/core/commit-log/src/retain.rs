@@ -133,12 +133,14 @@ impl<F: Files> Log<F> {
             return Ok(0);
         }
         self.check_writable()?;
-        if choice.segments == self.segments.len() {
-            self.roll_to_remove(now)?;
-        }
-        self.start_locally_at(self.segments[choice.segments].base())?;
-        self.retire_segments(choice.segments, now).map_err(|error| self.noted(error))?;
-        Ok(choice.segments)
+        // A full disk has no room for a new segment or epoch file, and must be freed all the same.
+        let rolled = if choice.segments == self.segments.len() { self.roll_to_remove(now) } else { Ok(()) };
+        self.check_writable()?;
+        let count = choice.segments.min(self.segments.len() - 1);
+        let started = self.start_locally_at(self.segments[count].base());
+        self.check_writable()?;
+        self.retire_segments(count, now).map_err(|error| self.noted(error))?;
+        rolled.and(started).map(|()| count)
     }
 
     /// Prepares the removal of the `.deleted` files whose delay has passed, if there are any. If the removal is dropped

@@ -12,6 +12,7 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
 use ottla_records::BatchHeader;
+use ottla_records::crc::crc32c_of_two;
 use ottla_vocabulary::{Offset, Timestamp};
 
 use self::indexes::Indexes;
@@ -196,10 +197,19 @@ impl<F: Files> Segment<F> {
             _ => now.0.saturating_sub(self.touched.0),
         };
         let too_large = u64::from(self.size) + u64::from(batch.bytes) > u64::from(settings.segment_bytes);
-        let too_old = waited > settings.segment_ms.saturating_sub(settings.segment_jitter_ms);
+        let too_old = waited > settings.segment_ms.saturating_sub(self.jitter_ms(place.folder, settings));
         let indexes = self.load_indexes(place)?;
         let full = indexes.offset.is_full(settings.index_bytes_max) || indexes.time.is_full(settings.index_bytes_max);
         Ok(too_large || too_old || full)
+    }
+
+    /// Returns how much earlier than `segment.ms` this segment rolls. A hash stands in for Kafka's random number.
+    fn jitter_ms(&self, folder: &Path, settings: &LogSettings) -> i64 {
+        let hash = || crc32c_of_two(folder.as_os_str().as_encoded_bytes(), &self.base.0.to_be_bytes());
+        match settings.segment_jitter_ms.min(settings.segment_ms) {
+            ..=0 => 0,
+            bound => i64::from(hash()) % bound,
+        }
     }
 
     /// Truncates the segment at a batch boundary. `offset` is the first offset that is removed.

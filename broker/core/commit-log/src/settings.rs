@@ -9,7 +9,7 @@ pub struct LogSettings {
     pub segment_bytes: u32,
     /// `segment.ms`: a segment is rolled when its first batch is older than this, by the records' own timestamps.
     pub segment_ms: i64,
-    /// This log's share of `segment.jitter.ms`. It rolls that much earlier, so that logs do not all roll at once.
+    /// `segment.jitter.ms`. A segment rolls up to that much earlier, so that logs do not all roll at once.
     pub segment_jitter_ms: i64,
     /// `segment.index.bytes`: a segment whose index would become larger is rolled.
     pub index_bytes_max: u32,

@@ -216,6 +216,7 @@ fn retain<F: Files>(partition: &Partition<F>, expires: bool, now: Now) {
             tracing::info!(partition = %partition.name, segments = removed, "removed old segments");
         }
         Err(error) => {
+            partition.refresh(); // some may have been removed
             tracing::error!(partition = %partition.name, "remove old segments: {error}");
             partition.directory().health.on_refusal(&error);
         }

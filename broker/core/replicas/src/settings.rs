@@ -99,8 +99,7 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> To
     let log = LogSettings {
         segment_bytes: topic.segment_bytes,
         segment_ms: compaction.map_or(topic.segment_ms, |compaction| compaction.lag_max_ms.min(topic.segment_ms)),
-        // Kafka draws a random jitter up to the configured value. We use half of it for every segment.
-        segment_jitter_ms: topic.segment_jitter_ms / 2,
+        segment_jitter_ms: topic.segment_jitter_ms,
         index_bytes_max: topic.segment_index_bytes,
         index_interval_bytes: topic.index_interval_bytes,
         cleanup_deletes: topic.cleanup_deletes,

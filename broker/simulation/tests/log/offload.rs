@@ -1,4 +1,5 @@
-//! A log never forgets its offloaded records, and has no hole, whenever the power fails.
+//! A log never forgets its offloaded records, and has no hole, whenever the power fails. Old segments are removed even
+//! from a full disk.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -116,6 +117,32 @@ fn a_full_disk_can_offload() {
     assert_eq!((log.segment_count(), log.failure()), (4, None));
     disk.set_capacity(None);
     assert_eq!(recovered(&disk.after_kill(0)), [0, 4, 12]);
+}
+
+#[test]
+fn retention_frees_a_full_disk() {
+    for (retention_ms, retention_bytes, left) in [(0, -1, 1), (-1, 300, 3)] {
+        let disk = SimulatedDisk::new(0);
+        let (_directory, mut log) = filled(&disk, 12);
+        log.set_settings(Arc::new(LogSettings { retention_ms, retention_bytes, ..LogSettings::default() }));
+        disk.set_capacity(Some(disk.used()));
+        let _may_lack_space = log.retain(true, Now { wall: Timestamp(10), ..Now::default() });
+        assert_eq!((log.segment_count(), log.failure()), (left, None));
+    }
+}
+
+#[test]
+fn a_jitter_above_the_roll_time_does_not_roll_every_batch() {
+    let (_directory, mut log) = filled(&SimulatedDisk::new(0), 1);
+    log.set_settings(Arc::new(LogSettings { segment_ms: 600, segment_jitter_ms: 3600, ..LogSettings::default() }));
+    for (offset, time, segments) in [(1, 1, 1), (2, 602, 2)] {
+        let (base_offset, partition_leader_epoch) = (Offset(offset), LeaderEpoch(0));
+        let mut builder =
+            BatchBuilder::new(BatchOptions { base_offset, partition_leader_epoch, ..BatchOptions::default() });
+        builder.push(Timestamp(time), None, None, &[]);
+        log.append_replicated(&builder.finish().unwrap(), Now::default()).unwrap();
+        assert_eq!(log.segment_count(), segments);
+    }
 }
 
 #[test]
