@@ -11,6 +11,12 @@ use ottla_waiting::{Lock, ranks};
 /// Copying may be this far ahead of its rate. Otherwise timers and round trips would keep it below the rate.
 const BURST: Duration = Duration::from_millis(50);
 
+/// Older debt is forgiven, as at the end of Kafka's quota window. In-sync replicas are charged but never paused, so their
+/// peaks would otherwise stop all other copying for hours.
+const MEMORY: Duration = Duration::from_secs(11);
+/// The debt that is never forgiven, so that large batches cannot outrun a low rate.
+const REMEMBERED_BYTES_MIN: u64 = 16 << 20;
+
 /// The throttles that Kafka's configuration keys control.
 #[derive(Debug, Default)]
 pub(crate) struct Throttles {
@@ -71,7 +77,11 @@ impl Throttle {
         }
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
         if let Some(rate) = self.rate() {
-            let add = |debt: &Debt| Debt { bytes: debt.left(rate, now).saturating_add(bytes), at: now.max(debt.at) };
+            let carried_max = bytes_in(MEMORY, rate).max(REMEMBERED_BYTES_MIN);
+            let add = |debt: &Debt| Debt {
+                bytes: debt.left(rate, now).min(carried_max).saturating_add(bytes),
+                at: now.max(debt.at),
+            };
             self.debt.with(|debt| *debt = add(debt));
         }
     }
@@ -136,5 +146,14 @@ mod tests {
         throttle.set_rate(1_000_000);
         (0..10_000).for_each(|step| throttle.on_copied(100, Instant { nanos: step * 100_000 }));
         assert_eq!(throttle.pause(Instant::from_millis(1000)), None);
+    }
+
+    #[test]
+    fn a_long_peak_of_in_sync_replicas_is_soon_forgotten() {
+        let throttle = Throttles::default().leader;
+        throttle.set_rate(10 << 20);
+        (0..3600).for_each(|second| throttle.on_copied(50 << 20, Instant::from_millis(second * 1000)));
+        assert!(throttle.pause(Instant::from_millis(3_605_000)).is_some());
+        assert_eq!(throttle.pause(Instant::from_millis(3_630_000)), None);
     }
 }
