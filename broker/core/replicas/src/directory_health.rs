@@ -54,12 +54,16 @@ impl DirectoryHealth {
     /// Records an I/O error, which fails the directory if it is permanent.
     pub(crate) fn on_refusal(&self, error: &FileError) {
         if is_permanent(error) {
-            let is_new = self.failure.set(error.to_string()).is_ok();
-            if is_new {
-                let directory = self.path.display();
-                tracing::error!(%directory, "the log directory is offline until the next start, with all its partitions: {error}");
-                drop(self.failed.update_and_wake(|()| ()).1);
-            }
+            self.fail(error);
+        }
+    }
+
+    /// Takes the directory offline, unless it already is.
+    pub(crate) fn fail(&self, error: &FileError) {
+        if self.failure.set(error.to_string()).is_ok() {
+            let directory = self.path.display();
+            tracing::error!(%directory, "the log directory is offline until the next start, with all its partitions: {error}");
+            drop(self.failed.update_and_wake(|()| ()).1);
         }
     }
 }

@@ -483,7 +483,7 @@ impl<F: Files> Partition<F> {
         if fails || before.start_in_sync != start_in_sync {
             woken = woken.and(self.status.update_and_wake(|_| ()).1);
         }
-        // Followers and producers waiting for a sync are woken after the standing is updated, because they read it.
+        // Followers and producers waiting for a sync are woken after the status is updated, because they read it.
         let grows = (before.log_end, before.accepted) != (log.log_end(), accepted);
         // A reassignment may have added the first follower since `before`.
         let may_wait = 1 < replicas || before.accepted < before.log_end;

@@ -81,3 +81,18 @@ fn deleted_records_do_not_come_back_with_another_leader() {
     let topic = node.image().topics.by_text("flights").unwrap().id;
     assert_eq!(node.replicas.partition_metrics(topic, PartitionIndex(0)).unwrap().log_start, Offset(1));
 }
+
+#[test]
+fn a_leader_whose_log_has_failed_on_a_read_gives_way() {
+    let (mut cluster, mut ledger) = started_apart(34);
+    // The first append after a start reads its segment.
+    (3..6).for_each(|place| cluster.stop(place));
+    cluster.pass(40_000).unwrap();
+    (3..6).for_each(|place| cluster.start(place));
+    cluster.pass(30_000).unwrap();
+    let failed = leader(&cluster, 3);
+    cluster.disk(failed).set_reads_fail(true);
+    assert!(!ledger.produce(&mut cluster, 3, 0, 100).unwrap());
+    cluster.disk(failed).set_reads_fail(false);
+    write(&mut cluster, &mut ledger, 3 + (failed + 1) % 3);
+}
