@@ -19,6 +19,8 @@ use crate::{CommitPoint, Controller, MetadataLogError};
 
 /// The delay before a flush is retried after a transient error, such as too many open files.
 const FLUSH_BACKOFF: Duration = Duration::from_millis(100);
+/// How long a leader may refuse decisions. Meanwhile no ISR shrinks and no broker is fenced.
+const REFUSING_MAX: Duration = Duration::from_secs(5);
 
 impl<F: Files> Controller<F> {
     /// Appends the records of one decision as one batch and replays them. Returns the log position that the reply
@@ -114,7 +116,11 @@ impl<F: Files> Controller<F> {
     /// Appends an encoded batch. Returns false if that failed, after storing the reason.
     pub(crate) fn append_bytes(&mut self, batch: &[u8], now: Now) -> bool {
         let epoch = self.quorum.epoch();
-        match self.log.append(batch, epoch, now) {
+        let appended = self.log.append(batch, epoch, now);
+        if let Some(leading) = self.leading.as_mut().filter(|_| 1 < self.quorum.voters().len()) {
+            leading.resign_at = appended.is_err().then(|| leading.resign_at.unwrap_or(now.instant + REFUSING_MAX));
+        }
+        match appended {
             Ok(()) => {}
             // The log counts as failed if a partial batch could not be truncated.
             Err(MetadataLogError::File(error)) if error.may_be_transient() && !self.log.has_failed() => {

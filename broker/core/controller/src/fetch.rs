@@ -133,6 +133,10 @@ impl<F: Files> Controller<F> {
             return Wanted::Later;
         }
         let leader = match self.quorum.role() {
+            // The record of the leader's new address can only be fetched from that address.
+            Role::Follower(follower) if votes && failures % 2 == 1 => {
+                self.reported_address(follower.leader).or_else(|| self.address_of(follower.leader))
+            }
             Role::Follower(follower) if votes || failures == 0 => self.leader_address(follower.leader),
             _ if votes => return Wanted::Nothing,
             _ => None,

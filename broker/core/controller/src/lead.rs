@@ -24,6 +24,10 @@ impl<F: Files> Controller<F> {
         if self.quorum.next_timeout().is_some_and(|at| at <= now.instant) {
             self.on_event(config, Event::Time, now);
         }
+        if self.leading.as_mut().and_then(|leading| leading.resign_at.take_if(|at| *at <= now.instant)).is_some() {
+            tracing::warn!("giving way to another controller, because the metadata log accepts no records");
+            self.on_event(config, Event::Resign, now);
+        }
         self.flush_paused_until = self.flush_paused_until.filter(|until| now.instant < *until);
         self.fence_expired(config, now);
         self.balance_leaders(config, now);
@@ -212,6 +216,7 @@ impl<F: Files> Controller<F> {
             balance_at,
             unclean_at,
             sweep_at,
+            resign_at: None,
             token_index,
             uncommitted,
             static_voters: BTreeMap::new(),

@@ -103,7 +103,7 @@ pub struct Controller<F: Files> {
     /// Queued requests to other voters. Those of an earlier `round` are obsolete.
     outbox: Vec<VoterRequest>,
     round: u64,
-    /// The leader's address from a fetch response. An observer may not know the voter set.
+    /// The leader's address from a fetch response or its announcement. The voter set may be unknown or outdated.
     reported_leader: Option<(NodeId, Address)>,
     /// The last known leader.
     last_leader: Option<NodeId>,
@@ -141,6 +141,8 @@ struct Leading {
     unclean_at: Instant,
     /// When expired delegation tokens are removed next.
     sweep_at: Option<Instant>,
+    /// When to give way to another voter, unless an append succeeds again.
+    resign_at: Option<Instant>,
     token_index: TokenIndex,
     uncommitted: Uncommitted,
     /// The other voters of a static quorum, with the directories that their latest fetches named.
@@ -248,9 +250,18 @@ impl<F: Files> Controller<F> {
 
     /// Returns the leader's address.
     fn leader_address(&self, leader: NodeId) -> Option<Address> {
-        let reported =
-            self.reported_leader.as_ref().filter(|(node, _)| *node == leader).map(|(_, address)| address.clone());
-        self.address_of(leader).or(reported)
+        self.address_of(leader).or_else(|| self.reported_address(leader))
+    }
+
+    fn reported_address(&self, leader: NodeId) -> Option<Address> {
+        self.reported_leader.as_ref().filter(|(node, _)| *node == leader).map(|(_, address)| address.clone())
+    }
+
+    /// Remembers an address that the leader has announced for itself.
+    pub fn on_leader_address(&mut self, leader: NodeId, listener: &str, host: &str, port: u16) {
+        if listener == self.listener {
+            self.reported_leader = Some((leader, self.address(host, port)));
+        }
     }
 
     pub(crate) fn log_start(&self) -> Offset {
@@ -309,7 +320,8 @@ impl<F: Files> Controller<F> {
         let balance = self.leading.as_ref().and_then(|leading| leading.balance_at);
         let sweep = self.leading.as_ref().and_then(|leading| leading.sweep_at);
         let unclean = self.leading.as_ref().map(|leading| leading.unclean_at);
-        let others = [self.flush_paused_until, sessions, balance, unclean, sweep];
+        let resignation = self.leading.as_ref().and_then(|leading| leading.resign_at);
+        let others = [self.flush_paused_until, sessions, balance, unclean, sweep, resignation];
         let election = self.quorum.next_timeout().filter(|_| self.failure.is_none());
         election.into_iter().chain(others.into_iter().flatten()).min()
     }

@@ -28,6 +28,7 @@ pub(crate) struct VoterRequest {
     address: Address,
     cluster_id: String,
     from: ReplicaKey,
+    own_address: Option<Address>,
     content: Content,
 }
 
@@ -49,7 +50,15 @@ impl<F: Files> Controller<F> {
         };
         let Some(address) = self.address_of(to.id) else { return };
         let (cluster_id, from) = (self.cluster_id.clone(), self.quorum.own_key());
-        self.outbox.push(VoterRequest { round: self.round, to, address, cluster_id, from, content });
+        self.outbox.push(VoterRequest {
+            round: self.round,
+            to,
+            address,
+            cluster_id,
+            from,
+            own_address: self.address_of(from.id),
+            content,
+        });
     }
 
     /// Takes the queued requests.
@@ -148,8 +157,16 @@ impl VoterRequest {
             cluster_id: self.cluster_id(),
             voter_id: self.to.id.0,
             topics: vec![topic].into(),
-            // Voters already know each other's endpoints.
-            ..BeginQuorumEpochRequest::default()
+            // A voter that was down may know only an earlier address.
+            leader_endpoints: self
+                .own_address
+                .iter()
+                .map(|address| begin_quorum_epoch_request::LeaderEndpoint {
+                    name: address.listener.as_str().into(),
+                    host: address.host.as_str().into(),
+                    port: address.port,
+                })
+                .collect(),
         }
     }
 

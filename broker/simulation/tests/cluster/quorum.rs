@@ -147,33 +147,64 @@ fn voters_are_removed_until_one_is_left_the_leader_among_them() {
     }
 }
 
+/// Gives a voter a wrong address, as if its address had changed since.
+fn misaddress(cluster: &mut Cluster, leader: usize, place: usize) {
+    let bytes = describe(cluster, leader);
+    let described: DescribeQuorumResponse<'_> = cluster.read(&bytes, 2).unwrap();
+    let partition = described.topics.iter().next().unwrap().partitions.iter().next().unwrap();
+    let voter = partition.current_voters.iter().find(|voter| voter.replica_id == place as i32 + 1).unwrap();
+    let update = |current_leader_epoch: i32, name: &'static str| UpdateRaftVoterRequest {
+        cluster_id: None,
+        current_leader_epoch,
+        voter_id: voter.replica_id,
+        voter_directory_id: voter.replica_directory_id,
+        listeners: vec![Listener { name: name.into(), host: "127.0.0.1".into(), port: 1 }].into(),
+        k_raft_version_feature: KRaftVersionFeature { min_supported_version: 0, max_supported_version: 1 },
+    };
+    let mut asked = |epoch: i32, name: &'static str| {
+        let bytes = cluster.ask(leader, &update(epoch, name), 0, 5000).unwrap().unwrap();
+        ErrorCode::from_code(cluster.read::<UpdateRaftVoterResponse<'_>>(&bytes, 0).unwrap().error_code)
+    };
+    let epoch = partition.leader_epoch;
+    assert_eq!(asked(epoch - 1, "CONTROLLER"), ErrorCode::FencedLeaderEpoch);
+    assert_eq!(asked(epoch + 1, "CONTROLLER"), ErrorCode::UnknownLeaderEpoch);
+    assert_eq!(asked(epoch, "PLAINTEXT"), ErrorCode::InvalidRequest, "controllers are not reached by that");
+    assert_eq!(asked(epoch, "CONTROLLER"), ErrorCode::None);
+}
+
+#[test]
+fn a_controller_follows_a_leader_that_has_moved_in_its_absence() {
+    let mut cluster = started(THREE, 6);
+    let leader = cluster.active()[0];
+    let (moved, absent) = ((leader + 1) % 3, (leader + 2) % 3);
+    cluster.end(moved, Death::Kill);
+    misaddress(&mut cluster, leader, moved);
+    cluster.pass(1000).unwrap();
+    cluster.cut(absent, leader, true);
+    cluster.start(moved);
+    cluster.pass(500).unwrap();
+    cluster.end(absent, Death::Kill);
+    cluster.pass(10_000).unwrap();
+    cluster.end(leader, Death::Kill);
+    cluster.start(absent);
+    assert!(cluster.until(30_000, |cluster| cluster.serves(absent)).unwrap());
+}
+
+#[test]
+fn an_active_controller_with_a_full_disk_gives_way() {
+    let mut cluster = started(THREE, 6);
+    let full = cluster.active()[0];
+    cluster.disk(full).set_capacity(Some(cluster.disk(full).used()));
+    assert_eq!(create(&mut cluster, full, "refused").unwrap(), Some(ErrorCode::KafkaStorageError));
+    assert!(cluster.until(20_000, |cluster| cluster.active().iter().any(|place| *place != full)).unwrap());
+}
+
 #[test]
 fn controllers_update_their_own_endpoints() {
     let mut cluster = started(THREE, 6);
     let leader = cluster.active()[0];
     for place in (0..3).filter(|place| *place != leader) {
-        let bytes = describe(&mut cluster, leader);
-        let described: DescribeQuorumResponse<'_> = cluster.read(&bytes, 2).unwrap();
-        let partition = described.topics.iter().next().unwrap().partitions.iter().next().unwrap();
-        let voter = partition.current_voters.iter().find(|voter| voter.replica_id == place as i32 + 1).unwrap();
-        // Pretend that the address has changed.
-        let update = |current_leader_epoch: i32, name: &'static str| UpdateRaftVoterRequest {
-            cluster_id: None,
-            current_leader_epoch,
-            voter_id: voter.replica_id,
-            voter_directory_id: voter.replica_directory_id,
-            listeners: vec![Listener { name: name.into(), host: "127.0.0.1".into(), port: 1 }].into(),
-            k_raft_version_feature: KRaftVersionFeature { min_supported_version: 0, max_supported_version: 1 },
-        };
-        let mut asked = |epoch: i32, name: &'static str| {
-            let bytes = cluster.ask(leader, &update(epoch, name), 0, 5000).unwrap().unwrap();
-            ErrorCode::from_code(cluster.read::<UpdateRaftVoterResponse<'_>>(&bytes, 0).unwrap().error_code)
-        };
-        let epoch = partition.leader_epoch;
-        assert_eq!(asked(epoch - 1, "CONTROLLER"), ErrorCode::FencedLeaderEpoch);
-        assert_eq!(asked(epoch + 1, "CONTROLLER"), ErrorCode::UnknownLeaderEpoch);
-        assert_eq!(asked(epoch, "PLAINTEXT"), ErrorCode::InvalidRequest, "controllers are not reached by that");
-        assert_eq!(asked(epoch, "CONTROLLER"), ErrorCode::None);
+        misaddress(&mut cluster, leader, place);
         cluster.pass(2000).unwrap();
     }
     // With the wrong addresses, the other two could not have reached each other for votes.

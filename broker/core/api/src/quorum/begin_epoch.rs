@@ -36,6 +36,9 @@ pub(crate) fn handle<F: Files>(
     let Some(Answer::Epoch(epoch_state, refusal)) = controller.on_event(context.view.config, event, context.now) else {
         return Err(Failure::NoController);
     };
+    for endpoint in request.leader_endpoints.iter().filter(|_| refusal.is_none()) {
+        controller.on_leader_address(NodeId(asked.leader_id), &endpoint.name, &endpoint.host, endpoint.port);
+    }
     let (leader_id, leader_epoch) = leader_and_epoch(epoch_state);
     let partition = PartitionData { partition_index: 0, error_code: code_of(refusal), leader_id, leader_epoch };
     let topic = TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![partition].into() };
