@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
@@ -13,18 +13,26 @@ use crate::descriptors::Descriptors;
 use crate::fault::refuse;
 use crate::handle::Handle;
 use crate::lock::DirectoryLock;
+use crate::reserve::Reserve;
 
 /// The file system of this machine. All log directories of a process share one, and with it the budget of open files.
 #[derive(Clone, Debug)]
 pub struct Disk {
     descriptors: Arc<Descriptors>,
     memory: Option<String>,
+    reserve: Option<Arc<Reserve>>,
 }
 
 impl Disk {
     /// Creates a disk that keeps at most this many files open.
     pub fn new(descriptors_budget: usize) -> Disk {
-        Disk { descriptors: Arc::new(Descriptors::new(descriptors_budget)), memory: memory() }
+        Disk { descriptors: Arc::new(Descriptors::new(descriptors_budget)), memory: memory(), reserve: None }
+    }
+
+    /// Sets space aside, so that the files of this folder can still be written when the disk is full.
+    #[must_use]
+    pub fn with_reserve_for(self, folder: PathBuf) -> Disk {
+        Disk { reserve: Some(Arc::new(Reserve::new(folder))), ..self }
     }
 
     /// Returns the number of files that its handles have open.
@@ -38,11 +46,11 @@ impl Files for Disk {
     type Lock = DirectoryLock;
 
     fn file(&self, path: &Path) -> Handle {
-        Handle::new(path, &self.descriptors)
+        Handle::new(path, &self.descriptors, self.reserve.as_ref().filter(|reserve| reserve.covers(path)).cloned())
     }
 
     fn create(&self, path: &Path) -> Result<Handle, FileError> {
-        Handle::create(path, &self.descriptors)
+        self.file(path).create()
     }
 
     fn facts(&self, path: &Path) -> Result<Option<FileMetadata>, FileError> {

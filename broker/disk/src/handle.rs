@@ -15,6 +15,7 @@ use rustix::io::{Errno, ReadWriteFlags};
 
 use crate::descriptors::{Closing, Descriptors};
 use crate::fault::refuse;
+use crate::reserve::Reserve;
 
 /// The most slices that Linux accepts in one call.
 const SLICES_MAX: usize = 1024;
@@ -47,6 +48,7 @@ pub(crate) struct Slot {
     file: Mutex<Option<Arc<File>>>,
     used: AtomicBool,
     descriptors: Arc<Descriptors>,
+    reserve: Option<Arc<Reserve>>,
 }
 
 impl Slot {
@@ -70,19 +72,25 @@ impl Drop for Slot {
 
 impl Handle {
     /// Creates a handle without opening the file.
-    pub(crate) fn new(path: &Path, descriptors: &Arc<Descriptors>) -> Handle {
+    pub(crate) fn new(path: &Path, descriptors: &Arc<Descriptors>, reserve: Option<Arc<Reserve>>) -> Handle {
         let (file, used) = (Mutex::new(None), AtomicBool::new(true));
         let known = Arc::new(SharedState { path: path.to_owned(), unreadable: Mutex::new(None) });
-        Handle { slot: Arc::new(Slot { known, file, used, descriptors: descriptors.clone() }) }
+        Handle { slot: Arc::new(Slot { known, file, used, descriptors: descriptors.clone(), reserve }) }
     }
 
-    /// Creates or truncates a file, and returns a handle to it.
-    pub(crate) fn create(path: &Path, descriptors: &Arc<Descriptors>) -> Result<Handle, FileError> {
-        let handle = Handle::new(path, descriptors);
+    /// Creates or truncates the file of a new handle.
+    pub(crate) fn create(self) -> Result<Handle, FileError> {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(true);
-        handle.open_with(&options, FileOperation::Create)?;
-        Ok(handle)
+        self.with_space(|| self.open_with(&options, FileOperation::Create))?;
+        Ok(self)
+    }
+
+    fn with_space<T>(&self, operation: impl Fn() -> Result<T, FileError>) -> Result<T, FileError> {
+        match &self.slot.reserve {
+            Some(reserve) => reserve.spend(operation),
+            None => operation(),
+        }
     }
 
     fn file(&self, act: FileOperation) -> Result<Arc<File>, FileError> {
@@ -127,7 +135,9 @@ impl LogFile for Handle {
 
     fn write_at(&self, position: u64, slices: &[IoSlice<'_>]) -> Result<(), FileError> {
         let file = self.file(FileOperation::Write)?;
-        write_all_at(&file, position, slices).map_err(|error| refuse(FileOperation::Write, self.path(), &error))
+        self.with_space(|| {
+            write_all_at(&file, position, slices).map_err(|error| refuse(FileOperation::Write, self.path(), &error))
+        })
     }
 
     fn sync(&self) -> Result<(), FileError> {

@@ -4,13 +4,14 @@
 //! thread.
 //!
 //! Reading order: [`disk`] (paths and folders), [`handle`] (reading and writing), [`descriptors`] (the budget of open
-//! files), [`lock`] (the directory lock) and `fault` (error mapping).
+//! files), [`lock`] (the directory lock), `reserve` (space for the metadata log) and `fault` (error mapping).
 
 pub mod descriptors;
 pub mod disk;
 mod fault;
 pub mod handle;
 pub mod lock;
+mod reserve;
 
 pub use descriptors::{budget_of_process, raise_descriptor_limit};
 pub use disk::Disk;

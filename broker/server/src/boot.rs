@@ -283,7 +283,10 @@ async fn open(
             Arc::new(ottla_objects::Unusable(message))
         })
     });
-    Ok(Node::open(Setup { files: disk, config, seed, volumes, store, runtime, network }).await?)
+    let metadata_log =
+        Path::new(&config.quorum.metadata_log_dir).join(ottla_controller::metadata_partition().to_string());
+    Ok(Node::open(Setup { files: disk.with_reserve_for(metadata_log), config, seed, volumes, store, runtime, network })
+        .await?)
 }
 
 /// Returns the total size of a directory's volume, and the bytes available to an unprivileged process.

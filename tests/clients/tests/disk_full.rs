@@ -187,7 +187,9 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
     all_is_there(&place, &acknowledged, "while the disk is full");
     // Other writes either fail or fit. No request hangs, and the broker survives.
     let refused = |code: ErrorCode| code != ErrorCode::None;
-    assert!((0..20).any(|number| refused(create(&mut peer, &format!("more-{number}")))), "topics need room");
+    for number in 0..40 {
+        assert_eq!(create(&mut peer, &format!("more-{number}")), ErrorCode::None, "the metadata log has a reserve");
+    }
     assert!((2..40).any(|offset| refused(commit(&mut peer, offset))), "offsets need room");
     assert!(committed(&mut peer).unwrap() >= 1);
     all_is_there(&place, &acknowledged, "after more was refused");
@@ -216,4 +218,39 @@ fn a_full_disk_refuses_writes_and_loses_nothing() {
     // A real library reads it all, and its group is served again.
     let count = acknowledged.values.len();
     assert_eq!(Client::Librdkafka.consume(&place.bootstrap(), "log", "readers", count).unwrap().len(), count);
+}
+
+#[test]
+fn a_node_starts_on_a_full_disk_and_frees_it_when_retention_is_lowered() {
+    let folder = tempfile::tempdir().unwrap();
+    let _disk = SmallDisk::mount(&folder.path().join("data"), "16m").unwrap();
+    let properties = [
+        "log.segment.bytes=1048576",
+        "log.retention.ms=-1",
+        "log.retention.check.interval.ms=100",
+        "log.initial.task.delay.ms=0",
+        "log.segment.delete.delay.ms=0",
+    ];
+    let place = Place::new(folder.path(), &properties).unwrap();
+    let mut process = place.start_ottla().unwrap();
+    let (mut peer, mut acknowledged) = (Peer::connect(&place.bootstrap()).unwrap(), Acknowledged::default());
+    assert_eq!(create(&mut peer, "log"), ErrorCode::None);
+    in_time("write", &ErrorCode::None, || acknowledged.write(&mut peer, "log", 1, 100));
+    for value_bytes in VALUE_BYTES {
+        while acknowledged.write(&mut peer, "log", 1, value_bytes) == ErrorCode::None {}
+    }
+    process.kill().unwrap();
+    let _process = place.start_ottla().unwrap();
+    all_is_there(&place, &acknowledged, "after a start on a full disk");
+
+    let mut peer = Peer::connect(&place.bootstrap()).unwrap();
+    while acknowledged.write(&mut peer, "log", 1, VALUE_BYTES[1]) == ErrorCode::None {}
+    let config = alter_configs_request::AlterableConfig { name: "retention.ms".into(), value: Some("1".into()) };
+    let topic = alter_configs_request::AlterConfigsResource {
+        resource_type: 2,
+        resource_name: "log".into(),
+        configs: vec![config].into(),
+    };
+    peer.ask(&AlterConfigsRequest { resources: vec![topic].into(), validate_only: false }, 2).unwrap();
+    in_time("write again", &ErrorCode::None, || acknowledged.write(&mut peer, "log", -1, 500_000));
 }
