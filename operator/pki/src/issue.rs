@@ -210,14 +210,19 @@ impl Identity {
     }
 }
 
-/// Issues the self-signed certificate of an authority.
+/// Issues the self-signed certificate of an authority. Clients look their trusted certificate up by the key's `identifier`,
+/// so a renewal must keep it.
 pub(crate) fn self_signed(
     name: &str,
+    identifier: Option<Vec<u8>>,
     key: &PrivateKey,
     term: Term,
     now: Timestamp,
 ) -> Result<Certificate, CryptoError> {
     let mut params = params(name, Some(ORGANIZATION), key, term, now);
+    if let Some(identifier) = identifier {
+        params.key_identifier_method = KeyIdMethod::PreSpecified(identifier);
+    }
     // It signs nodes and users only, never another authority.
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];

@@ -98,8 +98,11 @@ impl Authority {
         }
         let is_due = renewal_settings.term.is_due(current.expires, now);
         let cause = if is_due { Cause::Expires(current.expires) } else { Cause::Requested };
-        let replaces =
-            self.force_replace || (is_due && !self.force_renew && renewal_settings.policy == Policy::ReplaceKey);
+        // A renewal would rename such an authority, and nobody would trust the new name yet.
+        let has_other_name = current.subject != subject(self.role, self.key_generation.unwrap_or_default());
+        let replaces = self.force_replace
+            || has_other_name
+            || (is_due && !self.force_renew && renewal_settings.policy == Policy::ReplaceKey);
         if !is_due && !self.force_renew && !self.force_replace {
             Renewal::Unneeded
         } else if !renewal_settings.may_renew(current.expires, now) {
@@ -163,7 +166,8 @@ impl Authority {
             generation = generation.wrapping_add(1);
         }
         self.key_generation = Some(generation);
-        self.chain = vec![self_signed(&common_name(self.role, generation), &key, term, now)?];
+        let identifier = self.chain.first().and_then(crate::Certificate::key_identifier);
+        self.chain = vec![self_signed(&common_name(self.role, generation), identifier, &key, term, now)?];
         let known = self.pods.iter().map(|pod| pod.uses);
         self.certificate_generation = Some(next(self.certificate_generation, known));
         Ok(())

@@ -136,3 +136,27 @@ fn a_message_says_what_is_wrong_with_a_user_s_authority_and_what_to_do() {
     let messages = times.iter().fold(messages, |messages, time| messages.replace(time, "(time)"));
     insta::assert_snapshot!(messages);
 }
+
+#[test]
+fn the_renewal_of_an_inherited_authority_locks_nobody_out() {
+    let (openssl, term) = (OpenSsl::new(), Term::new(365, 30).expect("valid"));
+    openssl.make("ecparam -name prime256v1 -genkey -out ca.key");
+    for subject in ["/O=io.strimzi/CN=cluster-ca%v0", "/CN=Own"] {
+        let extensions = "-addext basicConstraints=critical,CA:TRUE -addext subjectKeyIdentifier=hash";
+        openssl.make(&format!("req -x509 -days 20 -key ca.key -subj {subject} {extensions} -out ca.crt"));
+        let [certificates, keys] = ["ca.crt", "ca.key"].map(|entry| secret(entry, &[(entry, openssl.read(entry))]));
+        let (old, now) = (openssl.read("ca.crt"), soon_after(&openssl.read("ca.crt")));
+        let authority = Authority::read(Role::Cluster, &certificates, &keys, Vec::new()).expect("valid entries");
+        let renewal =
+            authority.decide_renewal(&RenewalSettings { term, policy: Policy::default(), window_open: true }, now);
+        if subject == "/CN=Own" {
+            assert!(matches!(renewal, ottla_pki::Renewal::ReplaceKey(_)), "another name must be trusted first");
+            continue;
+        }
+        let renewed = authority.execute(&renewal, term, now, quick_key).expect("it can be renewed");
+        let signer = renewed.signer(now).expect("a usable authority");
+        let identity =
+            signer.issue(&wanted(&[HOST]), quick_key().expect("a key"), term, now).expect("it can be signed");
+        openssl.verify(&identity, &String::from_utf8_lossy(&old), HOST, now).expect("the old truststore still works");
+    }
+}
