@@ -82,7 +82,7 @@ impl Reconciler for Topics {
 
     async fn pass(&self, batch: Batch<OfKafkaTopic, Memory>) -> Done<OfKafkaTopic, Memory> {
         let began = Instant::now();
-        let Batch { key, link, mut memory, members, gone } = batch;
+        let Batch { key, link, mut memory, members, mut gone } = batch;
         let (tasks, mut verdicts) = read(members);
         if let Some(link) = &link
             && let Some(controller) = &link.topics
@@ -98,7 +98,11 @@ impl Reconciler for Topics {
             // The record is garbage-collected with its Kafka resource.
             None => {
                 memory = Memory::default();
-                None
+                // The cluster may return, and its record does not say which resources were unmanaged.
+                gone.retain(|last| !ottla_plan::topics::deletes_topic(&last.resource(), &[]));
+                let may_return = !gone.is_empty()
+                    && !served(&self.context, Part::Topics, &key, None).await.is_ok_and(|it| it.is_unserved());
+                may_return.then_some(RETRY)
             }
         };
         let is_free = self.explain_unserved(&key, link.as_deref(), tasks, &mut verdicts).await;
@@ -173,7 +177,7 @@ impl Topics {
         gone: &[Arc<CompactTopic>],
     ) -> Option<Duration> {
         let (missed, again) = self.load(key, link, memory, gone).await;
-        let record = memory.record.as_mut()?;
+        let Some(record) = &mut memory.record else { return again };
         let uids: Vec<&str> = gone.iter().chain(&missed).filter_map(|seen| seen.meta().uid.as_deref()).collect();
         let released = uids.into_iter().map(|uid| (uid, "", Control::Release));
         match record.write(&self.context, released).await {
@@ -286,8 +290,9 @@ impl Topics {
         let handled: Vec<String> = handled.iter().map(|seen| uid(seen)).collect();
         let released = handled.iter().map(|uid| (uid.as_str(), "", Control::Release));
         if let Err(error) = record.write(&self.context, released).await {
-            // They are checked once more when the record is next read.
+            // Only their final states tell that some were unmanaged. The record alone would have those topics deleted.
             tracing::warn!(namespace = key.0, cluster = key.1, %error, "deleted topics stay in the record");
+            return Ok((gone.to_vec(), Some(RETRY)));
         }
         let again = (!left.is_empty()).then_some(RETRY);
         Ok((left, again))
@@ -321,7 +326,7 @@ impl Topics {
     /// Writes the verdicts: first the record, then the statuses. Returns the delay until each resource is due again.
     async fn conclude(
         &self,
-        verdicts: Vec<Verdict>,
+        mut verdicts: Vec<Verdict>,
         record: Option<&mut Record>,
         interval: Duration,
         began: Instant,
@@ -333,8 +338,11 @@ impl Topics {
         if let Some(record) = record
             && let Err(error) = record.write(&self.context, controls).await
         {
-            // Write the statuses anyway: at worst a topic outlives its resource. The next pass retries the record.
+            // Without its entry, a topic at worst outlives its resource. But a user who sees `Unmanaged` relies on the release.
             tracing::warn!(%error, "the record of topics was not written");
+            for verdict in verdicts.iter_mut().filter(|verdict| matches!(verdict.control, Control::Release)) {
+                (verdict.status, verdict.next) = (None, Ok(Some(RETRY)));
+            }
         }
         let is_free = &is_free;
         let written = stream::iter(verdicts).map(|verdict| async move {

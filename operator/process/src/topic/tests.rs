@@ -193,6 +193,35 @@ async fn a_topic_that_was_released_stays_whatever_happens_to_the_cluster_meanwhi
 }
 
 #[tokio::test]
+async fn a_release_that_cannot_be_recorded_is_repeated() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    server.state().apply("released", &json!({"spec": {}}));
+    let until = async |is_so: &dyn Fn(&fake_api::State) -> bool| {
+        for _ in 0..100 {
+            wait_for_grace().await;
+            if tokio::time::timeout(Duration::from_millis(300), server.until(is_so)).await.is_ok() {
+                return;
+            }
+        }
+        panic!("the release is not written");
+    };
+    operate(&server, &broker.address, async {
+        server.until(|state| is_ready(state, "released")).await;
+        let forbidden = json!({"kind": "Status", "status": "Failure", "code": 403, "message": "forbidden"});
+        server.state().fixed.insert("PATCH configmaps/my-cluster-kafka-topics".to_owned(), forbidden);
+        let before = server.state().count("PATCH configmaps");
+        server.state().resources.get_mut("released").unwrap()["metadata"]["annotations"] =
+            json!({names::MANAGED: "false"});
+        server.state().delete("released");
+        until(&|state| before < state.count("PATCH configmaps")).await;
+        server.state().fixed.remove("PATCH configmaps/my-cluster-kafka-topics");
+        until(&|state| entries(state) == 0).await;
+    })
+    .await;
+    assert!(broker.state().topics.contains_key("released"));
+}
+
+#[tokio::test]
 async fn hibernation_postpones_changes_and_deletions_but_records_releases() {
     let (server, broker) = (Server::start().await, Broker::start().await);
     ["deleted", "released"].iter().for_each(|name| server.state().apply(name, &json!({"spec": {}})));
