@@ -23,7 +23,8 @@ image:
   tag: ""
   # Used instead of the tag, such as sha256:...
   digest: ""
-  imagePullPolicy: IfNotPresent
+  # If empty, Kubernetes decides: Always for the tag latest, and otherwise IfNotPresent.
+  imagePullPolicy: ""
   # Image pull Secrets, as names or as {name: ...}. The pods of brokers and workers use them too.
   imagePullSecrets: []
 

@@ -72,7 +72,9 @@ spec:
       containers:
         - name: console
           image: {{ include "ottla.image" (list . (.Values.kafkaBridge).image "http") }}
-          imagePullPolicy: {{ .Values.image.imagePullPolicy }}
+          {{- with .Values.image.imagePullPolicy }}
+          imagePullPolicy: {{ . }}
+          {{- end }}
           command: [/ottla-console, --config-file, /etc/ottla/config/console.properties]
           ports:
             - name: {{ $scheme }}

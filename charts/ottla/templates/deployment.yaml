@@ -73,7 +73,9 @@ spec:
       containers:
         - name: operator
           image: {{ include "ottla.image" (list . .Values.image "operator") }}
-          imagePullPolicy: {{ .Values.image.imagePullPolicy }}
+          {{- with .Values.image.imagePullPolicy }}
+          imagePullPolicy: {{ . }}
+          {{- end }}
           ports:
             - name: http
               containerPort: 8080
@@ -106,8 +108,10 @@ spec:
               value: {{ include "ottla.image" (list . (.Values.kafkaMirrorMaker2).image "mirror") }}
             - name: OTTLA_HTTP_IMAGE
               value: {{ include "ottla.image" (list . (.Values.kafkaBridge).image "http") }}
+            {{- with .Values.image.imagePullPolicy }}
             - name: STRIMZI_IMAGE_PULL_POLICY
-              value: {{ .Values.image.imagePullPolicy }}
+              value: {{ . }}
+            {{- end }}
             {{- with include "ottla.pullSecrets" . }}
             - name: STRIMZI_IMAGE_PULL_SECRETS
               value: {{ . | quote }}
