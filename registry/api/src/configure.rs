@@ -28,6 +28,11 @@ pub(crate) fn set_config(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
     check_scope(&scope)?;
     let old = exchange.state.configs().get(&scope);
     let config = updated(old.cloned().unwrap_or_default(), Body::parse(exchange.body)?)?;
+    // An alias redirects the writes of other callers too, including an administrator's deletions.
+    let is_new = |alias: &&String| !alias.is_empty() && old.and_then(|old| old.alias.as_ref()) != Some(alias);
+    if let Some(alias) = config.alias.as_ref().filter(is_new) {
+        exchange.guard.write(&subject::resolve(&scope, alias))?;
+    }
     exchange.check_writable(&scope)?;
     // The level has one name in requests, and another in the log and in the response to GET.
     let mut body = json!(Config { compatibility_level: None, ..config.clone() });

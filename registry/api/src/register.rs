@@ -15,7 +15,7 @@ use crate::scope::{self, Numbered};
 
 pub(crate) fn register(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
     let subject = exchange.subject();
-    exchange.guard.write(&subject)?;
+    exchange.guard.read(&subject)?;
     scope::check_subject(&subject)?;
     let Submission { mut schema, id, target } = Submission::parse(exchange.body)?;
     let config = exchange.config(&subject);
@@ -42,6 +42,8 @@ pub(crate) fn register(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
         return Ok(Reply::json(&View { id: Some(found.id), version: Some(number), ..view }));
     }
 
+    // Serializers also register the shared schemas that they import, which changes nothing.
+    exchange.guard.write(&subject)?;
     check_mode(exchange, &subject, is_import, id)?;
     let Candidate { mut schema, parsed, objection } = candidate;
     objection.map_or(Ok(()), Err)?;
