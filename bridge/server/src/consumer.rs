@@ -5,6 +5,7 @@
 
 pub(crate) mod reader;
 mod source;
+mod token;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
@@ -63,11 +64,12 @@ struct State {
     reader: u64,
     /// The position of a stream's client, which applies once there are partitions.
     last_event: Option<Offsets>,
+    /// The seeks since records were last sent. They outweigh `last_event`, which a browser repeats by itself.
+    sought: Offsets,
     last_read: Instant,
     /// The offsets of the last automatic commit, and when the next is due.
     committed: Offsets,
     commit_due: Instant,
-    has_commit_failed: bool,
     /// Whether the consumer has left its group because it was not polled.
     is_expelled: bool,
     is_closed: bool,
@@ -85,10 +87,10 @@ impl Instance {
             written: None,
             reader: 0,
             last_event: None,
+            sought: Offsets::new(),
             last_read: now,
             committed: Offsets::new(),
             commit_due: now,
-            has_commit_failed: false,
             is_expelled: false,
             is_closed: false,
         };
@@ -256,6 +258,7 @@ impl State {
 
     /// Forgets all about partitions that the source has just given up.
     fn forget_positions(&mut self) {
+        self.sought.clear();
         (self.cursor, self.written, self.committed) = (Cursor::default(), None, Offsets::new());
         self.count_partitions();
     }
@@ -275,15 +278,15 @@ impl State {
         Ok(())
     }
 
-    /// Commits the confirmed positions, if commits are automatic and these are not committed yet.
+    /// Commits the confirmed positions, if commits are automatic. Unchanged ones are included, or they would expire.
     async fn auto_commit(&mut self) {
         let (offsets, now) = (self.confirmed(), Instant::now());
-        if !self.config.auto_commit || offsets == self.committed && !self.has_commit_failed {
+        if !self.config.auto_commit {
             return;
         }
-        (self.committed, self.commit_due, self.has_commit_failed) = (offsets, now + self.config.commit_interval, true);
+        (self.committed, self.commit_due) = (offsets, now + self.config.commit_interval);
         match timeout_at(now + GROUP_TIME_MAX, self.source.commit(&self.committed)).await {
-            Ok(Ok(())) => self.has_commit_failed = false,
+            Ok(Ok(())) => {}
             Ok(Err(error)) => tracing::warn!(group = self.source.group, %error, "an automatic commit failed"),
             Err(_) => tracing::warn!(group = self.source.group, "an automatic commit took over {GROUP_TIME_MAX:?}"),
         }
@@ -313,6 +316,7 @@ impl State {
     }
 
     fn seek(&mut self, offsets: Offsets) {
+        self.sought.extend(offsets.clone());
         let seeks = self.cursor.seek(offsets, self.source.fetched());
         self.source.seek(&seeks);
     }

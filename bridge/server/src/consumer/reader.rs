@@ -177,6 +177,7 @@ impl Reader {
 
     fn take(&self, state: &mut State) -> Result<Vec<u8>, Failure> {
         let offer = state.cursor.offer(self.consumer.format, self.limits)?;
+        state.sought.clear();
         offer.topics.iter().for_each(|(topic, count, bytes)| self.consumer.meter.on_records(topic, *count, *bytes));
         Ok(offer.body)
     }
@@ -222,7 +223,8 @@ impl State {
                 self.forget_positions();
             }
             if self.last_event.is_some() && !self.source.assignment().is_empty() {
-                let offsets = self.last_event.take().unwrap_or_default();
+                let mut offsets = self.last_event.take().unwrap_or_default();
+                offsets.extend(self.sought.clone());
                 self.resume(&offsets);
             }
             let now = Instant::now();

@@ -16,6 +16,7 @@ use ottla_client::{
 };
 use ottla_http::Endpoint;
 
+use super::token::OwnerToken;
 use crate::kafka::{LazyAdmin, failure};
 
 /// The shortest timeout of a request. Programs for Strimzi's bridge set much shorter ones, which Java's client survives by retrying.
@@ -39,6 +40,7 @@ enum Client {
 pub(super) struct Source {
     pub(super) group: String,
     endpoint: Endpoint,
+    token: Arc<OwnerToken>,
     /// The settings, except for the connection.
     settings: GroupSettings,
     choice: Choice,
@@ -73,6 +75,7 @@ impl Source {
             auto_commit: false,
             ..GroupSettings::default()
         };
+        let token = Arc::<OwnerToken>::default();
         let connection = Settings {
             client_id: id.name.clone(),
             timeout: config.timeout.max(TIMEOUT_MIN + config.fetch_wait_max),
@@ -81,7 +84,8 @@ impl Source {
         };
         Source {
             group: id.group.clone(),
-            endpoint: Endpoint { bootstrap: endpoint.bootstrap.clone(), settings: connection },
+            endpoint: Endpoint { bootstrap: endpoint.bootstrap.clone(), settings: token.follow(connection) },
+            token,
             settings,
             choice: Choice::Nothing,
             client: Client::None,
@@ -90,10 +94,11 @@ impl Source {
         }
     }
 
-    /// Takes the owner's new credentials. A running client keeps the old ones until a broker refuses them.
+    /// Takes the owner's new credentials. A running client keeps an old password until a broker refuses it.
     pub(super) fn renew(&mut self, endpoint: &Endpoint) {
         let Settings { client_id, timeout, traffic, .. } = self.endpoint.settings.clone();
-        self.endpoint.settings = Settings { client_id, timeout, traffic, ..endpoint.settings.clone() };
+        self.endpoint.settings =
+            self.token.follow(Settings { client_id, timeout, traffic, ..endpoint.settings.clone() });
         (self.admin, self.is_renewed) = (LazyAdmin::default(), true);
     }
 

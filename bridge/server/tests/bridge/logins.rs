@@ -7,9 +7,9 @@ use ottla_client::{Admin, Login, SaslMechanism, Secret, Settings};
 use ottla_harness::certificates::Certificates;
 use ottla_harness::ports;
 use ottla_http::{Bytes, ClientAuth, Origin, Peers, Properties, Tls, TlsSettings};
-use ottla_test_provider::{CLIENT_SECRET, ISSUER, Provider};
+use ottla_test_provider::{CLIENT_SECRET, ISSUER, Key, Provider, claims, now, with};
 
-use crate::rig::{Bridge, DEADLINE, Rig, TEXT, offsets, read_head, until};
+use crate::rig::{Bridge, DEADLINE, Rig, TEXT, offsets, position, read_head, until};
 use crate::streams::UPGRADE;
 
 const BROKER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
@@ -166,4 +166,28 @@ fn callers_log_in_with_their_own_tokens_and_certificates() {
     assert_eq!(call_with_tls(&stranger, bridge.port, "GET", "/topics").0, 401);
     let seen = call_with_tls(&Peers::new(Some(tls)), bridge.port, "GET", "/topics");
     assert_eq!(seen, (200, serde_json::json!([])), "the certificate's owner may not see the topic");
+}
+
+#[test]
+fn a_consumer_uses_the_latest_token_of_its_owner() {
+    let (provider, key) = (Provider::start(None), Key::new("short"));
+    provider.publish(&key);
+    let (rig, own) = broker_for_tokens(&provider);
+    let mut bridge = rig
+        .bridge(&format!("{own}\nbridge.http.authentication.allow.plaintext=true\nbridge.http.authentication=bearer"));
+    let header = |expiry: i64| {
+        format!("authorization: Bearer {}\r\n", key.sign(&with(claims("bridge"), &serde_json::json!({"exp": expiry}))))
+    };
+    bridge.headers = header(now() + 3600);
+    bridge.send("t", ["first"]);
+    let consumer = bridge.consumer(r#"{"format":"text"}"#, "t");
+    // This poll starts the client. On a very slow machine the token has already expired, and the next poll does.
+    let expiry = now() + 4;
+    bridge.headers = header(expiry);
+    bridge.call_as(TEXT, &format!("GET {consumer}/records?timeout=100"), "");
+    bridge.headers = header(now() + 3600);
+    bridge.send("t", ["second"]);
+    until("the consumer reads", || !bridge.poll(TEXT, &consumer, "").is_empty());
+    until("the first token has expired", || expiry + 1 < now());
+    bridge.expect(204, &format!("POST {consumer}/offsets"), &position(1));
 }

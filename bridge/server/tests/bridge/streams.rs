@@ -110,3 +110,15 @@ fn automatic_commits_cover_only_what_a_websocket_has_acknowledged() {
     let next = |consumer: &str| next_message(&mut connect(&bridge, consumer))[0]["offset"].clone();
     assert_eq!([next(&silent), next(&answering)], [0, 1]);
 }
+
+#[test]
+fn a_seek_past_a_bad_record_outweighs_the_last_event() {
+    let rig = Rig::start("");
+    let bridge = rig.bridge("");
+    bridge.send("t", ["0", "{", "2"]);
+    let consumer = bridge.consumer(r#"{"format":"json"}"#, "t");
+    let mut stream = listen(&bridge, &consumer, "");
+    while next_event(&mut stream).0 != "event: failure" {}
+    bridge.expect(204, &format!("POST {consumer}/positions"), &position(2));
+    assert_eq!(next_event(&mut listen(&bridge, &consumer, "last-event-id: t:0=1\r\n")).0, "id: t:0=3");
+}
