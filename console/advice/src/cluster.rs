@@ -63,6 +63,8 @@ pub struct TopicSettings {
     pub in_sync_min: usize,
     /// `unclean.leader.election.enable`.
     pub allows_unclean_election: bool,
+    /// Whether old segments move to tiered storage.
+    pub is_tiered: bool,
     /// Whether `cleanup.policy` includes `compact`.
     pub is_compacted: bool,
     /// `retention.ms`; `None` if it is unlimited or the topic is only compacted.

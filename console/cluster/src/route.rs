@@ -104,6 +104,15 @@ impl Call {
         Ok(Call { verb, screen, cluster, visitor, zone, path, query: request.query(), body: request.body.clone() })
     }
 
+    /// Returns whether this is the step of an action that makes its change.
+    pub fn is_applying(&self) -> bool {
+        #[derive(serde::Deserialize)]
+        struct Head {
+            step: crate::Step,
+        }
+        serde_json::from_slice::<Head>(&self.body).is_ok_and(|head| head.step == crate::Step::Apply)
+    }
+
     /// Returns the decoded segments of the path after the screen.
     pub fn path(&self) -> Vec<&str> {
         self.path.iter().map(String::as_str).collect()

@@ -25,7 +25,8 @@ pub use cluster::is_balance_meaningful;
 pub use conditions::conditions;
 
 /// The keys behind [`TopicSettings`].
-const TOPIC_KEYS: [&str; 6] = [
+const TOPIC_KEYS: [&str; 7] = [
+    "remote.storage.enable",
     "min.insync.replicas",
     "unclean.leader.election.enable",
     "cleanup.policy",
@@ -67,6 +68,7 @@ impl Observer {
             let settings = TopicSettings {
                 in_sync_min: number("min.insync.replicas")? as usize,
                 allows_unclean_election: text("unclean.leader.election.enable") == Some("true"),
+                is_tiered: text("remote.storage.enable") == Some("true"),
                 is_compacted: text("cleanup.policy")?.contains("compact"),
                 retention: limit("retention.ms").map(Duration::from_millis),
                 retention_bytes: limit("retention.bytes"),

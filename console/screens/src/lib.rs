@@ -28,6 +28,16 @@ use crate::typescript::Types;
 /// # Errors
 /// If there is no such route, or the route fails.
 pub async fn route(call: &Call) -> Result<Reply, Problem> {
+    if !call.is_applying() {
+        return dispatch(call).await;
+    }
+    // A change must reach the journal even if its visitor disconnects, which drops this future.
+    let call = call.clone();
+    let applying = tokio::spawn(async move { dispatch(&call).await });
+    applying.await.expect("an action neither panics nor is cancelled")
+}
+
+async fn dispatch(call: &Call) -> Result<Reply, Problem> {
     match call.screen.as_str() {
         "today" => Box::pin(today::route(call)).await,
         "topics" => Box::pin(topics::route(call)).await,

@@ -101,9 +101,9 @@ pub fn seconds_until_full(
 }
 
 /// Returns how much a replica can grow until retention deletes as much as is written. It is 0 if no limit is known: the
-/// size that compaction leaves cannot be told from the writes.
+/// size that compaction or tiering leaves cannot be told from the writes.
 fn room(settings: Option<TopicSettings>, replica: &Growth) -> f64 {
-    let Some(settings) = settings.filter(|settings| !settings.is_compacted) else { return 0.0 };
+    let Some(settings) = settings.filter(|settings| !settings.is_compacted && !settings.is_tiered) else { return 0.0 };
     let by_time = settings.retention.map_or(f64::INFINITY, |time| time.as_secs_f64() * replica.bytes_per_second);
     let by_size = settings.retention_bytes.map_or(f64::INFINITY, |bytes| bytes as f64);
     // Only whole segments are deleted.

@@ -137,6 +137,10 @@ fn what_runs_out() {
         write(facts, 2.0);
         settings(facts).is_compacted = true;
     });
+    cases.cluster("the topic is tiered", &[], |facts| {
+        write(facts, 2.0);
+        settings(facts).is_tiered = true;
+    });
     cases.cluster("a quiet disk is nearly full", &[DiskFull], |facts| {
         facts.directories[0].value.space = Some((100 * GIB, 4 * GIB));
     });

@@ -24,6 +24,9 @@ pub(super) const KEYS_MAX: usize = 50;
 /// The keys that decide which messages a topic keeps.
 const RETENTION_KEYS: [&str; 3] = ["cleanup.policy", "retention.ms", "retention.bytes"];
 
+/// The key that enables tiered storage.
+const TIERED: &str = "remote.storage.enable";
+
 /// The brokers' keys behind `retention.ms` in order of precedence, with their milliseconds.
 const RETENTION_UNITS: [(&str, i64); 3] =
     [("log.retention.ms", 1), ("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)];
@@ -122,6 +125,10 @@ pub(crate) async fn change_settings<Input: Sync>(
     if draft.is_valid {
         let after = Box::pin(retention_after(&mut admin, &view, &configs, &keys)).await;
         draft = Box::pin(explain(call, (&view, topic), draft, (&configs, after))).await;
+        if is_tiered(&configs) && keys.iter().any(|one| one.name == TIERED) {
+            let text = "Deletes all messages that are only in tiered storage.";
+            draft.preview = draft.preview.consequence(Severity::ActNow, text).confirmed_by(&topic.name);
+        }
     }
     let patch: BTreeMap<_, _> = keys.iter().map(|one| (&one.name, one.after.as_deref().map(manifest_value))).collect();
     let draft = draft.managed(call, (name, true), |resource| resource.change_spec(json!({"config": patch}))).await;
@@ -188,6 +195,10 @@ fn effective(configs: &BTreeMap<String, Config>) -> BTreeMap<String, String> {
     configs.iter().filter_map(|(key, config)| Some((key.clone(), config.value.clone()?))).collect()
 }
 
+fn is_tiered(configs: &BTreeMap<String, Config>) -> bool {
+    configs.get(TIERED).is_some_and(|config| config.value.as_deref() == Some("true"))
+}
+
 fn retention_ms(of_broker: &BTreeMap<String, String>) -> Option<i64> {
     RETENTION_UNITS.iter().find_map(|(key, unit)| Some(of_broker.get(*key)?.parse::<i64>().ok()?.saturating_mul(*unit)))
 }
@@ -211,7 +222,8 @@ async fn explain(
     let before = stricter.time.map(|time| Timestamp(now().0.saturating_sub(time.as_millis() as i64).max(0)));
     let mut cuts = logs::cuts(call, (view, topic), &logs::numbers(topic), (before, PREVIEW_WAIT)).await;
     if let Some(bytes_max) = stricter.bytes {
-        cuts.retain(|_, cut| cut.bytes.is_some());
+        // Brokers report only local sizes, but the limit includes tiered storage.
+        cuts.retain(|_, cut| cut.bytes.is_some() && !is_tiered(configs));
         cuts.values_mut().for_each(|cut| *cut = cut.within(bytes_max));
     }
     let loss = logs::loss(view, topic, &cuts, topic.partitions.len(), before);

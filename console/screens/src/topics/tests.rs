@@ -165,3 +165,38 @@ async fn a_resource_is_written_only_if_no_tool_owns_it_and_the_brokers_agree() {
     check("brokers/restart", json!({"node": 1}), "You lack the right Alter on the cluster.").await;
     cluster.close();
 }
+
+#[tokio::test]
+async fn the_loss_of_tiered_messages_must_be_confirmed_and_outlives_its_request() {
+    let folder = tempfile::tempdir().unwrap();
+    let properties = [
+        "remote.log.storage.system.enable=true".to_owned(),
+        "rsm.config.storage.backend.class=FileSystemStorage".to_owned(),
+        format!("rsm.config.storage.root={}", folder.path().display()),
+    ];
+    let broker = OttlaBroker::start_configured(folder.path(), &properties).unwrap();
+    let connection = Connection { bootstrap: vec![broker.bootstrap.clone()], ..Connection::default() };
+    let mut admin = connection.admin().await.unwrap();
+    let config = [("remote.storage.enable".to_owned(), "true".to_owned())].into();
+    admin.create_topic(&NewTopic { name: "t".to_owned(), config, ..NewTopic::default() }).await.unwrap();
+    let cluster = Cluster::start(ClusterSettings::default(), connection);
+    let call = |step: &str, values: &Value| {
+        post(
+            &cluster,
+            "topics/settings",
+            &json!({"step": step, "input": {"topic": "t", "values": values}, "confirmation": "t"}),
+        )
+    };
+    let smaller = json!({"retention.bytes": "1000000"});
+    for values in [&smaller, &json!({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})] {
+        let Ok(Reply::Json(body)) = crate::route(&call("preview", values)).await else { panic!("{values}") };
+        assert_eq!(serde_json::from_slice::<Value>(&body).unwrap()["preview"]["confirmation"], "t", "{values}");
+    }
+
+    assert!(futures::FutureExt::now_or_never(crate::route(&call("apply", &smaller))).is_none());
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while admin.topic_config("t").await.unwrap()["retention.bytes"].source != ConfigSource::Topic {
+        assert!(Instant::now() < deadline, "the action has ended with its request");
+    }
+    cluster.close();
+}
