@@ -62,7 +62,6 @@ impl Secrets {
         }
         secrets.settings.sort_by(|one, other| one.key.cmp(&other.key));
         secrets.texts.retain(|text| SECRET_BYTES_MIN <= text.len() && !["true", "false"].contains(&text.as_str()));
-        secrets.texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
         secrets
     }
 
@@ -70,7 +69,17 @@ impl Secrets {
     pub(super) fn scrubbed(&self, text: &str) -> String {
         let assigned = embedded(text).into_iter().filter(|secret| SECRET_BYTES_MIN <= secret.len());
         let secrets = self.texts.iter().map(String::as_str).chain(assigned);
-        secrets.fold(text.to_owned(), |text, secret| text.replace(secret, HIDDEN))
+        // Producers choose part of the text. Replacing one secret after another could make it grow exponentially.
+        let mut is_secret = vec![false; text.len()];
+        for (start, found) in secrets.flat_map(|secret| text.match_indices(secret)) {
+            is_secret[start..start + found.len()].fill(true);
+        }
+        let mut end = 0;
+        let piece = |run: &[bool]| {
+            end += run.len();
+            if run[0] { HIDDEN } else { &text[end - run.len()..end] }
+        };
+        is_secret.chunk_by(bool::eq).map(piece).collect()
     }
 }
 
@@ -129,5 +138,6 @@ mod tests {
         let expected =
             "refused [hidden], [hidden], [hidden], [hidden], [hidden] at jdbc:mysql://db?password=[hidden]&ssl";
         assert_eq!(secrets.scrubbed(trace), expected);
+        assert_eq!(secrets.scrubbed(&"pwd=[hid pwd=den] ".repeat(9)), "pwd=[hidden] ".repeat(18));
     }
 }
