@@ -42,6 +42,7 @@ pub struct Merge<T> {
     tally: Tally,
     bytes: u64,
     first_failure: Option<String>,
+    has_unreadable_batch: bool,
 }
 
 #[derive(Debug)]
@@ -72,7 +73,16 @@ impl<T> Merge<T> {
             Lane { unread, waiting, reached: None, window_offsets, offset_bytes: 0, state: State::Idle }
         };
         let lanes = ranges.into_iter().map(|(partition, unread)| (partition, lane(unread))).collect();
-        Merge { order, lanes, preferred, hits_left: hits_max, tally: Tally::default(), bytes: 0, first_failure: None }
+        Merge {
+            order,
+            lanes,
+            preferred,
+            hits_left: hits_max,
+            tally: Tally::default(),
+            bytes: 0,
+            first_failure: None,
+            has_unreadable_batch: false,
+        }
     }
 
     /// Returns the window that is needed most, among the partitions that no worker reads.
@@ -106,6 +116,7 @@ impl<T> Merge<T> {
         (lane.waiting, lane.reached, lane.state) = (scan.hits, scan.reached.or(lane.reached), State::Idle);
         (self.tally, self.bytes) = (self.tally + scan.tally, self.bytes + scan.fetched.0);
         self.first_failure = self.first_failure.take().or(scan.first_failure);
+        self.has_unreadable_batch |= scan.has_unreadable_batch;
     }
 
     /// Gives up a partition. Its unread offsets stay in [`Merge::remaining`].
@@ -160,6 +171,11 @@ impl<T> Merge<T> {
     /// Returns the first message that could not be checked, and why.
     pub fn first_failure(&self) -> Option<&str> {
         self.first_failure.as_deref()
+    }
+
+    /// Returns whether a batch was skipped, because it is damaged or too large.
+    pub fn has_unreadable_batch(&self) -> bool {
+        self.has_unreadable_batch
     }
 
     /// Returns the partition whose next message comes first, among those that fit.

@@ -78,11 +78,13 @@ pub struct Scan<T> {
     /// The tally of the beginning that was cut off, because the window had too many hits.
     cut_off: Tally,
     kept_bytes: usize,
+    weigh: fn(&T) -> usize,
     /// The bytes and the offsets of the batches that were fetched.
     pub(crate) fetched: (u64, u64),
     /// The time at the end of the window at which the search continues.
     pub(crate) reached: Option<Timestamp>,
     pub(crate) first_failure: Option<String>,
+    pub(crate) has_unreadable_batch: bool,
 }
 
 #[derive(Debug)]
@@ -99,7 +101,25 @@ impl<T> Scan<T> {
     pub fn new(window: Window) -> Scan<T> {
         let (position, hits, tally) = (window.offsets.start, VecDeque::new(), Tally::default());
         let (reached, first_failure) = (None, None);
-        Scan { window, position, hits, tally, cut_off: tally, kept_bytes: 0, fetched: (0, 0), reached, first_failure }
+        Scan {
+            window,
+            position,
+            hits,
+            tally,
+            cut_off: tally,
+            kept_bytes: 0,
+            fetched: (0, 0),
+            reached,
+            first_failure,
+            weigh: |_| 0,
+            has_unreadable_batch: false,
+        }
+    }
+
+    /// Sets how to measure what is kept of a match, if that can be far larger than its record.
+    #[must_use]
+    pub fn weighing(self, weigh: fn(&T) -> usize) -> Scan<T> {
+        Scan { weigh, ..self }
     }
 
     /// Returns the offset and the size of the next fetch; `None` once the window is read.
@@ -194,6 +214,7 @@ impl<T> Scan<T> {
         let unread = header.next_offset().0.min(self.window.offsets.end) - header.base_offset.0.max(self.position);
         let unread = unread.min(header.records_count.into()).max(0).cast_unsigned();
         self.tally = self.tally + Tally { read: unread, unchecked: unread };
+        self.has_unreadable_batch = true;
         self.note_failure(header.base_offset, &format!("Its batch cannot be read: {failure}."));
         Ok(())
     }
@@ -222,8 +243,8 @@ impl<T> Scan<T> {
                     self.reached = Some(dropped.time);
                 }
                 let tally = if order == Order::Newest { after } else { before };
+                self.kept_bytes += record.bytes.max((self.weigh)(&kept));
                 self.hits.push_back(Hit { offset: record.offset.0, time: record.timestamp, tally, kept });
-                self.kept_bytes += record.bytes;
             }
         }
         if order == Order::Oldest || self.reached.is_none() {

@@ -76,3 +76,15 @@ fn verdict(log: &Log, terms: &str, decoder: Decoder) -> String {
         Err(error) => error.to_string(),
     }
 }
+
+#[test]
+fn a_window_ends_when_its_decoded_matches_are_large() {
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    (0..100).for_each(|_| builder.push(Timestamp(5), None, None, &[]));
+    let bytes = builder.finish().unwrap();
+    let window = Merge::<()>::new(Ranges::from([(0, 0..100)]), Order::Oldest, usize::MAX, None).next_window().unwrap();
+    let mut scan = Scan::new(window).weighing(|()| 1 << 20);
+    let tools = (&Filter::all(), &decoder("", "hide"), &mut Decompressor::new());
+    scan.feed((&[BatchView::parse(&bytes).unwrap()], Offset(100)), tools, &|_| Ok(()), &|| false).unwrap();
+    assert_eq!(scan.hits.len(), 5);
+}

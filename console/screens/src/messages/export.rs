@@ -10,7 +10,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::{StreamExt, stream};
 use ottla_console_cluster::{Call, Problem, Reply, Zone};
 use ottla_http::{Body, Bytes};
-use ottla_search::{Format, Match, Part, SchemaId, Side};
+use ottla_search::{Filter, Format, Match, Part, SchemaId, Side};
 use serde_json::{Value, json};
 
 use super::reader::Job;
@@ -34,12 +34,15 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     let slot = slots::take(&call).await?;
     let (plan, filter, reader) =
         Box::pin(plan::prepare(&call, call.required("q")?, open::format(&call)?, None)).await?;
+    // Chosen messages may no longer match a relative time.
+    let filter = if places.is_some() { Filter::all() } else { filter };
     let stretches: VecDeque<Stretch> = match places {
         Some(places) => places.into(),
         None => plan.failures.into_values().try_for_each(Err).map(|()| plan.ranges.into_iter().collect())?,
     };
     let (topic, is_csv) = (plan.line.topic.clone(), extension == "csv");
-    let job = Job::new(filter, move |found| if is_csv { csv_line(found) } else { json_line(&topic, found) });
+    let mut job = Job::new(filter, move |found| if is_csv { csv_line(found) } else { json_line(&topic, found) });
+    job.weigh = String::len;
     let state = Box::new((reader, job, stretches, open::along(0, 0..0, 0), slot));
     let chunks = stream::try_unfold(state, |mut state| async move {
         let (reader, job, stretches, merge, _) = &mut *state;
@@ -48,6 +51,9 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
             *merge = open::along(partition, offsets, usize::MAX);
         }
         let lines = Box::pin(reader.next_hits(merge, job)).await.map_err(std::io::Error::other)?;
+        if merge.has_unreadable_batch() || reader.registry_failure.is_some() {
+            return Err(std::io::Error::other("a batch cannot be read, or the registry does not answer"));
+        }
         Ok(Some((Bytes::from(lines.concat()), state)))
     });
     let heading =

@@ -48,6 +48,8 @@ pub(super) struct Source {
 pub(super) struct Job<T> {
     filter: Arc<Filter>,
     keep: Arc<Keep<T>>,
+    /// See [`Scan::weighing`].
+    pub(super) weigh: fn(&T) -> usize,
 }
 
 type Keep<T> = dyn Fn(&Match<'_>) -> Result<T, SchemaId> + Send + Sync;
@@ -59,7 +61,7 @@ pub(super) struct Reader {
     /// Absent while a blocking thread has them.
     tools: Option<Box<(Decoder, Decompressor)>>,
     /// The registry has not answered, and is not asked again.
-    registry_failure: Option<String>,
+    pub(super) registry_failure: Option<String>,
 }
 
 /// Tells a scan on another thread that nobody waits for it.
@@ -89,13 +91,13 @@ impl<T> Job<T> {
         filter: Filter,
         keep: impl Fn(&Match<'_>) -> Result<T, SchemaId> + Send + Sync + 'static,
     ) -> Job<T> {
-        Job { filter: Arc::new(filter), keep: Arc::new(keep) }
+        Job { filter: Arc::new(filter), keep: Arc::new(keep), weigh: |_| 0 }
     }
 }
 
 impl<T> Clone for Job<T> {
     fn clone(&self) -> Job<T> {
-        Job { filter: Arc::clone(&self.filter), keep: Arc::clone(&self.keep) }
+        Job { filter: Arc::clone(&self.filter), keep: Arc::clone(&self.keep), weigh: self.weigh }
     }
 }
 
@@ -144,7 +146,7 @@ impl Reader {
 
     /// Reads a window to its end.
     pub(super) async fn read<T: Send + 'static>(&mut self, window: Window, job: &Job<T>) -> Result<Scan<T>, Problem> {
-        let (partition, mut scan, mut empty_fetches) = (window.partition, Scan::new(window), 0);
+        let (partition, mut scan, mut empty_fetches) = (window.partition, Scan::new(window).weighing(job.weigh), 0);
         let mut backoff = Backoff::new();
         while let Some((offset, bytes_max)) = scan.wanted() {
             match self.fetch(partition, offset, bytes_max).await {

@@ -151,7 +151,11 @@ fn hold(cuts: &mut logs::Cuts, topic: &Topic, earlier: Option<&Basis>, moment: T
 
 fn begin(call: &Call, title: String, topic: &Topic, allowed: Operations) -> Draft {
     let resource = format!("topic {}", topic.name);
-    let preview = Preview::new(call, title).requires(allowed, Operation::Delete, &resource).confirmed_by(&topic.name);
+    let mut preview =
+        Preview::new(call, title).requires(allowed, Operation::Delete, &resource).confirmed_by(&topic.name);
+    if !ottla_search::Masks::of_topic(&call.cluster.settings().masks, &topic.name, &[]).is_empty() {
+        preview = preview.consequence(ottla_console_cluster::Severity::Look, "An export lacks the masked fields.");
+    }
     match topic.is_internal {
         true => Draft::new(preview).invalid("Kafka keeps its own state in this topic.", "Leave the topic as it is."),
         false => Draft::new(preview),
