@@ -200,7 +200,6 @@ spec:
       containers:
         - name: console
           image: localhost/ottla/http:0.1.0
-          imagePullPolicy: IfNotPresent
           command: [/ottla-console, --config-file, /etc/ottla/config/console.properties]
           ports:
             - name: http

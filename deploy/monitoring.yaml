@@ -290,6 +290,16 @@ spec:
           namespace: '{{ $labels.resource_namespace }}'
           severity: critical
           strimzi_io_cluster: '{{ $labels.cluster }}'
+      - alert: OttlaBackupFailing
+        annotations:
+          summary: '{{ $labels.resource_namespace }}/{{ $labels.cluster }} has no current
+            backup.'
+        expr: max by (resource_namespace, cluster) (ottla_backed_up) == 0
+        for: 30m
+        labels:
+          namespace: '{{ $labels.resource_namespace }}'
+          severity: warning
+          strimzi_io_cluster: '{{ $labels.cluster }}'
     - name: ottla-connect
       rules:
       - alert: OttlaConnectorFailed

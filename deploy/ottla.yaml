@@ -352,7 +352,6 @@ spec:
       containers:
         - name: operator
           image: localhost/ottla/operator:0.1.0
-          imagePullPolicy: IfNotPresent
           ports:
             - name: http
               containerPort: 8080
@@ -378,8 +377,6 @@ spec:
               value: localhost/ottla/mirror:0.1.0
             - name: OTTLA_HTTP_IMAGE
               value: localhost/ottla/http:0.1.0
-            - name: STRIMZI_IMAGE_PULL_POLICY
-              value: IfNotPresent
             - name: STRIMZI_LOG_LEVEL
               value: "info"
             - name: OTTLA_LOG_CONFIGURATION
