@@ -205,7 +205,9 @@ async fn a_release_that_cannot_be_recorded_is_repeated() {
         }
         panic!("the release is not written");
     };
-    operate(&server, &broker.address, async {
+    let context = Arc::new(server.context());
+    context.clusters.learn(NAMESPACE, "my-cluster", link(&broker.address));
+    let work = async {
         server.until(|state| is_ready(state, "released")).await;
         let forbidden = json!({"kind": "Status", "status": "Failure", "code": 403, "message": "forbidden"});
         server.state().fixed.insert("PATCH configmaps/my-cluster-kafka-topics".to_owned(), forbidden);
@@ -216,8 +218,11 @@ async fn a_release_that_cannot_be_recorded_is_repeated() {
         until(&|state| before < state.count("PATCH configmaps")).await;
         server.state().fixed.remove("PATCH configmaps/my-cluster-kafka-topics");
         until(&|state| entries(state) == 0).await;
-    })
-    .await;
+    };
+    tokio::select! {
+        () = run(context, None, std::future::pending()) => panic!("the controller stopped unexpectedly"),
+        () = work => {}
+    }
     assert!(broker.state().topics.contains_key("released"));
 }
 
