@@ -29,7 +29,7 @@ impl Disk {
         Disk { descriptors: Arc::new(Descriptors::new(descriptors_budget)), memory: memory(), reserve: None }
     }
 
-    /// Sets space aside, so that the files of this folder can still be written when the disk is full.
+    /// Sets space aside, so that the metadata log in this folder can still be written when the disk is full.
     #[must_use]
     pub fn with_reserve_for(self, folder: PathBuf) -> Disk {
         Disk { reserve: Some(Arc::new(Reserve::new(folder))), ..self }

@@ -88,7 +88,7 @@ impl Handle {
 
     fn with_space<T>(&self, operation: impl Fn() -> Result<T, FileError>) -> Result<T, FileError> {
         match &self.slot.reserve {
-            Some(reserve) => reserve.spend(operation),
+            Some(reserve) => reserve.spend(self.path(), operation),
             None => operation(),
         }
     }

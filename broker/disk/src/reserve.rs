@@ -1,5 +1,5 @@
-//! Space that only one folder may use when the disk is full: that of the metadata log. A node that cannot write there can
-//! neither start nor vote, and never learns of the lower retention that would free its disk.
+//! Space for the small writes that a node needs on a full disk. Without its metadata log it can neither start nor vote, and
+//! never learns of the lower retention that would free the disk. Without their indexes, other logs cannot be recovered.
 //!
 //! An empty, allocated file holds the space. It shrinks in small steps, because producers take whatever is left over.
 
@@ -7,9 +7,11 @@ use std::fs::OpenOptions;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use ottla_commit_log::layout::{LEADER_EPOCHS, OFFSET_INDEX, PRODUCER_SNAPSHOT, TIME_INDEX, TRANSACTION_INDEX};
 use ottla_commit_log::{FileError, FileFault};
 use parking_lot::Mutex;
-use rustix::fs::{FallocateFlags, fallocate, fstatvfs};
+use rustix::fs::{FallocateFlags, StatVfs, fallocate, fstatvfs};
+use rustix::io::Errno;
 
 /// The file's name. It is beside the folder, where Apache Kafka ignores it.
 const NAME: &str = ".ottla_reserve";
@@ -18,10 +20,13 @@ const BYTES_MAX: u64 = 16 << 20;
 const SHARE: u64 = 32;
 /// The first release for a write. It doubles until the write succeeds.
 const STEP_BYTES: u64 = 4096;
+/// The files that the recovery of a log writes.
+const REBUILT: [&str; 5] = [LEADER_EPOCHS, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX, PRODUCER_SNAPSHOT];
 
-/// The reserve of a folder.
+/// The reserve of the directory with the metadata log.
 #[derive(Debug)]
 pub(crate) struct Reserve {
+    /// The folder of the metadata log.
     folder: PathBuf,
     /// Whether the file should grow. The lock also serializes changes of its size.
     is_depleted: Mutex<bool>,
@@ -33,37 +38,50 @@ impl Reserve {
         Reserve { folder, is_depleted: Mutex::new(true) }
     }
 
-    /// Returns whether a file may use the reserve. An unfinished snapshot could take all of it, and can wait.
+    /// Returns whether a file may use the reserve. An unfinished metadata snapshot could take all of it, and can wait.
     pub(crate) fn covers(&self, path: &Path) -> bool {
-        path.parent() == Some(&self.folder) && path.extension().is_none_or(|extension| extension != "part")
+        let name = path.as_os_str().to_string_lossy();
+        match path.parent() {
+            Some(parent) if parent == self.folder => !name.ends_with(".part"),
+            Some(parent) if parent.parent() == self.folder.parent() => {
+                REBUILT.iter().any(|end| name.trim_end_matches(".tmp").ends_with(end))
+            }
+            _ => false,
+        }
     }
 
-    /// Runs a repeatable operation, and releases space until it fits.
-    pub(crate) fn spend<T>(&self, operation: impl Fn() -> Result<T, FileError>) -> Result<T, FileError> {
+    /// Runs a repeatable operation on a file, and releases space until it fits.
+    pub(crate) fn spend<T>(&self, path: &Path, operation: impl Fn() -> Result<T, FileError>) -> Result<T, FileError> {
         let mut step = STEP_BYTES;
         loop {
             match operation() {
-                Err(error) if error.fault == FileFault::Full && self.release(step).unwrap_or(false) => step *= 2,
+                Err(error) if error.fault == FileFault::Full && self.release(path, step).unwrap_or(false) => step *= 2,
                 result => {
                     // Some file systems cannot allocate space in advance. Those have no reserve.
+                    let is_final = |error: io::Error| {
+                        matches!(Errno::from_io_error(&error), Some(Errno::OPNOTSUPP | Errno::NOSYS))
+                    };
                     let mut is_depleted = self.is_depleted.lock();
-                    *is_depleted = *is_depleted && !self.refill().unwrap_or(true);
+                    *is_depleted = *is_depleted && !self.refill().unwrap_or_else(is_final);
                     return result;
                 }
             }
         }
     }
 
-    /// Returns whether any space was left to release.
-    fn release(&self, bytes: u64) -> io::Result<bool> {
+    /// Returns whether any space was left for this file. The second half is only for the metadata log.
+    fn release(&self, path: &Path, bytes: u64) -> io::Result<bool> {
         let mut is_depleted = self.is_depleted.lock();
         *is_depleted = true;
         let file = OpenOptions::new().write(true).open(self.folder.with_file_name(NAME))?;
+        let kept = if path.starts_with(&self.folder) { 0 } else { full_bytes(&fstatvfs(&file)?) / 2 };
         let length = file.metadata()?.len();
-        file.set_len(length.saturating_sub(bytes))?;
-        // A journal may withhold the blocks until it is committed.
-        file.sync_all()?;
-        Ok(0 < length)
+        if kept < length {
+            file.set_len(length.saturating_sub(bytes).max(kept))?;
+            // A journal may withhold the blocks until it is committed.
+            file.sync_all()?;
+        }
+        Ok(kept < length)
     }
 
     /// Allocates the whole reserve if the disk has plenty of room, and returns whether it did.
@@ -71,11 +89,15 @@ impl Reserve {
         let file =
             OpenOptions::new().write(true).create(true).truncate(false).open(self.folder.with_file_name(NAME))?;
         let volume = fstatvfs(&file)?;
-        let bytes = BYTES_MAX.min(volume.f_frsize * volume.f_blocks / SHARE);
+        let bytes = full_bytes(&volume);
         let has_room = 2 * bytes <= volume.f_frsize * volume.f_bavail;
         if has_room {
             fallocate(&file, FallocateFlags::empty(), 0, bytes)?;
         }
         Ok(has_room)
     }
+}
+
+fn full_bytes(volume: &StatVfs) -> u64 {
+    BYTES_MAX.min(volume.f_frsize * volume.f_blocks / SHARE)
 }

@@ -206,7 +206,9 @@ impl<F: Files> Partition<F> {
                 Err(error) => {
                     drop(self.show(state)); // the error may have failed the log
                     // A failed log refuses all records, and only a failed directory makes another replica the leader.
-                    if let Some(failure) = state.log.failure().filter(|_| 1 < role.in_sync) {
+                    if let Some(failure) =
+                        state.log.failure().filter(|failure| 1 < role.in_sync && !failure.may_be_transient())
+                    {
                         self.directory().health.fail(failure);
                     }
                     return Err(self.not_appended(&error, log_start));
