@@ -161,7 +161,7 @@ impl Connection {
                     tracing::debug!(%error, "cannot connect to a broker");
                     failure = failure.filter(|_| is_refused).or(Some(error));
                 }
-                Err(_) if !is_refused => {}
+                Err(_) if !is_refused || turn + 1 < self.addresses.len() => {}
                 Err(_) | Ok(None) => break,
             }
         }

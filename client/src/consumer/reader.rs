@@ -62,6 +62,8 @@ struct Partition {
     last_epoch: LeaderEpoch,
     /// The id of the topic that this position belongs to.
     topic_id: Option<TopicId>,
+    /// The id that was known when the latest request was sent.
+    asked_id: Option<TopicId>,
     state: State,
     /// When records last arrived.
     quiet_since: Instant,
@@ -97,7 +99,20 @@ impl Reader {
             let topic = Arc::from(name.0.as_str());
             let (last_epoch, quiet_since) = (LeaderEpoch::NONE, Instant::now());
             let (state, failing, nearer) = (State::Failed, None, None);
-            (name, Partition { topic, position, last_epoch, topic_id: None, state, quiet_since, failing, nearer })
+            (
+                name,
+                Partition {
+                    topic,
+                    position,
+                    last_epoch,
+                    topic_id: None,
+                    asked_id: None,
+                    state,
+                    quiet_since,
+                    failing,
+                    nearer,
+                },
+            )
         });
         Reader {
             leaders: Leaders::new(bootstrap, settings.connection.clone()),
@@ -175,6 +190,7 @@ impl Reader {
                 if edges.is_empty() { positions.keys().cloned().collect() } else { edges.keys().cloned().collect() };
             for name in asked {
                 self.partition(&name).state = State::Asked(leader);
+                self.partition(&name).asked_id = self.leaders.topic_id(&name.0);
             }
             let turn = self.turns.entry(leader).or_default();
             *turn += 1;
@@ -212,6 +228,17 @@ impl Reader {
                 }
             }
             Ok(Answer::Fetched(mut answers)) => {
+                let cut = answers
+                    .iter()
+                    .filter(|(_, answer)| matches!(answer, Ok(fetch::Answer::Found(Found::Truncated(_)))));
+                let mut topics: Vec<&str> = cut.map(|((topic, _), _)| topic.as_str()).collect();
+                topics.dedup();
+                // `on_truncated` needs the current ids.
+                if !topics.is_empty()
+                    && let Err(error) = self.leaders.refresh(&topics, Missing::StaysMissing).await
+                {
+                    return self.fail(asked, error).await;
+                }
                 for name in asked {
                     let answer = answers.remove(&name).unwrap_or_else(|| Err(unanswered("Fetch")));
                     self.on_fetched(name, answer).await;
@@ -237,7 +264,7 @@ impl Reader {
                 (partition.nearer, partition.state) = (Some((replica, Instant::now())), State::Ready);
             }
             Ok(fetch::Answer::Found(Found::Truncated(position))) if !is_from_follower => {
-                self.on_truncated(name, position).await
+                self.on_truncated(name, position).await;
             }
             Err(error) if !is_from_follower => self.reset_or_fail(name, error).await,
             // The replica is unknown, lags or has lost the partition. Only the leader may move the position.
@@ -251,9 +278,6 @@ impl Reader {
 
     async fn on_truncated(&mut self, name: PartitionName, mut position: Position) {
         // A recreated topic looks the same to the leader, but none of its records has been read.
-        if let Err(error) = self.leaders.refresh(&[&name.0], Missing::StaysMissing).await {
-            return self.fail(vec![name], error).await;
-        }
         let Some(topic_id) = self.leaders.topic_id(&name.0) else {
             let error = self.leaders.absence(&name.0, name.1);
             return self.fail(vec![name], error).await;
@@ -301,9 +325,8 @@ impl Reader {
 
     /// Passes records to the caller. Waits until there is room for them.
     async fn progress(&mut self, name: &PartitionName, position: Position, records: Vec<Record>) {
-        let topic_id = self.leaders.topic_id(&name.0);
         let partition = self.partition(name);
-        partition.topic_id = topic_id.or(partition.topic_id);
+        partition.topic_id = partition.asked_id;
         partition.state = State::Ready;
         partition.failing = None;
         partition.position = Start::At(position.offset);
