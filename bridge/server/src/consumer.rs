@@ -284,12 +284,13 @@ impl State {
         if !self.config.auto_commit {
             return;
         }
-        (self.committed, self.commit_due) = (offsets, now + self.config.commit_interval);
+        self.committed = offsets;
         match timeout_at(now + GROUP_TIME_MAX, self.source.commit(&self.committed)).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => tracing::warn!(group = self.source.group, %error, "an automatic commit failed"),
             Err(_) => tracing::warn!(group = self.source.group, "an automatic commit took over {GROUP_TIME_MAX:?}"),
         }
+        self.commit_due = Instant::now() + self.config.commit_interval;
     }
 
     fn confirmed(&self) -> Offsets {
