@@ -51,7 +51,7 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
             *merge = open::along(partition, offsets, usize::MAX);
         }
         let lines = Box::pin(reader.next_hits(merge, job)).await.map_err(std::io::Error::other)?;
-        if merge.has_unreadable_batch() || reader.registry_failure.is_some() {
+        if merge.has_unreadable_batch() || (reader.registry_failure.is_some() && merge.first_failure().is_some()) {
             return Err(std::io::Error::other("a batch cannot be read, or the registry does not answer"));
         }
         Ok(Some((Bytes::from(lines.concat()), state)))
