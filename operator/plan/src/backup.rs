@@ -56,23 +56,24 @@ enum State {
     Completed(String),
 }
 
-/// Returns whether a cluster with this status still waits for its restore.
+/// Returns whether a cluster with this status may still wait for its restore.
 pub(crate) fn is_restoring(kafka: &Kafka, status: &Value, world: &World) -> bool {
-    let is_marked = |(_, claim)| {
-        world::has_our_labels(claim, kafka.name())
-            && !world::is_terminating(claim)
-            && world::annotation(claim, RESTORE_ENDED).is_some()
-    };
     kafka.annotation(RESTORE_FROM).is_some()
         && status[HAS_SERVED].is_null()
         && world.platform.machine().is_none()
         && status::condition(status, RESTORED).is_none_or(|restored| restored["status"] != "True")
-        && !world.of_kind(ObjectKind::PersistentVolumeClaim).any(is_marked)
 }
 
 /// Keeps clients away during a restore, and records its end on the claims.
 pub(crate) fn observe(kafka: &Kafka, cluster: &mut Cluster, world: &World) {
-    cluster.is_restoring = is_restoring(kafka, &kafka.status, world);
+    // The claim of a node that was removed long ago says nothing about the disks of this cluster.
+    let is_marked = |(name, claim)| {
+        world::annotation(claim, RESTORE_ENDED).is_some()
+            && !world::is_terminating(claim)
+            && cluster.pools.iter().flat_map(|pool| &pool.nodes).any(|node| names::is_claim_of(name, &node.pod))
+    };
+    cluster.is_restoring =
+        is_restoring(kafka, &kafka.status, world) && !world.of_kind(ObjectKind::PersistentVolumeClaim).any(is_marked);
     if kafka.annotation(RESTORE_FROM).is_some() && !cluster.is_restoring {
         for pool in &mut cluster.pools {
             pool.templates.claim.annotations.insert(RESTORE_ENDED.to_owned(), "true".to_owned());

@@ -209,8 +209,7 @@ fn decide(
     actions.extend(orphans::decide(cluster, world));
     actions.extend(topics.iter().filter_map(|topic| topic.action.clone()));
     actions.extend(volume_removal.claims);
-    waits.extend(volume_removal.waits.into_iter().chain(exposure.waits));
-    waits.extend(certificates.waits.iter().cloned());
+    waits.extend(volume_removal.waits.into_iter().chain(exposure.waits).chain(certificates.waits.iter().cloned()));
     actions.extend(changes.actions);
     waits.extend(changes.waits);
     let is_ours =

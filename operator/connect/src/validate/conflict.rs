@@ -40,7 +40,7 @@ pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerRes
         let document = Document::new("spec", &other.spec);
         let theirs = super::role(other, &document.place(), &mut Findings::default());
         // A pause or a refusal keeps a resource from being scaled down.
-        let claims = |theirs: &Role| has_workers(other) || (0 < theirs.replicas && !is_paused(other));
+        let claims = |theirs: &Role| has_workers(other) || (0 < theirs.replicas && !is_only_prepared(other));
         let Some(mut theirs) = theirs.filter(claims) else { continue };
         // For the same reasons, a connector may run although its spec says otherwise.
         for connector in theirs.connectors.iter_mut().filter(|connector| is_running(other, &connector.name)) {
@@ -79,7 +79,7 @@ fn precedence(resource: &WorkerResource) -> impl Ord {
     let created = resource.metadata.creation_timestamp.as_ref().map(|time| time.0);
     (
         has_lost,
-        is_paused(resource) && !has_workers(resource),
+        is_only_prepared(resource),
         has_lost || !is_accepted,
         // Nothing validates the edits of a paused resource.
         is_accepted && is_paused(resource),
@@ -97,6 +97,11 @@ fn has_workers(resource: &WorkerResource) -> bool {
 
 fn is_paused(resource: &WorkerResource) -> bool {
     ottla_plan::status::condition(&resource.status, "ReconciliationPaused").is_some()
+}
+
+/// Returns whether a resource has been paused since its creation. Strimzi reports 0 replicas for paused workers that run.
+fn is_only_prepared(resource: &WorkerResource) -> bool {
+    is_paused(resource) && resource.status["replicas"].is_null()
 }
 
 /// Returns whether the workers of a mirror last reported one of its connectors as running.

@@ -26,7 +26,7 @@ impl<'a> Adoption<'a> {
         if actions.is_empty() {
             actions = self.release();
         }
-        if actions.is_empty() {
+        if actions.is_empty() && !sets.is_empty() {
             actions = self.take_spare_claims();
         }
         if !actions.is_empty() {
@@ -102,9 +102,8 @@ impl<'a> Adoption<'a> {
 
     /// Labels the claims of nodes that Strimzi has removed as Ottla's, so that a pool can grow onto them again.
     fn take_spare_claims(&self) -> Vec<Action> {
-        // Without the StrimziPodSets, spare claims cannot be told from the others.
-        let is_spare =
-            |name| !self.members.is_empty() && !self.members.iter().any(|it| names::is_claim_of(name, it.name));
+        let pods = self.inquiry.world.of_kind(ObjectKind::Pod).map(|(_, pod)| pod);
+        let used = Vec::from_iter(pods.chain(self.members.iter().map(|it| it.entry)).flat_map(world::claims_of));
         let claims = self.inquiry.world.of_kind(ObjectKind::PersistentVolumeClaim);
         let take = |(name, _)| Action::Patch {
             key: ObjectKind::PersistentVolumeClaim.named(name),
@@ -114,7 +113,7 @@ impl<'a> Adoption<'a> {
             }}),
             because: "a later node may use it".to_owned(),
         };
-        claims.filter(|(name, claim)| self.is_of_cluster(claim) && is_spare(*name)).map(take).collect()
+        claims.filter(|(name, claim)| self.is_of_cluster(claim) && !used.contains(name)).map(take).collect()
     }
 
     /// Returns the ordinary plan, with the progress of the adoption.

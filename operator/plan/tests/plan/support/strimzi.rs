@@ -58,6 +58,8 @@ impl Strimzi {
             ObjectKind::Pod => {
                 let lines = self.namespace.files[&key.name].iter().map(|(key, value)| format!("{key}={value}"));
                 let text = format!("{}\ncontroller.quorum.voters={VOTERS}", Vec::from_iter(lines).join("\n"));
+                // Strimzi has a placeholder where a node port listener advertises its machine.
+                let text = text.replace("://192.0.2.", "://${strimzidir:address}");
                 let config = json!({"metadata": body["metadata"], "data": {"server.config": text}});
                 self.add(ObjectKind::ConfigMap.named(&key.name), config);
             }
