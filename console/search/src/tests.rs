@@ -80,7 +80,7 @@ fn verdict(log: &Log, terms: &str, decoder: Decoder) -> String {
 #[test]
 fn a_window_ends_when_its_decoded_matches_are_large() {
     let mut builder = BatchBuilder::new(BatchOptions::default());
-    (0..100).for_each(|_| builder.push(Timestamp(5), None, None, &[]));
+    (0..100).for_each(|_| _ = builder.push(Timestamp(5), None, None, &[]));
     let bytes = builder.finish().unwrap();
     let window = Merge::<()>::new(Ranges::from([(0, 0..100)]), Order::Oldest, usize::MAX, None).next_window().unwrap();
     let mut scan = Scan::new(window).weighing(|()| 1 << 20);

@@ -134,8 +134,7 @@ async fn unfinished_frames_of_clients_do_not_delay_other_nodes() {
         stalled.push(stream);
     }
     let mut node = connect(broker.controller.port()).await;
-    let request =
-        ottla_wire::ApiVersionsRequest { client_software_name: "a".repeat(20_000).into(), ..Default::default() };
+    let request = ApiVersionsRequest { client_software_name: "a".repeat(20_000).into(), ..Default::default() };
     ask(&mut node, &request, 3, 1).await;
     hear(&mut node).await;
     for stream in stalled {

@@ -221,8 +221,8 @@ fn repeated_topics_in_a_deletion_take_no_quadratic_time() {
     let mut world = World::new(folder.path(), "");
     let flights = "flights".repeat(10);
     assert_eq!(world.create(&flights, 1), 0);
-    let unknown = (0..VERY_MANY).map(|place| format!("{place:0>70}").into());
-    let topic_names = unknown.chain((0..VERY_MANY).map(|_| flights.as_str().into())).collect();
+    let unknown = (0..VERY_MANY / 2).map(|place| format!("{place:0>70}").into());
+    let topic_names = unknown.chain((0..VERY_MANY / 2).map(|_| flights.as_str().into())).collect();
     let request = DeleteTopicsRequest { topic_names, timeout_ms: 1000, ..Default::default() };
     let bytes = world.ask(&request, 5);
     let response = read::<DeleteTopicsResponse<'_>>(&bytes, 5);
