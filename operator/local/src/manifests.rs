@@ -280,7 +280,7 @@ mod tests {
             ),
             (
                 "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\nstringData: {pin: 1234}\n",
-                "Secret default/s: stringData.pin must be a string",
+                "a.yaml is not a valid manifest: Secret default/s: stringData.pin must be a string",
             ),
             ("kind: [\n", "a.yaml is not a valid manifest: "),
             ("kind: Kafka\nmetadata: {}\n", "a.yaml: a Kafka has no metadata.name"),

@@ -172,6 +172,8 @@ fn callers_log_in_with_their_own_tokens_and_certificates() {
 fn a_consumer_uses_the_latest_token_of_its_owner() {
     let (provider, key) = (Provider::start(None), Key::new("short"));
     provider.publish(&key);
+    let own_token = key.sign(&claims("bridge"));
+    provider.serve("/token", move |_| (200, serde_json::json!({"access_token": own_token, "expires_in": 3600})));
     let (rig, own) = broker_for_tokens(&provider);
     let mut bridge = rig
         .bridge(&format!("{own}\nbridge.http.authentication.allow.plaintext=true\nbridge.http.authentication=bearer"));
