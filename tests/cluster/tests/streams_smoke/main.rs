@@ -3,6 +3,7 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+use std::path::Path;
 use std::time::Duration;
 
 use ottla_harness::java::{self, Jars};
@@ -52,7 +53,7 @@ fn smoke(guarantee: &str, stop: fn(&mut Cluster, &mut Process)) {
     }
     let (folder, bootstrap) =
         (cluster.folder().to_owned(), cluster.brokers().into_values().collect::<Vec<_>>().join(","));
-    let start = |name: &str, command: &str, awaited: &str| {
+    let start = |name: &str| {
         let (file, state) = (folder.join(format!("{name}.properties")), folder.join(name));
         let settings = format!(
             "bootstrap.servers={bootstrap}\ngroup.protocol=streams\nprocessing.guarantee={guarantee}\n\
@@ -61,19 +62,21 @@ fn smoke(guarantee: &str, stop: fn(&mut Cluster, &mut Process)) {
         );
         std::fs::write(&file, settings).unwrap();
         let mut java = java::java(Jars::StreamsSmoke).unwrap();
-        java.arg("org.apache.kafka.streams.tests.StreamsSmokeTest").arg(file).arg(command);
+        java.arg("org.apache.kafka.streams.tests.StreamsSmokeTest").arg(file).arg("process");
         let mut process = Process::start(name, &mut java, &folder.join(format!("{name}.log"))).unwrap();
-        process.wait_for_output(awaited, TIMEOUT).unwrap();
+        process.wait_for_output("SMOKE-TEST-CLIENT-STARTED", TIMEOUT).unwrap();
         process
     };
-    let mut first = start("first", "process", "SMOKE-TEST-CLIENT-STARTED");
-    let mut driver = start("driver", "run", "command=run");
+    let mut first = start("first");
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/streams_smoke/Driver.java");
+    let mut java = java::compiled(Jars::StreamsSmoke, &[source], "Driver").unwrap();
+    let mut driver = Process::start("driver", java.args([&bootstrap, guarantee]), &folder.join("driver.log")).unwrap();
     first.wait_for_output("processed 500 records from topic=data", TIMEOUT).unwrap();
-    let mut second = start("second", "process", "SMOKE-TEST-CLIENT-STARTED");
+    let mut second = start("second");
     // An active task prints this when it starts.
     second.wait_for_output("initializing processor", TIMEOUT).unwrap();
     stop(&mut cluster, &mut first);
-    let third = start("third", "process", "SMOKE-TEST-CLIENT-STARTED");
+    let third = start("third");
     driver.wait_for_output("\nSUCCESS", TIMEOUT).unwrap();
     for instance in [first, second, third] {
         assert!(!instance.output().contains("SMOKE-TEST-CLIENT-EXCEPTION"), "{}", instance.last_lines());
