@@ -84,7 +84,12 @@ impl Files for Disk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), FileError> {
-        fs::rename(from, to).map_err(|error| refuse(FileOperation::Rename, from, &error))
+        let rename = || fs::rename(from, to).map_err(|error| refuse(FileOperation::Rename, from, &error));
+        // On XFS a rename needs space too, and every deletion begins with one.
+        match self.reserve.as_ref().filter(|reserve| reserve.is_beside(from)) {
+            Some(reserve) => reserve.spend(from, rename),
+            None => rename(),
+        }
     }
 
     fn remove(&self, path: &Path) -> Result<(), FileError> {

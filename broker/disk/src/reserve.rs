@@ -41,13 +41,15 @@ impl Reserve {
     /// Returns whether a file may use the reserve. An unfinished metadata snapshot could take all of it, and can wait.
     pub(crate) fn covers(&self, path: &Path) -> bool {
         let name = path.as_os_str().to_string_lossy();
-        match path.parent() {
-            Some(parent) if parent == self.folder => !name.ends_with(".part"),
-            Some(parent) if parent.parent() == self.folder.parent() => {
-                REBUILT.iter().any(|end| name.trim_end_matches(".tmp").ends_with(end))
-            }
-            _ => false,
+        if path.starts_with(&self.folder) {
+            return !name.ends_with(".part");
         }
+        self.is_beside(path) && REBUILT.iter().any(|end| name.trim_end_matches(".tmp").ends_with(end))
+    }
+
+    /// Returns whether a path is in the same log directory as the reserve.
+    pub(crate) fn is_beside(&self, path: &Path) -> bool {
+        self.folder.parent().is_some_and(|directory| path.starts_with(directory))
     }
 
     /// Runs a repeatable operation on a file, and releases space until it fits.
