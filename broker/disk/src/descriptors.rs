@@ -145,7 +145,8 @@ mod tests {
     fn dropped_handles_are_purged() {
         let folder = tempfile::tempdir().unwrap();
         let descriptors = Arc::new(Descriptors::new(1000));
-        let create = |name: &str| Handle::create(&folder.path().join(Path::new(name)), &descriptors).unwrap();
+        let create =
+            |name: &str| Handle::new(&folder.path().join(Path::new(name)), &descriptors, None).create().unwrap();
         let _open = ["a", "b", "c"].map(create);
         for _ in 0..10_000 {
             drop(create("d"));
