@@ -100,6 +100,8 @@ async fn permissions_follow_the_topic_with_every_kind_of_login() {
     for stranger in [nobody, &basic("writer:wrong"), &with("Bearer forged".to_owned()), &impostor] {
         assert_eq!(stranger.get("/schemas/ids/1").await.0, 401, "{:?}", stranger.authorization);
     }
+    // Each client registers a new schema, because a known one needs only permission to read.
+    let mut schemas = 3..;
     for (client, subjects, reads, writes, configures) in [
         (&writer, json!(["orders-value"]), [200, 403], 200, 403),
         (&reader, json!(["orders-value"]), [200, 403], 403, 403),
@@ -111,7 +113,7 @@ async fn permissions_follow_the_topic_with_every_kind_of_login() {
         let found = (
             client.get("/subjects").await.1,
             [client.get("/schemas/ids/1").await.0, client.get("/schemas/ids/2").await.0],
-            client.register("orders-value", 3).await.0,
+            client.register("orders-value", schemas.next().unwrap()).await.0,
             client.call("PUT /config", &json!({ "compatibility": "FULL" })).await.0,
         );
         assert_eq!(found, (subjects, reads, writes, configures), "{:?}", client.authorization);
