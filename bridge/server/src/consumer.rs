@@ -20,7 +20,7 @@ use ottla_bridge_api::{Failure, Offsets, PartitionName, response};
 use ottla_client::{Edge, Subscription};
 use ottla_http::{Response, StatusCode, empty};
 use tokio::sync::{Mutex, Notify, OwnedMutexGuard, oneshot};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout};
 
 use self::source::{Choice, Source};
 use crate::consumers::Consumers;
@@ -64,11 +64,11 @@ struct State {
     reader: u64,
     /// The position of a stream's client, which applies once there are partitions.
     last_event: Option<Offsets>,
-    /// The seeks since records were last sent. They outweigh `last_event`, which a browser repeats by itself.
+    /// The seeks since records were last sent. They override `last_event`, which a browser resends when it reconnects.
     sought: Offsets,
     last_read: Instant,
-    /// The offsets of the last automatic commit, and when the next is due.
-    committed: Offsets,
+    /// The number of partitions in the last automatic commit, and when the next is due.
+    committed_partitions: usize,
     commit_due: Instant,
     /// Whether the consumer has left its group because it was not polled.
     is_expelled: bool,
@@ -89,7 +89,7 @@ impl Instance {
             last_event: None,
             sought: Offsets::new(),
             last_read: now,
-            committed: Offsets::new(),
+            committed_partitions: 0,
             commit_due: now,
             is_expelled: false,
             is_closed: false,
@@ -259,7 +259,7 @@ impl State {
     /// Forgets all about partitions that the source has just given up.
     fn forget_positions(&mut self) {
         self.sought.clear();
-        (self.cursor, self.written, self.committed) = (Cursor::default(), None, Offsets::new());
+        (self.cursor, self.written, self.committed_partitions) = (Cursor::default(), None, 0);
         self.count_partitions();
     }
 
@@ -280,12 +280,12 @@ impl State {
 
     /// Commits the confirmed positions, if commits are automatic. Unchanged ones are included, or they would expire.
     async fn auto_commit(&mut self) {
-        let (offsets, now) = (self.confirmed(), Instant::now());
         if !self.config.auto_commit {
             return;
         }
-        self.committed = offsets;
-        match timeout_at(now + GROUP_TIME_MAX, self.source.commit(&self.committed)).await {
+        let offsets = self.confirmed();
+        self.committed_partitions = offsets.len();
+        match timeout(GROUP_TIME_MAX, self.source.commit(&offsets)).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => tracing::warn!(group = self.source.group, %error, "an automatic commit failed"),
             Err(_) => tracing::warn!(group = self.source.group, "an automatic commit took over {GROUP_TIME_MAX:?}"),

@@ -199,9 +199,8 @@ impl Reader {
             self.consumer.meter.polling_micros.fetch_add(started.elapsed().as_micros() as u64, Relaxed);
             if filled? {
                 // The first commit of a partition is due at once: without one, a successor might start at the end.
-                let is_new = state.config.auto_commit && state.committed.len() < state.source.fetched().len();
+                let is_new = state.config.auto_commit && state.committed_partitions < state.source.fetched().len();
                 if is_new || state.commit_due <= state.last_read {
-                    state.commit_due = state.last_read + state.config.commit_interval;
                     state.auto_commit().await;
                 }
                 state.count_partitions();
