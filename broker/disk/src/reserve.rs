@@ -13,12 +13,12 @@ use parking_lot::Mutex;
 use rustix::fs::{FallocateFlags, StatVfs, fallocate, fstatvfs};
 use rustix::io::Errno;
 
-/// The file's name. It is beside the folder, where Apache Kafka ignores it.
+/// The name of the reserve file. It is at the top of the log directory, where Apache Kafka ignores it.
 const NAME: &str = ".ottla_reserve";
 const BYTES_MAX: u64 = 16 << 20;
 /// The reserve of a small volume is this fraction of it.
 const SHARE: u64 = 32;
-/// The first release for a write. It doubles until the write succeeds.
+/// The number of bytes to release before the first retry. It doubles with each further retry.
 const STEP_BYTES: u64 = 4096;
 /// The files that the recovery of a log writes.
 const REBUILT: [&str; 5] = [LEADER_EPOCHS, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX, PRODUCER_SNAPSHOT];
@@ -28,7 +28,7 @@ const REBUILT: [&str; 5] = [LEADER_EPOCHS, OFFSET_INDEX, TIME_INDEX, TRANSACTION
 pub(crate) struct Reserve {
     /// The folder of the metadata log.
     folder: PathBuf,
-    /// Whether the file should grow. The lock also serializes changes of its size.
+    /// True while the reserve needs refilling. Hold this lock to resize the file.
     is_depleted: Mutex<bool>,
 }
 
@@ -71,7 +71,7 @@ impl Reserve {
         }
     }
 
-    /// Returns whether any space was left for this file. The second half is only for the metadata log.
+    /// Shrinks the reserve, and returns whether it freed any space. Only the metadata log may use the second half.
     fn release(&self, path: &Path, bytes: u64) -> io::Result<bool> {
         let mut is_depleted = self.is_depleted.lock();
         *is_depleted = true;

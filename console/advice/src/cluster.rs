@@ -63,7 +63,7 @@ pub struct TopicSettings {
     pub in_sync_min: usize,
     /// `unclean.leader.election.enable`.
     pub allows_unclean_election: bool,
-    /// Whether old segments move to tiered storage.
+    /// `remote.storage.enable`.
     pub is_tiered: bool,
     /// Whether `cleanup.policy` includes `compact`.
     pub is_compacted: bool,

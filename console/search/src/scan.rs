@@ -116,7 +116,7 @@ impl<T> Scan<T> {
         }
     }
 
-    /// Sets how to measure what is kept of a match, if that can be far larger than its record.
+    /// Sets the function that returns a hit's size in bytes. A decoded hit can be far larger than its record.
     #[must_use]
     pub fn weighing(self, weigh: fn(&T) -> usize) -> Scan<T> {
         Scan { weigh, ..self }

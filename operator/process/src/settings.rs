@@ -111,8 +111,8 @@ fn election(variables: &Variables<'_>, instance: &str) -> Result<Option<Election
     if !(retry < renew_deadline && renew_deadline < duration) {
         bail!(
             "STRIMZI_LEADER_ELECTION_RETRY_PERIOD_MS ({retry}) must be less than \
-                 STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS ({renew_deadline}), which must be less than \
-                 STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS ({duration})"
+             STRIMZI_LEADER_ELECTION_RENEW_DEADLINE_MS ({renew_deadline}), which must be less than \
+             STRIMZI_LEADER_ELECTION_LEASE_DURATION_MS ({duration})"
         );
     }
     Ok(Some(Election {

@@ -290,7 +290,7 @@ impl Topics {
         let handled: Vec<String> = handled.iter().map(|seen| uid(seen)).collect();
         let released = handled.iter().map(|uid| (uid.as_str(), "", Control::Release));
         if let Err(error) = record.write(&self.context, released).await {
-            // Only their final states tell that some were unmanaged. The record alone would have those topics deleted.
+            // Retry with the final states. Without them, the next load of the record would delete unmanaged topics too.
             tracing::warn!(namespace = key.0, cluster = key.1, %error, "deleted topics stay in the record");
             return Ok((gone.to_vec(), Some(RETRY)));
         }
