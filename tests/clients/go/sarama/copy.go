@@ -9,7 +9,7 @@ import (
 	"ottla/tests/clients/record"
 )
 
-// copyTopic reads all partitions without joining the group: sarama predates KIP-447, and may be told stale offsets after a rebalance.
+// copyTopic reads all partitions without joining the group, so only its transactional id fences an earlier process.
 func copyTopic(job record.Copy) error {
 	config := settings()
 	config.Net.MaxOpenRequests = 1
