@@ -65,8 +65,8 @@ pub(super) const BROKER: &[Key] = &[
         .no_effect("connections are served by one thread per core, at most eight")
         .doc("The number of threads per listener that read requests and write responses."),
     long("queued.max.request.bytes", "-1").by("connections").doc(
-        "The maximum total size of the large requests in flight. Beyond it, reading further large requests \
-             waits. Zero or less means 256 MiB.",
+        "The maximum size of all large requests in flight, for clients and for other nodes separately. Beyond it, \
+         reading further large requests waits. Zero or less means 256 MiB.",
     ),
     int("queued.max.requests", "500")
         .at_least(1)
