@@ -8,6 +8,7 @@ use ottla_client::admin::directories::LogDirectory;
 use ottla_client::admin::members::{Broker, PartitionName, Voter};
 use ottla_client::admin::quotas::user_entity;
 use ottla_client::{Admin, ClientError, Partition, Topic};
+use ottla_metadata::image::features::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
 use ottla_plan::question::{
     Assignments, Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, Setting,
 };
@@ -20,9 +21,6 @@ use crate::users::login;
 
 /// A voter that lags by more than this is not caught up. Voters fetch twice a second.
 const BEHIND_MAX: Duration = Duration::from_secs(10);
-
-/// The level of the metadata version 4.3-IV0, which introduced cordoned log directories.
-const CORDONS_LEVEL: i16 = 30;
 
 /// Answers a question by querying the brokers. Returns `None` for questions that brokers cannot answer.
 ///
@@ -101,13 +99,14 @@ async fn members(access: &Access) -> Result<Members, ClientError> {
         (id, ObservedVoter { directory: voter.directory, is_caught_up: voter.behind < BEHIND_MAX })
     };
     let features = admin.features().await?;
-    let can_cordon = features.get("metadata.version").is_some_and(|version| CORDONS_LEVEL <= version.level);
-    let is_dynamic = features.get("kraft.version").is_some_and(|version| 0 < version.level);
+    let metadata_version = features.get(METADATA_VERSION).map(|version| MetadataVersion(version.level));
+    let is_dynamic = features.get(KRAFT_VERSION).is_some_and(|version| 0 < version.level);
     Ok(Members {
         brokers,
         voters: quorum.voters.into_iter().map(voter).collect(),
         active: quorum.leader,
-        can_cordon,
+        metadata_version: metadata_version.and_then(MetadataVersion::name),
+        can_cordon: metadata_version.is_some_and(MetadataVersion::has_cordoned_directories),
         is_dynamic,
     })
 }

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_vocabulary::Timestamp;
 
-pub(crate) use self::nodes::{FROM_STRIMZI, keep_user};
+pub(crate) use self::nodes::{FROM_STRIMZI, is_from_strimzi, keep_user};
 pub use self::preview::{Change, Preview, preview};
 
 use self::members::Member;

@@ -24,6 +24,7 @@ use crate::inspect::inspect;
 use crate::internal_topics;
 use crate::logging;
 use crate::lost_disks;
+use crate::metadata_version;
 use crate::metrics;
 use crate::model::Cluster;
 use crate::names;
@@ -110,6 +111,8 @@ pub(crate) fn plan(
         decided = Plan { objects: decided.objects, ..Plan::default() };
     }
     let cluster = cluster.filter(|_| findings.refusals.is_empty());
+    let is_idle = cluster.is_some() && decided.is_settled();
+    let metadata_version = metadata_version::observe(kafka, is_idle, inquiry, &mut findings);
     let notes = findings.notes.iter().map(|note| note.message.clone()).collect();
     let joined = status::joined(kafka, cluster.as_ref(), inquiry.world);
     let report = Report {
@@ -122,6 +125,7 @@ pub(crate) fn plan(
         brokers: status::count_brokers(kafka.name(), cluster.as_ref(), inquiry.world),
         are_nodes_up: status::are_nodes_up(cluster.as_ref(), &joined, inquiry.world),
         joined,
+        metadata_version,
         operator_version: &settings.operator_version,
         now,
     };

@@ -56,6 +56,7 @@ mod internal_topics;
 pub mod kafka;
 pub mod logging;
 pub mod lost_disks;
+mod metadata_version;
 pub mod metrics;
 pub mod model;
 pub mod names;

@@ -162,6 +162,8 @@ pub struct Members {
     pub voters: BTreeMap<NodeId, ObservedVoter>,
     /// The active controller, which leads the others.
     pub active: Option<NodeId>,
+    /// The name of the metadata version, such as `4.3-IV0`. `None` for a level that this release does not know.
+    pub metadata_version: Option<&'static str>,
     /// Whether the metadata version lets brokers cordon their log directories.
     pub can_cordon: bool,
     /// Whether the metadata log lists the voters.

@@ -58,6 +58,8 @@ pub(crate) struct Report<'a> {
     pub(crate) are_nodes_up: bool,
     /// The time of deferred restarts.
     pub(crate) restart_at: Option<Timestamp>,
+    /// The cluster's `metadata.version`, if it is known.
+    pub(crate) metadata_version: Option<&'a str>,
     /// The operator's version.
     pub(crate) operator_version: &'a str,
     /// The timestamp for conditions that change.

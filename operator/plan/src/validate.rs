@@ -47,6 +47,7 @@ use crate::document::{Document, Place};
 use crate::finding::{Findings, Reason, Subject};
 use crate::fingerprint;
 use crate::founding;
+use crate::metadata_version;
 use crate::model::{Cluster, TopicController};
 use crate::names::{self, Keys};
 use crate::object::ObjectKind;
@@ -173,7 +174,8 @@ fn read(
     config::move_to_listeners(&part.field("config"), &mut config, &mut listeners, findings);
     exporter::read(&spec.field("kafkaExporter"), kafka.name(), world, &mut config, findings);
     tiered::read(&part.field("tieredStorage"), &mut config, findings);
-    check_versions(&part, findings);
+    check_version(&part, findings);
+    metadata_version::check(kafka, &part.field("metadataVersion"), world, findings);
     Some(Cluster {
         namespace: kafka.namespace().to_owned(),
         owner: owner(&kafka.metadata, Kind::Kafka),
@@ -316,7 +318,7 @@ fn image(part: &Place<'_>, settings: &Settings, findings: &mut Findings) -> Stri
     }
 }
 
-fn check_versions(part: &Place<'_>, findings: &mut Findings) {
+fn check_version(part: &Place<'_>, findings: &mut Findings) {
     let version = part.field("version");
     if let Some(text) = version.text()
         && !is_kafka_version(text)
@@ -326,14 +328,6 @@ fn check_versions(part: &Place<'_>, findings: &mut Findings) {
             version.path()
         );
         findings.warn(&Subject::Kafka, Reason::KafkaVersion, message);
-    }
-    let metadata = part.field("metadataVersion");
-    if let Some(text) = metadata.text()
-        && text != METADATA_VERSION
-        && !text.starts_with(&format!("{METADATA_VERSION}-"))
-    {
-        let message = format!("{} is {text}: clusters are made with {METADATA_VERSION}", metadata.path());
-        findings.warn(&Subject::Kafka, Reason::KafkaMetadataVersion, message);
     }
 }
 

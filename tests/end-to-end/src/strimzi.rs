@@ -37,7 +37,8 @@ pub const PASSWORD: &str = "OnlyForTheTestsOfAnAdoption12345";
 pub struct Release {
     /// Its version.
     pub version: &'static str,
-    metadata_version: &'static str,
+    /// The metadata version of its new clusters.
+    pub metadata_version: &'static str,
     jars: Jars,
 }
 

@@ -76,9 +76,11 @@ impl Trial {
 
         self.ask("confirm", |progress| progress.starts_with("Confirmed"));
         drop(strimzi);
-        namespace.ask(&["annotate", &kafka(), &format!("{PAUSE}-")]).unwrap();
+        namespace.ask(&["annotate", &kafka(), &format!("{PAUSE}-"), "ottla.io/adopt-"]).unwrap();
         namespace.wait(&kafka(), "adopted for good", |found| progress(found).is_empty()).unwrap();
         self.expect_ottla_in_charge();
+        let has_version = |found: &Value| found["status"]["kafkaMetadataVersion"] == release.metadata_version;
+        namespace.wait(&kafka(), "reporting its metadata version", has_version).unwrap();
         assert_eq!(self.identity(), identity);
         pipeline.await_progress().unwrap();
         let (records, kills) = (pipeline.finish().unwrap(), self.kills.get());

@@ -247,6 +247,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
             "client",
             "vocabulary",
             "authorization",
+            "metadata",
             "wire",
         ],
     ),

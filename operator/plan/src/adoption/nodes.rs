@@ -172,8 +172,7 @@ fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
 pub(crate) fn keep_user(cluster: &mut Cluster, world: &World, settings: &Settings) {
     let is_inherited = |pool: &&mut Pool| {
         world.of_kind(ObjectKind::PersistentVolumeClaim).any(|(name, claim)| {
-            (world::is_strimzis(claim) || world::annotation(claim, FROM_STRIMZI).is_some())
-                && pool.nodes.iter().any(|node| names::is_claim_of(name, &node.pod))
+            is_from_strimzi(claim) && pool.nodes.iter().any(|node| names::is_claim_of(name, &node.pod))
         })
     };
     for pool in cluster.pools.iter_mut().filter(is_inherited).filter(|_| !settings.assigned_users) {
@@ -186,4 +185,9 @@ pub(crate) fn keep_user(cluster: &mut Cluster, world: &World, settings: &Setting
         context.run_as_user.get_or_insert(STRIMZI_USER);
         context.run_as_group.get_or_insert(0);
     }
+}
+
+/// Returns whether a claim is or was Strimzi's.
+pub(crate) fn is_from_strimzi(claim: &Value) -> bool {
+    world::is_strimzis(claim) || world::annotation(claim, FROM_STRIMZI).is_some()
 }

@@ -5,9 +5,10 @@ use serde_json::{Map, Value, json};
 
 use super::Report;
 use crate::addresses;
+use crate::metadata_version;
 use crate::model::{Cluster, Listener, Pool};
 use crate::names;
-use crate::validate::{KAFKA_VERSION, METADATA_VERSION};
+use crate::validate::KAFKA_VERSION;
 
 pub(super) fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<String, Value>) {
     let listener = |listener: &Listener| {
@@ -30,7 +31,9 @@ pub(super) fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<
     status.insert("listeners".to_owned(), cluster.listeners.iter().map(listener).collect());
     status.insert("clusterId".to_owned(), json!(cluster.cluster_id.to_string()));
     status.insert("kafkaVersion".to_owned(), json!(KAFKA_VERSION));
-    status.insert("kafkaMetadataVersion".to_owned(), json!(METADATA_VERSION));
+    if let Some(version) = report.metadata_version {
+        status.insert(metadata_version::FIELD.to_owned(), json!(version));
+    }
     let is_virtual = report.kafka.spec["kafka"]["replicas"].is_number()
         && cluster.pools.len() == 1
         && cluster.pools[0].name == names::VIRTUAL_POOL;

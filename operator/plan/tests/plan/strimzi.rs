@@ -89,6 +89,34 @@ fn a_confirmed_cluster_keeps_its_id_authorities_claims_and_user() {
 }
 
 #[test]
+fn the_status_follows_the_metadata_version_of_an_adopted_cluster() {
+    let mut cluster = Strimzi::new();
+    cluster.kafka.spec["kafka"]["metadataVersion"] = json!("4.3-IV0");
+    cluster.namespace.metadata_version = Some("4.3-IV0");
+    cluster.ask("confirm");
+    cluster.namespace.has_static_quorum = false;
+    cluster.ask("confirm");
+    cluster.is_running = false;
+    let expect = |cluster: &mut Strimzi, version: &str, has_warning: bool| {
+        while cluster.step() {}
+        let status = &cluster.kafka.status;
+        assert_eq!(status["kafkaMetadataVersion"], version);
+        assert_eq!(status["conditions"].to_string().contains("KafkaMetadataVersion"), has_warning, "{status}");
+    };
+    for annotation in [PAUSE, adoption::ADOPT] {
+        cluster.kafka.metadata.annotations.as_mut().unwrap().remove(annotation);
+    }
+    expect(&mut cluster, "4.3-IV0", false);
+    cluster.kafka.spec["kafka"]["metadataVersion"] = json!("4.4");
+    expect(&mut cluster, "4.3-IV0", true);
+    cluster.namespace.metadata_version = Some("4.4-IV2");
+    cluster.namespace.silence = Some("no answer".to_owned());
+    expect(&mut cluster, "4.3-IV0", true);
+    cluster.namespace.silence = None;
+    expect(&mut cluster, "4.4-IV2", false);
+}
+
+#[test]
 fn a_node_that_does_not_start_stops_the_adoption_and_can_be_returned() {
     let mut cluster = Strimzi::new();
     cluster.is_ottla_broken = true;

@@ -112,6 +112,7 @@ impl Namespace {
             brokers: self.brokers.iter().map(broker).collect(),
             voters: self.voters.keys().map(|id| (*id, self.voter(*id))).collect(),
             active: self.voters.keys().next().copied(),
+            metadata_version: self.metadata_version,
             can_cordon: true,
             is_dynamic: !self.has_static_quorum,
         }

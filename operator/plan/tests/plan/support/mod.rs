@@ -148,6 +148,8 @@ pub struct Namespace {
     pub voters: BTreeMap<NodeId, String>,
     /// Whether the metadata log lists no voters.
     pub has_static_quorum: bool,
+    /// The metadata version that the brokers report.
+    pub metadata_version: Option<&'static str>,
     /// Controllers that are cut off from the others.
     pub lagging: BTreeSet<NodeId>,
     /// The uids of the pods of removed voters, with the number of passes until they rejoin.

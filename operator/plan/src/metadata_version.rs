@@ -1,0 +1,68 @@
+//! The `metadata.version` of a cluster, for its status and for comparison with its spec.
+//!
+//! Clusters that Ottla creates have the newest version. An adopted cluster keeps its own until a user raises it, so its
+//! brokers are asked.
+
+use ottla_crds::Kafka;
+
+use crate::access;
+use crate::adoption;
+use crate::document::Place;
+use crate::finding::{Findings, Reason, Subject};
+use crate::names;
+use crate::object::ObjectKind;
+use crate::question::Inquiry;
+use crate::validate::METADATA_VERSION;
+use crate::world::{self, World};
+
+/// The field of the status.
+pub(crate) const FIELD: &str = "kafkaMetadataVersion";
+
+/// Warns if the spec of a cluster that Ottla creates names another version. [`observe`] checks adopted clusters.
+pub(crate) fn check(kafka: &Kafka, place: &Place<'_>, world: &World, findings: &mut Findings) {
+    if let Some(wanted) = place.text()
+        && !is_inherited(kafka, world)
+        && !covers(METADATA_VERSION, wanted)
+    {
+        let message = format!("{} is {wanted}: clusters are made with {METADATA_VERSION}", place.path());
+        findings.warn(&Subject::Kafka, Reason::KafkaMetadataVersion, message);
+    }
+}
+
+/// Returns the last known version. Brokers are asked only while the plan `is_idle`, so that silent ones delay no repair.
+pub(crate) fn observe<'a>(
+    kafka: &'a Kafka,
+    is_idle: bool,
+    inquiry: &Inquiry<'a>,
+    findings: &mut Findings,
+) -> Option<&'a str> {
+    if !is_inherited(kafka, inquiry.world) {
+        return Some(METADATA_VERSION);
+    }
+    let ask = || inquiry.members(access::to_cluster(kafka.name(), kafka.namespace(), inquiry))?.ok()?.metadata_version;
+    let found = is_idle.then(ask).flatten().or(kafka.status[FIELD].as_str())?;
+    if let Some(wanted) = kafka.spec["kafka"]["metadataVersion"].as_str()
+        && !covers(wanted, found)
+    {
+        let message = format!(
+            "spec.kafka.metadataVersion is {wanted}, but the cluster has {found}, which the operator does not change; \
+             use `ottla features`, or correct the field"
+        );
+        findings.warn(&Subject::Kafka, Reason::KafkaMetadataVersion, message);
+    }
+    Some(found)
+}
+
+/// Returns whether the cluster's data comes from Strimzi. After all its claims have been replaced, only the status shows
+/// this: brokers report a full name such as `4.4-IV2`, never a bare release.
+fn is_inherited(kafka: &Kafka, world: &World) -> bool {
+    let mut claims = world.of_kind(ObjectKind::PersistentVolumeClaim);
+    claims
+        .any(|(_, claim)| world::label(claim, names::CLUSTER) == Some(kafka.name()) && adoption::is_from_strimzi(claim))
+        || kafka.status[FIELD].as_str().is_some_and(|shown| shown != METADATA_VERSION)
+}
+
+/// Returns whether `name` is `version` or its release.
+fn covers(name: &str, version: &str) -> bool {
+    name == version || version.split_once('-').is_some_and(|(release, _)| release == name)
+}
