@@ -29,7 +29,7 @@ pub(crate) fn check(kafka: &Kafka, place: &Place<'_>, world: &World, findings: &
     }
 }
 
-/// Returns the last known version. Brokers are asked only while the plan `is_idle`, so that silent ones delay no repair.
+/// Returns the last known version. Brokers are asked only while the plan `is_idle`, because they may be down otherwise.
 pub(crate) fn observe<'a>(
     kafka: &'a Kafka,
     is_idle: bool,

@@ -22,7 +22,7 @@ pub(super) const CLIENTS: [&str; 4] =
 const SESSION_TIMEOUT: &str = "broker.session.timeout.ms";
 /// The user of Strimzi's images. Its group is 0.
 const STRIMZI_USER: i64 = 1001;
-/// Marks a claim whose files belong to that user.
+/// Marks a claim that was Strimzi's. Its files belong to that user, unless the platform assigns users.
 pub(crate) const FROM_STRIMZI: &str = "ottla.io/from-strimzi";
 
 /// All that Ottla's nodes need in a mixed cluster.
@@ -167,16 +167,19 @@ fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
     Some(pod)
 }
 
-/// Runs pools on Strimzi's volumes as Strimzi's user, for good. Kubernetes cannot change the owner of files on every kind
-/// of volume, and takes long where it can.
+/// Marks Strimzi's volumes, and runs their pools as Strimzi's user for good. Kubernetes cannot change the owner of files
+/// on every kind of volume, and takes long where it can.
 pub(crate) fn keep_user(cluster: &mut Cluster, world: &World, settings: &Settings) {
     let is_inherited = |pool: &&mut Pool| {
         world.of_kind(ObjectKind::PersistentVolumeClaim).any(|(name, claim)| {
             is_from_strimzi(claim) && pool.nodes.iter().any(|node| names::is_claim_of(name, &node.pod))
         })
     };
-    for pool in cluster.pools.iter_mut().filter(is_inherited).filter(|_| !settings.assigned_users) {
+    for pool in cluster.pools.iter_mut().filter(is_inherited) {
         pool.templates.claim.annotations.insert(FROM_STRIMZI.to_owned(), "true".to_owned());
+        if settings.assigned_users {
+            continue;
+        }
         let context = pool.templates.pod_spec.spec.security_context.get_or_insert_with(|| {
             let mut context = parts::pod_security(settings);
             (context.run_as_user, context.run_as_group, context.fs_group) = (None, None, Some(0));

@@ -89,8 +89,9 @@ fn a_confirmed_cluster_keeps_its_id_authorities_claims_and_user() {
 }
 
 #[test]
-fn the_status_follows_the_metadata_version_of_an_adopted_cluster() {
+fn the_status_follows_the_metadata_version_of_an_adopted_cluster_even_on_openshift() {
     let mut cluster = Strimzi::new();
+    cluster.namespace.settings.assigned_users = true;
     cluster.kafka.spec["kafka"]["metadataVersion"] = json!("4.3-IV0");
     cluster.namespace.metadata_version = Some("4.3-IV0");
     cluster.ask("confirm");
