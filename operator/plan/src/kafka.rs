@@ -93,17 +93,7 @@ pub(crate) fn plan(
     if let Some(plan) = hibernation::plan(kafka, pools, inquiry, settings, now) {
         return plan;
     }
-    let (mut cluster, mut findings) = validate::validate(kafka, pools, inquiry.world, settings);
-    hibernation::warn(kafka, pools, inquiry.world, &mut findings);
-    backup::check(kafka, inquiry.world, &mut findings);
-    // Runs in full even after a refusal, so that all errors are reported at once.
-    let mut decided = match &mut cluster {
-        Some(cluster) => decide(kafka, pools, cluster, inquiry, settings, now, &mut findings),
-        None => Plan::default(),
-    };
-    if let Some(cluster) = &cluster {
-        pool_size::check(cluster, pools, &decided.objects, &mut findings);
-    }
+    let (cluster, mut decided, mut findings) = validate_and_decide(kafka, pools, inquiry, settings, now);
     let mut renewal = None;
     if !findings.refusals.is_empty() {
         // The running cluster is left as it is.
@@ -152,6 +142,28 @@ pub(crate) fn plan(
         balancing: cluster.balancing.clone(),
         ..decided
     })
+}
+
+/// Runs all rules. The plan must not be carried out if the findings include a refusal.
+fn validate_and_decide(
+    kafka: &Kafka,
+    pools: &[&KafkaNodePool],
+    inquiry: &Inquiry<'_>,
+    settings: &Settings,
+    now: Timestamp,
+) -> (Option<Cluster>, Plan, Findings) {
+    let (mut cluster, mut findings) = validate::validate(kafka, pools, inquiry.world, settings);
+    hibernation::warn(kafka, pools, inquiry.world, &mut findings);
+    backup::check(kafka, inquiry.world, &mut findings);
+    // Runs in full even after a refusal, so that all errors are reported at once.
+    let decided = match &mut cluster {
+        Some(cluster) => decide(kafka, pools, cluster, inquiry, settings, now, &mut findings),
+        None => Plan::default(),
+    };
+    if let Some(cluster) = &cluster {
+        pool_size::check(cluster, pools, &decided.objects, &mut findings);
+    }
+    (cluster, decided, findings)
 }
 
 /// Decides how to renew the certificates of a refused cluster, or reports when they expire.

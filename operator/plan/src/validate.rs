@@ -174,8 +174,7 @@ fn read(
     config::move_to_listeners(&part.field("config"), &mut config, &mut listeners, findings);
     exporter::read(&spec.field("kafkaExporter"), kafka.name(), world, &mut config, findings);
     tiered::read(&part.field("tieredStorage"), &mut config, findings);
-    check_version(&part, findings);
-    metadata_version::check(kafka, &part.field("metadataVersion"), world, findings);
+    check_versions(kafka, &part, world, findings);
     Some(Cluster {
         namespace: kafka.namespace().to_owned(),
         owner: owner(&kafka.metadata, Kind::Kafka),
@@ -318,7 +317,7 @@ fn image(part: &Place<'_>, settings: &Settings, findings: &mut Findings) -> Stri
     }
 }
 
-fn check_version(part: &Place<'_>, findings: &mut Findings) {
+fn check_versions(kafka: &Kafka, part: &Place<'_>, world: &World, findings: &mut Findings) {
     let version = part.field("version");
     if let Some(text) = version.text()
         && !is_kafka_version(text)
@@ -329,6 +328,7 @@ fn check_version(part: &Place<'_>, findings: &mut Findings) {
         );
         findings.warn(&Subject::Kafka, Reason::KafkaVersion, message);
     }
+    metadata_version::check(kafka, &part.field("metadataVersion"), world, findings);
 }
 
 /// Returns whether a string names an Apache Kafka release from 2.0 to 4.4, with an optional patch number.
