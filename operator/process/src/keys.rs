@@ -21,6 +21,7 @@ const AFTER_FAILURE: Duration = Duration::from_secs(1);
 
 /// Generates private keys and keeps a reserve.
 pub(crate) struct Keys {
+    /// Only the sizes that have an entry are generated.
     reserve: Mutex<BTreeMap<KeySize, Vec<PrivateKey>>>,
     taken: Condvar,
     made: Notify,
@@ -44,12 +45,20 @@ impl Default for Keys {
 }
 
 impl Keys {
-    /// Starts the generating thread. No key is available before this call.
+    /// Starts the generating thread. No key is available before this call. Unless `prepares` is set, the reserve of
+    /// each size stays empty until a cluster first needs such a key.
     ///
     /// # Errors
     /// When the thread cannot be spawned.
-    pub(crate) fn start(self: &Arc<Keys>) -> std::io::Result<()> {
+    pub(crate) fn start(self: &Arc<Keys>, prepares: bool) -> std::io::Result<()> {
+        if prepares {
+            self.prepare();
+        }
         self.start_with(PrivateKey::generate)
+    }
+
+    fn prepare(&self) {
+        self.reserve().extend(RESERVE.map(|(size, _)| (size, Vec::new())));
     }
 
     fn start_with(self: &Arc<Keys>, make: Make) -> std::io::Result<()> {
@@ -108,8 +117,9 @@ impl Keys {
             let made = self.made.notified();
             let mut made = std::pin::pin!(made);
             made.as_mut().enable();
-            if let Some(key) = self.reserve().get_mut(&size).and_then(Vec::pop) {
-                self.taken.notify_one();
+            let key = self.reserve().entry(size).or_default().pop();
+            self.taken.notify_one();
+            if let Some(key) = key {
                 return key;
             }
             made.await;
@@ -136,7 +146,7 @@ impl Keys {
     fn next(&self) -> KeySize {
         let mut reserve = self.reserve();
         loop {
-            let lacks = |(size, count): &&(KeySize, usize)| reserve.get(size).map_or(0, Vec::len) < *count;
+            let lacks = |(size, count): &&(KeySize, usize)| reserve.get(size).is_some_and(|keys| keys.len() < *count);
             if let Some((size, _)) = RESERVE.iter().find(lacks) {
                 return *size;
             }
@@ -195,6 +205,21 @@ mod tests {
             let after = give().await;
             assert_eq!([0, 1].map(|place| before[place] != after[place]), are_new, "{progress:?}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_size_is_generated_once_it_is_asked_for_unless_all_are_prepared() {
+        let keys = Arc::new(Keys::default());
+        keys.start_with(|_| PrivateKey::sample()).unwrap();
+        // This size is generated last, so the others would be there by now.
+        keys.take(KeySize::Authority).await;
+        assert_eq!(Vec::from_iter(keys.reserve().keys().copied()), [KeySize::Authority]);
+
+        let keys = Arc::new(Keys::default());
+        keys.prepare();
+        keys.start_with(|_| PrivateKey::sample()).unwrap();
+        keys.take(KeySize::Authority).await;
+        assert_eq!(keys.reserve()[&KeySize::Node].len(), 4);
     }
 
     #[test]

@@ -62,7 +62,7 @@ pub(crate) async fn run(mut settings: Settings) -> Result<()> {
     let Some(election) = settings.election.clone() else {
         readiness.set(true);
         let context = Context::new(client, watch_client, settings, metrics);
-        context.keys.start().context("start the thread that generates keys")?;
+        context.keys.start(context.settings.prepares_keys).context("start the thread that generates keys")?;
         work(context, &stopped).await;
         return Ok(());
     };
@@ -80,7 +80,7 @@ pub(crate) async fn run(mut settings: Settings) -> Result<()> {
     if is_elected {
         tracing::info!(lease = %election.lease, identity = %election.identity, "elected as leader");
         let mut context = Context::new(client, watch_client, settings, metrics);
-        context.keys.start().context("start the thread that generates keys")?;
+        context.keys.start(context.settings.prepares_keys).context("start the thread that generates keys")?;
         context.predecessor = candidate.predecessor().map(str::to_owned);
         tokio::select! {
             () = work(context, &stopped) => {}

@@ -27,6 +27,8 @@ pub(crate) struct Settings {
     pub(crate) election: Option<Election>,
     /// Where health and metrics are served.
     pub(crate) http_address: SocketAddr,
+    /// Whether private keys are generated before any cluster needs one.
+    pub(crate) prepares_keys: bool,
     /// The name of the operator's pod, which appears in events.
     pub(crate) instance: String,
     /// The settings that plans depend on.
@@ -82,6 +84,7 @@ impl Settings {
             http_address: http_address
                 .parse()
                 .with_context(|| format!("OTTLA_HTTP_ADDRESS is {http_address:?} and must be address:port"))?,
+            prepares_keys: variables.flag("OTTLA_PREPARE_KEYS", true)?,
             instance,
             plan: variables.settings()?,
             log: log(&variables)?,
