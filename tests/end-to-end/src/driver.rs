@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use ottla_test_scenarios::{Driver, Node};
 use serde_json::Value;
 
@@ -25,14 +25,12 @@ impl Driver for Namespace {
     }
 
     fn nodes(&self) -> Result<BTreeMap<String, Node>> {
-        let text = self.ask(&["get", "pods", "--selector=strimzi.io/cluster", "--output=json"])?;
-        let pods: Value = serde_json::from_str(&text).context("read JSON")?;
         let node = |pod: &Value| {
             let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
             let is_ready = condition(pod, "Ready").is_some_and(|ready| ready["status"] == "True");
             (text(&pod["metadata"]["name"]), Node { identity: text(&pod["metadata"]["uid"]), is_ready })
         };
-        Ok(pods["items"].as_array().into_iter().flatten().map(node).collect())
+        Ok(self.list("pods", "strimzi.io/cluster")?.iter().map(node).collect())
     }
 
     fn kill(&self, node: &str) -> Result<()> {

@@ -1,5 +1,5 @@
 //! The local Kubernetes with our operator installed. The operator serves all namespaces, so that tests can run in
-//! parallel. Everything is done through the commands that a user would type.
+//! parallel. Every change is made with the commands that a user would type.
 
 use std::ffi::OsStr;
 use std::io::Write;
@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
 use anyhow::{Context, Result, bail, ensure};
+use ottla_test_kubernetes::reader::Reader;
 use serde_json::json;
 
 /// The operator's namespace. The demo uses the same one, so that each upgrades the other's Helm release.
@@ -21,6 +22,7 @@ pub const OWN_OPERATOR: &str = "own-operator";
 pub struct Kubernetes {
     kubeconfig: String,
     path: String,
+    reader: OnceLock<Reader>,
 }
 
 /// Returns the cluster, starting it at the first call in a process.
@@ -58,7 +60,8 @@ impl Kubernetes {
             found.map(str::to_owned).with_context(|| format!("no {name} in {setup}"))
         };
         let rest = std::env::var("PATH").context("read PATH")?;
-        Ok(Kubernetes { kubeconfig: value("KUBECONFIG")?, path: value("PATH")?.replace("$PATH", &rest) })
+        let path = value("PATH")?.replace("$PATH", &rest);
+        Ok(Kubernetes { kubeconfig: value("KUBECONFIG")?, path, reader: OnceLock::new() })
     }
 
     /// Builds the images of a checkout, and installs or upgrades its chart with them. Returns the broker's image.
@@ -145,6 +148,11 @@ impl Kubernetes {
         let mut command = Command::new(found.unwrap_or_else(|| program.into()));
         command.env("KUBECONFIG", &self.kubeconfig).env("PATH", &self.path);
         command
+    }
+
+    /// Returns the reader of this cluster's objects.
+    pub fn reader(&self) -> &Reader {
+        self.reader.get_or_init(|| Reader::start(&self.command("kubectl")))
     }
 
     /// Wraps a local program so that it resolves the cluster's DNS names.

@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use ottla_test_clients::{Client, Record};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::kubernetes::{Kubernetes, checkout, feed, kubernetes, run};
 
 /// The timeout for waits. They take seconds on an idle machine, but may take minutes on one that is compiling.
 const TIMEOUT: Duration = Duration::from_secs(300);
-/// The polling interval. Each poll starts kubectl, which takes CPU time away from the pods.
-const POLL_INTERVAL: Duration = Duration::from_millis(600);
+/// The polling interval.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The most lines in one section of a diagnosis: enough for the logs of three pods.
 const SECTION_LINES_MAX: usize = 80;
 
@@ -93,13 +93,24 @@ impl Namespace {
         self.ask(&["patch", resource, "--type=merge", "--patch", &patch.to_string()]).map(drop)
     }
 
-    /// Returns a resource, or null if it does not exist.
+    /// Returns a resource such as `pod/a`, or a list of kinds such as `pods,secrets`; null if there is none.
     ///
     /// # Errors
-    /// When kubectl fails.
+    /// When the API server fails.
     pub fn get(&self, resource: &str) -> Result<Value> {
-        let text = self.ask(&["get", resource, "--ignore-not-found", "--output=json"])?;
-        if text.trim().is_empty() { Ok(Value::Null) } else { serde_json::from_str(&text).context("read JSON") }
+        if resource.contains('/') {
+            return self.kubernetes.reader().get(&self.name, resource);
+        }
+        let items = self.list(resource, "")?;
+        Ok(if items.is_empty() { Value::Null } else { json!({"items": items}) })
+    }
+
+    /// Returns the objects of some kinds, such as `pods,secrets`, that match a label selector. An empty one matches all.
+    ///
+    /// # Errors
+    /// When the API server fails.
+    pub fn list(&self, kinds: &str, selector: &str) -> Result<Vec<Value>> {
+        self.kubernetes.reader().list(&self.name, kinds, selector)
     }
 
     /// Waits until a resource satisfies a condition, and returns it.
@@ -147,10 +158,7 @@ impl Namespace {
     /// # Errors
     /// When there is not exactly one.
     pub fn pod(&self) -> Result<Value> {
-        let text =
-            self.ask(&["get", "pods", "--selector", &format!("strimzi.io/cluster={CLUSTER}"), "--output=json"])?;
-        let mut pods: Value = serde_json::from_str(&text).context("read JSON")?;
-        let pods = pods["items"].as_array_mut().context("a list has items")?;
+        let mut pods = self.list("pods", &format!("strimzi.io/cluster={CLUSTER}"))?;
         ensure!(pods.len() == 1, "one pod is expected, not {}", pods.len());
         Ok(pods.remove(0))
     }

@@ -8,6 +8,7 @@ pub mod console;
 pub mod controllers;
 pub mod operator;
 pub mod pods;
+pub mod reader;
 pub mod worker;
 
 use std::io::Write;
@@ -16,13 +17,17 @@ use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU8, Ordering};
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde::Deserialize;
 use serde_json::{Value, json};
+
+use crate::reader::Reader;
 
 /// Runs kubectl against the API server.
 #[derive(Debug)]
 pub struct Kubectl {
     environment: Vec<(String, String)>,
+    reader: OnceLock<Reader>,
 }
 
 /// Returns the root of the checkout.
@@ -126,7 +131,7 @@ pub fn api_server() -> &'static Kubectl {
         let path = std::env::var("PATH").unwrap_or_default();
         let environment = setup.split(' ').filter_map(|word| word.split_once('='));
         let environment = environment.map(|(name, value)| (name.to_owned(), value.replace("$PATH", &path))).collect();
-        let server = Kubectl { environment };
+        let server = Kubectl { environment, reader: OnceLock::new() };
         let definitions = checkout().join("crds/yaml");
         server.run(&["apply", "--server-side", "--force-conflicts", "-f", &definitions.to_string_lossy()]);
         server.await_definitions();
@@ -220,8 +225,8 @@ impl Kubectl {
     /// Returns the text of an entry in a Secret; `None` if either is missing.
     #[must_use]
     pub fn secret_entry(&self, namespace: &str, secret: &str, entry: &str) -> Option<String> {
-        let template = format!("--output=go-template={{{{index .data {entry:?} | base64decode}}}}");
-        self.try_run(&["--namespace", namespace, "get", "secret", secret, &template], "").ok()
+        let secret = self.find(namespace, &format!("secret/{secret}"));
+        String::from_utf8(BASE64_STANDARD.decode(secret["data"][entry].as_str()?).ok()?).ok()
     }
 
     /// Reads an object.
@@ -230,8 +235,27 @@ impl Kubectl {
     /// When it does not exist.
     #[must_use]
     pub fn get(&self, namespace: &str, resource: &str, name: &str) -> Value {
-        let text = self.run(&["--namespace", namespace, "get", resource, name, "-o", "json"]);
-        serde_json::from_str(&text).expect("kubectl writes JSON")
+        let object = self.find(namespace, &format!("{resource}/{name}"));
+        assert!(!object.is_null(), "there is no {resource} {name} in {namespace}");
+        object
+    }
+
+    /// Returns an object such as `kafka/my-cluster`, or null if it does not exist.
+    ///
+    /// # Panics
+    /// When the API server fails.
+    #[must_use]
+    pub fn find(&self, namespace: &str, object: &str) -> Value {
+        self.reader().get(namespace, object).unwrap_or_else(|error| panic!("{error:#}"))
+    }
+
+    /// Returns the objects of some kinds, such as `pods,secrets`, that match a label selector. An empty one matches all.
+    ///
+    /// # Panics
+    /// When the API server fails.
+    #[must_use]
+    pub fn list(&self, namespace: &str, kinds: &str, selector: &str) -> Vec<Value> {
+        self.reader().list(namespace, kinds, selector).unwrap_or_else(|error| panic!("{error:#}"))
     }
 
     /// Creates an empty namespace that admits only restricted pods, and returns its name. The name ends with the
@@ -248,6 +272,10 @@ impl Kubectl {
         let created = self.try_run(&["create", "--validate=false", "-f", "-"], &namespace.to_string());
         created.unwrap_or_else(|error| panic!("{error}"));
         name
+    }
+
+    fn reader(&self) -> &Reader {
+        self.reader.get_or_init(|| Reader::start(&self.command()))
     }
 
     fn command(&self) -> Command {

@@ -14,7 +14,7 @@ use crate::{Kubectl, checkout, documents, with_hosts};
 
 /// The timeout for waits. They take a second or two on an idle machine, but longer on one that is compiling.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// The polling interval. Most checks start kubectl, which takes CPU time away from the operator.
+/// The polling interval. Some checks start kubectl, which takes CPU time away from the operator.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// The role of the chart that is granted in every namespace served.
 pub const SERVING_ROLE: &str = "ottla-cluster-operator";
@@ -130,7 +130,8 @@ impl Operator {
         let log = std::env::temp_dir().join(format!("ottla-test-{name}.log"));
         let file = std::fs::File::create(&log).expect("the folder for temporary files can be written");
         command.env("KUBECONFIG", kubeconfig).env("STRIMZI_OPERATOR_NAME", name);
-        command.env("OTTLA_HTTP_ADDRESS", "127.0.0.1:0").envs(environment.iter().copied());
+        command.env("OTTLA_HTTP_ADDRESS", "127.0.0.1:0").env("OTTLA_PREPARE_KEYS", "false");
+        command.envs(environment.iter().copied());
         command.stdin(Stdio::null()).stderr(file.try_clone().expect("a file can be shared")).stdout(file);
         let operator = Operator { child: command.spawn().expect("the operator starts"), log };
         eventually("the operator is ready", || match operator.address() {

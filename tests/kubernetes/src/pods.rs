@@ -94,9 +94,7 @@ impl Pods {
     /// When a process has ended by itself, or the API server fails.
     pub fn sync(&mut self) {
         let kinds = "statefulsets,deployments,pods,services,configmaps,secrets";
-        let list = self.server.run(&["--namespace", &self.namespace, "get", kinds, "--output=json"]);
-        let list: Value = serde_json::from_str(&list).expect("kubectl writes JSON");
-        let objects = Objects(items(&list["items"]).to_vec());
+        let objects = Objects(self.server.list(&self.namespace, kinds, ""));
         for set in objects.of_kind("StatefulSet").chain(objects.of_kind("Deployment")) {
             self.create_pods(set, &objects);
         }

@@ -34,11 +34,9 @@ impl Cluster<'_> {
     }
 
     fn observe(&self) -> World {
-        let text = self.kubectl(&["get", KINDS, "--selector=strimzi.io/cluster=my-cluster", "--output=json"], "");
-        let mut list: Value = serde_json::from_str(&text).expect("kubectl writes JSON");
-        let items = list["items"].as_array_mut().expect("a list has items");
+        let objects = self.server.list(&self.namespace, KINDS, "strimzi.io/cluster=my-cluster");
         let mut world = World::default();
-        items.drain(..).filter_map(Object::observed).for_each(|object| world.insert(object));
+        objects.into_iter().filter_map(Object::observed).for_each(|object| world.insert(object));
         world
     }
 

@@ -6,8 +6,9 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
-use super::objects::{create, kubectl, references_to, set_status};
+use super::objects::{create, references_to, set_status};
 use super::{PAUSE, POD_SET, is_ready};
+use crate::kubernetes::kubernetes;
 use crate::load;
 use crate::repeater::Repeater;
 
@@ -20,9 +21,7 @@ pub(super) fn start(namespace: String, ready: Value) -> Repeater {
 }
 
 fn reconcile(namespace: &str, ready: &Value) -> Result<()> {
-    let list: Value =
-        serde_json::from_str(&kubectl(namespace, &["get", "kafka,pod,strimzipodset", "--output=json"], &[])?)?;
-    let objects = list["items"].as_array().context("a list has items")?;
+    let objects = kubernetes().reader().list(namespace, "kafka,pod,strimzipodset", "")?;
     let of_kind = |kind: &'static str| objects.iter().filter(move |object| object["kind"] == kind);
     let are_ready = match of_kind("StrimziPodSet").find(|set| set["metadata"]["deletionTimestamp"].is_null()) {
         Some(set) => reconcile_pods(namespace, set, &Vec::from_iter(of_kind("Pod")))?,

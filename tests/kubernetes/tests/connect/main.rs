@@ -64,7 +64,7 @@ impl Namespace {
 
     /// Returns an object such as `kafkaconnect/c`, or null.
     fn get(&self, target: &str) -> Value {
-        serde_json::from_str(&self.run(&["get", target, "--ignore-not-found", "--output=json"])).unwrap_or_default()
+        api_server().find(&self.name, target)
     }
 
     /// Waits until an object satisfies a condition, and returns it.
