@@ -21,7 +21,7 @@ pub fn sources() -> &'static Path {
 /// # Errors
 /// When Python, its venv module or a package cannot be installed.
 pub fn python() -> Result<PathBuf> {
-    python_with("python", "python/requirements.txt")
+    python_with("python", &sources().join("python/requirements.txt"))
 }
 
 /// The Python interpreter of an environment that holds Spark, which is too large to share the other one.
@@ -29,7 +29,7 @@ pub fn python() -> Result<PathBuf> {
 /// # Errors
 /// When Python, its venv module or the package cannot be installed.
 pub fn spark() -> Result<PathBuf> {
-    python_with("spark", "python/spark-requirements.txt")
+    python_with("spark", &sources().join("python/spark-requirements.txt"))
 }
 
 /// The program of schemathesis, in an environment of its own.
@@ -37,19 +37,24 @@ pub fn spark() -> Result<PathBuf> {
 /// # Errors
 /// When Python, its venv module or the package cannot be installed.
 pub fn schemathesis() -> Result<PathBuf> {
-    Ok(python_with("schemathesis", "python/schemathesis-requirements.txt")?.with_file_name("schemathesis"))
+    Ok(python_with("schemathesis", &sources().join("python/schemathesis-requirements.txt"))?
+        .with_file_name("schemathesis"))
 }
 
-fn python_with(name: &str, requirements: &str) -> Result<PathBuf> {
-    let pins = sources().join(requirements);
-    let folder = installed(name, std::slice::from_ref(&pins), |folder| {
+/// The Python interpreter of the environment `name`, which holds the packages of the file `pins`.
+///
+/// # Errors
+/// When Python, its venv module or a package cannot be installed.
+pub fn python_with(name: &str, pins: &Path) -> Result<PathBuf> {
+    let folder = installed(name, &[pins.to_owned()], |folder| {
         run(
             Command::new("python3").args(["-m", "venv"]).arg(folder),
             "make a Python environment; apt-get install python3-venv",
         )?;
         run(
-            Command::new(folder.join("bin/pip")).args(["install", "--quiet", "-r"]).arg(&pins),
-            "install the Python clients",
+            // Python compiles the few modules that are used when it first loads them.
+            Command::new(folder.join("bin/pip")).args(["install", "--quiet", "--no-compile", "-r"]).arg(pins),
+            &format!("install the packages of {}", pins.display()),
         )
     })?;
     Ok(folder.join("bin/python"))

@@ -96,7 +96,9 @@ impl Jars {
             if folder.exists() {
                 std::fs::remove_dir_all(&folder).with_context(|| format!("empty {}", folder.display()))?;
             }
+            let options = format!("{} {}", SHORT_RUN.join(" "), std::env::var("MAVEN_OPTS").unwrap_or_default());
             let output = Command::new("mvn")
+                .env("MAVEN_OPTS", options)
                 .args(["-B", "-q", "-f"])
                 .arg(&pom)
                 .arg("org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")

@@ -1,11 +1,16 @@
 // A visitor's way through the console, and the guards that watch every page of it.
 
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { type BrowserContext, expect, type Locator, type Page, test } from "@playwright/test";
-import axe from "axe-core";
+import type axe from "axe-core";
 import { report } from "./figures";
 import type { Server } from "./server";
 
 const WCAG_22_AA = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
+
+/** Every page that is loaded has to parse it, so it is the minified one. */
+const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 /** More presses of Tab than any page needs to reach one of its controls. */
 const TABS_MAX = 120;
@@ -165,7 +170,7 @@ export class Journey {
 
 /** Returns the page's violations of WCAG 2.2 AA. Evaluating axe's source needs no exception in the page's CSP. */
 export async function violations(page: Page): Promise<string[]> {
-  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
+  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(`${AXE};undefined`);
   return page.evaluate(async (values) => {
     // Preloading would fetch the stylesheet again for a rule that is not run.
     const options = { runOnly: { type: "tag", values }, resultTypes: ["violations"], preload: false } as axe.RunOptions;
