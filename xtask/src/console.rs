@@ -62,7 +62,7 @@ fn web() -> PathBuf {
 }
 
 /// Returns the command that runs a program of an installed package.
-fn tool(name: &str) -> Command {
+pub fn tool(name: &str) -> Command {
     let mut command = Command::new(web().join("node_modules/.bin").join(name));
     command.current_dir(web());
     command
@@ -78,7 +78,7 @@ pub fn install_browser() -> Result<()> {
 }
 
 /// Installs the locked packages, unless the same lock file was installed before.
-fn install() -> Result<()> {
+pub fn install() -> Result<()> {
     packages::ensure(&[packages::NPM])?;
     let lock = fs::read(web().join("package-lock.json")).context("read console/web/package-lock.json")?;
     let installed = web().join("node_modules/.installed-lock");
@@ -136,7 +136,8 @@ fn playwright(arguments: &[impl AsRef<str>], builds: bool) -> Result<()> {
     let mut playwright = tool("playwright");
     if builds {
         let mut cargo = Command::new(env!("CARGO"));
-        show(cargo.args(["build", "-p", "ottla-cli", "-p", "ottla-console"]).current_dir(place::checkout()))?;
+        cargo.args(["build", "--profile", "test", "-p", "ottla-cli", "-p", "ottla-console"]);
+        show(cargo.current_dir(place::checkout()))?;
         // The sources are served as they are now, without compiling the server for each change.
         let page = place::target().join("console/page");
         build(&page)?;

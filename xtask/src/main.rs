@@ -18,6 +18,7 @@ mod dist;
 mod docs;
 mod images;
 mod kubernetes;
+mod lint;
 mod long;
 mod measure;
 mod packages;
@@ -68,10 +69,12 @@ enum Task {
     Bench(bench::Arguments),
     /// Run all tests, as CI does.
     Test(test::Arguments),
-    /// Run a check that takes too long for CI, and add a line to docs/runs.md.
+    /// Run a check that takes too long for CI, and record its result in docs/runs.md.
     Long(long::Arguments),
     /// Check the sources: dependencies between crates, lengths, links and generated files.
     Tidy,
+    /// Lint the shell scripts, Python, Go and other code that clippy and the console's check do not see.
+    Lint,
     /// Show the longest files and functions.
     Measure,
 }
@@ -102,6 +105,7 @@ fn run(task: Task) -> Result<()> {
         Task::Test(arguments) => test::run(&arguments),
         Task::Long(arguments) => long::run(&arguments),
         Task::Tidy => tidy::run(),
+        Task::Lint => lint::run(),
         Task::Measure => measure::run(),
     }
 }

@@ -42,13 +42,14 @@ const RUNC: &[Package] =
 
 /// For Kafka clients and Kafka's own tools: Maven fetches jars, javac compiles test programs, npm and venv install libraries.
 /// OpenSSL creates certificates as users do.
-pub const CLIENTS: &[Package] = &[
-    package("maven", "mvn"),
-    package("default-jdk-headless", "javac"),
-    NPM,
-    package("python3-venv", "python3 -m ensurepip"),
-    package("openssl", "openssl"),
-];
+pub const CLIENTS: &[Package] =
+    &[package("maven", "mvn"), package("default-jdk-headless", "javac"), NPM, VENV, package("openssl", "openssl")];
+
+/// For the Python clients and linters.
+pub const VENV: Package = package("python3-venv", "python3 -m ensurepip");
+
+/// The linter of shell scripts.
+pub const SHELLCHECK: Package = package("shellcheck", "shellcheck");
 
 /// For the JavaScript clients and the console's page.
 pub const NPM: Package = package("npm", "npm");
