@@ -20,6 +20,7 @@ pub mod ottla_broker;
 pub mod pages;
 pub mod ports;
 pub mod process;
+pub mod quick_start;
 pub mod s3;
 pub mod small_disk;
 
