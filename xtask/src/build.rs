@@ -115,6 +115,11 @@ impl Target {
     }
 }
 
+/// Returns cargo's profile for these builds.
+pub fn profile() -> String {
+    std::env::var(PROFILE).unwrap_or_else(|_| "release".to_owned())
+}
+
 /// Returns the broker that `OTTLA_BROKER` names, or else builds the release binary.
 ///
 /// # Errors
@@ -171,25 +176,23 @@ pub fn release_together(binaries: &[&str], target: &Target) -> Result<()> {
 /// Runs cargo, and returns its messages.
 fn build(directories: &Directories, packages: &[&str], binaries: &[&str], target: &Target) -> Result<String> {
     let flags = rustc_flags(&std::env::var("RUSTFLAGS").unwrap_or_default(), directories, &Toolchain::current()?);
-    let profile = std::env::var(PROFILE).unwrap_or_else(|_| "release".to_owned());
+    let profile = profile();
     let what = format!("build {} ({profile})", binaries.join(", "));
-    let step = progress::step(what.clone());
+    let mut step = progress::step(what.clone());
     // With `--target`, the flags do not apply to macros and build scripts, which cannot be linked statically. Artifacts
     // are reported as JSON, and compiler errors as text.
-    let messages = program::feed(
-        Command::new("cargo")
-            .args(["build", "--profile", &profile, "--locked"])
-            .args(binaries.iter().flat_map(|binary| ["--bin", binary]))
-            .args(packages.iter().flat_map(|package| ["--package", package]))
-            .args(["--target", &target.triple, "--message-format", "json-render-diagnostics"])
-            // Unlike RUSTFLAGS, this variable allows spaces in paths.
-            .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"))
-            .env("CARGO_TARGET_DIR", &directories.output)
-            .env("CARGO_HOME", &directories.cargo_home)
-            .current_dir(&directories.checkout),
-        "",
-    )
-    .context(what)?;
+    let mut cargo = Command::new("cargo");
+    cargo
+        .args(["build", "--profile", &profile, "--locked"])
+        .args(binaries.iter().flat_map(|binary| ["--bin", binary]))
+        .args(packages.iter().flat_map(|package| ["--package", package]))
+        .args(["--target", &target.triple, "--message-format", "json-render-diagnostics"])
+        // Unlike RUSTFLAGS, this variable allows spaces in paths.
+        .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"))
+        .env("CARGO_TARGET_DIR", &directories.output)
+        .env("CARGO_HOME", &directories.cargo_home)
+        .current_dir(&directories.checkout);
+    let messages = program::output_with_progress(&mut cargo, |line| step.note(line.trim())).context(what)?;
     step.done();
     Ok(messages)
 }

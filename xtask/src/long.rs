@@ -1,12 +1,14 @@
-//! `cargo xtask long NAME`: checks that take too long for CI. Each adds a dated line to docs/runs.md with its commit,
-//! its seeds and its result.
+//! `cargo xtask long NAME`: checks that take too long for CI. Each replaces its row in docs/runs.md with its
+//! commit, its seeds and its result.
 //!
-//! `cargo xtask long --help` describes the runs. A run that fails also adds its line, and prints the command that
+//! `cargo xtask long --help` describes the runs. A run that fails is recorded too, and prints the command that
 //! reproduces the failure.
 
 pub mod adoption;
 mod hostile;
 mod http;
+mod install;
+mod results;
 mod supply_chain;
 
 use std::fmt::Write as _;
@@ -148,6 +150,12 @@ enum Run {
     Reproducible,
     /// Package the client library and the crates that it needs as for publishing, and build it from those packages.
     Package,
+    /// Time `./quick-start` in a new clone, and a million records with the program that it builds.
+    QuickStart,
+    /// Run the quick start's commands with the program from `cargo install --locked --git`.
+    Install,
+    /// Run the quick start's commands with the program from the archive of `cargo xtask dist`.
+    Archive,
 }
 
 /// The version that `upgrade` starts from: the first that ran three brokers on Kubernetes.
@@ -204,8 +212,11 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Dependencies { advisories } => supply_chain::dependencies(*advisories)?,
         Run::Reproducible => supply_chain::reproducible()?,
         Run::Package => supply_chain::package()?,
+        Run::QuickStart => install::quick_start()?,
+        Run::Install => install::with_cargo()?,
+        Run::Archive => install::from_archive()?,
     };
-    note(&finding, &commit)?;
+    results::record(&finding, &commit)?;
     match finding.failure {
         None => Ok(()),
         Some(failure) => bail!("{} found something:\n{failure}", finding.name),
@@ -363,7 +374,7 @@ fn connect_demo() -> Finding {
 }
 
 fn strimzi() -> Result<Finding> {
-    program::run(&mut cargo(&["build", "--package", "ottla-cli"]))?;
+    program::run(&mut cargo(&["build", "--profile", "test", "--package", "ottla-cli"]))?;
     let mut command = cargo(&["test", "--package", "ottla-test-end-to-end", "--test", "strimzi"]);
     command.args(["--", "--ignored", "--nocapture"]);
     let (figures, failure) =
@@ -420,30 +431,12 @@ fn ensure_subcommand(name: &str, version: &str) -> Result<()> {
     Ok(())
 }
 
-/// Adds the line to docs/runs.md.
-fn note(finding: &Finding, commit: &str) -> Result<()> {
-    let outcome = if finding.failure.is_some() { "**failed**: " } else { "" };
-    let date = date()?;
-    let Finding { name, seeds, figures, .. } = finding;
-    let line = format!("| {date} | {name} | {commit} | {seeds} | {outcome}{figures} |\n");
-    let path = place::checkout().join("docs").join("runs.md");
-    let mut summary = std::fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
-    summary.push_str(&line);
-    std::fs::write(&path, summary).with_context(|| format!("write {}", path.display()))?;
-    print!("{line}");
-    Ok(())
-}
-
 /// Returns the current commit, marked if the broker's sources have uncommitted changes.
 fn commit() -> Result<String> {
     let git = |arguments: &[&str]| program::output(Command::new("git").args(arguments).current_dir(place::checkout()));
     let commit = git(&["rev-parse", "--short", "HEAD"])?.trim().to_owned();
     let changed = git(&["status", "--porcelain", "--untracked-files=no", "--", "broker"])?;
     Ok(if changed.is_empty() { commit } else { format!("{commit} and changes") })
-}
-
-fn date() -> Result<String> {
-    Ok(program::output(Command::new("date").args(["--utc", "+%Y-%m-%d"]))?.trim().to_owned())
 }
 
 fn now() -> u64 {

@@ -26,6 +26,28 @@ pub fn run(command: &mut Command) -> Result<()> {
     output(command).map(drop)
 }
 
+/// Runs a long `command` and returns its standard output. Passes each line of its error output to `on_line` as it arrives.
+pub fn output_with_progress(command: &mut Command, mut on_line: impl FnMut(&str)) -> Result<String> {
+    let started = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+    let mut child = started.with_context(|| format!("start {}", shown(command)))?;
+    let errors = BufReader::new(child.stderr.take().expect("the error output is piped"));
+    let mut said = String::new();
+    let finished = std::thread::scope(|scope| {
+        let waiting = scope.spawn(|| child.wait_with_output());
+        for line in errors.split(b'\n').map_while(Result::ok) {
+            let line = String::from_utf8_lossy(&line);
+            on_line(&line);
+            said.extend([&*line, "\n"]);
+        }
+        waiting.join().expect("waiting does not panic")
+    });
+    let finished = finished.with_context(|| format!("wait for {}", shown(command)))?;
+    if !finished.status.success() {
+        bail!("{} failed ({}):\n{}", shown(command), finished.status, last_lines(&said));
+    }
+    Ok(String::from_utf8_lossy(&finished.stdout).into_owned())
+}
+
 /// Runs `command` with `input` as its standard input, and returns its output.
 pub fn feed(command: &mut Command, input: &str) -> Result<String> {
     let mut child = command
@@ -124,6 +146,16 @@ mod tests {
         assert_eq!(heard, ["one", "two"]);
         assert_eq!(std::fs::read_to_string(&log).unwrap(), "one\ntwo\n");
         std::fs::remove_file(log).unwrap();
+    }
+
+    #[test]
+    fn progress_is_kept_apart_from_the_output() {
+        let mut heard = Vec::new();
+        let mut run =
+            |script| output_with_progress(Command::new("sh").args(["-c", script]), |line| heard.push(line.to_owned()));
+        assert_eq!(run("echo one; echo two >&2").unwrap(), "one\n");
+        assert!(run("echo three >&2; exit 3").unwrap_err().to_string().ends_with(":\nthree"));
+        assert_eq!(heard, ["two", "three"]);
     }
 
     #[test]

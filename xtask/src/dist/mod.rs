@@ -17,7 +17,7 @@ use comfy_table::Table;
 use comfy_table::presets::UTF8_FULL_CONDENSED;
 use indicatif::HumanBytes;
 
-use crate::build::{self, Target};
+use crate::build::{self, Binary, Target};
 use crate::images::{self, Image};
 use crate::{kubernetes, packages, place, program, progress};
 
@@ -58,7 +58,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     // Missing tools should be reported before minutes of compiling.
     packages::ensure(packages::IMAGES)?;
     let helm = kubernetes::helm()?;
-    let mut release = Release::begin()?;
+    let mut release = Release::begin("dist")?;
     for target in &targets {
         release.add_target(target)?;
     }
@@ -66,9 +66,18 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     release.finish()
 }
 
+/// Builds only the archive with `ottla`, in a folder of its own, and returns its path.
+///
+/// # Errors
+/// When the program does not build.
+pub fn program_archive(target: &Target) -> Result<PathBuf> {
+    Release::begin("dist-archive")?.add_program(&build::release("ottla-cli", "ottla", target)?, target)
+}
+
 impl Release {
-    fn begin() -> Result<Self> {
-        let (folder, parts) = (place::target().join("dist"), place::target().join("dist-parts"));
+    fn begin(name: &str) -> Result<Self> {
+        let output = std::path::absolute(place::target()).context("resolve the target directory")?;
+        let (folder, parts) = (output.join(name), output.join(format!("{name}-parts")));
         empty(&folder)?;
         empty(&parts)?;
         let time =
@@ -84,8 +93,7 @@ impl Release {
         let images = images::all(target)?;
         let step = progress::step(format!("pack for {}", target.triple));
         let (metadata, mut system) = (sbom::metadata()?, sbom::system(target)?);
-        let notices = notices::render(metadata, &ottla.crates, &system)?;
-        self.add_program(&ottla.path, &notices, target)?;
+        self.add_program(&ottla, target)?;
         let mut crates = ottla.crates;
         for image in images {
             self.add_image(&image, target)?;
@@ -100,11 +108,13 @@ impl Release {
         Ok(())
     }
 
-    fn add_program(&mut self, ottla: &Path, notices: &str, target: &Target) -> Result<()> {
+    /// Packs `ottla`, and returns the path of the archive.
+    fn add_program(&mut self, ottla: &Binary, target: &Target) -> Result<PathBuf> {
+        let notices = notices::render(sbom::metadata()?, &ottla.crates, &sbom::system(target)?)?;
         let name = format!("ottla-{VERSION}-{}", target.triple);
         let contents = self.parts.join(&name);
         empty(&contents)?;
-        copy(ottla, &contents.join("ottla"))?;
+        copy(&ottla.path, &contents.join("ottla"))?;
         for (from, to) in [
             ("LICENSE", "LICENSE"),
             ("xtask/src/dist/contents.md", "README.md"),
@@ -112,9 +122,10 @@ impl Release {
         ] {
             copy(&place::checkout().join(from), &contents.join(to))?;
         }
-        write(&contents.join("THIRD-PARTY-LICENSES"), notices)?;
+        write(&contents.join("THIRD-PARTY-LICENSES"), &notices)?;
         let archive = self.add(format!("{name}.tar.gz"), "the program ottla");
-        archive::pack(&self.parts, &name, &archive, self.time)
+        archive::pack(&self.parts, &name, &archive, self.time)?;
+        Ok(archive)
     }
 
     fn add_image(&mut self, image: &Image, target: &Target) -> Result<()> {

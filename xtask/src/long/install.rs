@@ -1,0 +1,77 @@
+//! The long runs that get `ottla` as users do, and run the quick start's commands with it outside the checkout.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Instant;
+
+use anyhow::{Context, Result, ensure};
+use ottla_harness::quick_start::QuickStart;
+
+use super::{Finding, listen};
+use crate::build::{self, Target};
+use crate::{dist, place, program};
+
+const RECORDS: u32 = 1_000_000;
+
+/// Runs `./quick-start` in a new clone of the last commit, and then writes a million records with its program.
+pub(super) fn quick_start() -> Result<Finding> {
+    let folder = tempfile::tempdir().context("make a folder")?;
+    let clone = folder.path().join("clone");
+    clone_into(&clone)?;
+    // Bash reports the time of the script and of the compilers that it waited for.
+    let mut script = Command::new("bash");
+    script.args(["-c", "time ./quick-start"]).env("TIMEFORMAT", "took %0R s, with %0U + %0S s of CPU time");
+    script.env_remove("CARGO_TARGET_DIR").current_dir(&clone);
+    let (times, failure) = listen(&mut script, "quick-start", "./quick-start", |line| line.starts_with("took "))?;
+    let programs = clone.join("target/quick");
+    let stopped = program::run(Command::new(programs.join("ottla")).arg("down").current_dir(&clone));
+    let played = match failure {
+        Some(failure) => Err(anyhow::anyhow!(failure)),
+        None => stopped.and_then(|()| play(&programs)),
+    };
+    Ok(finding("quick-start", "a new clone", played.map(|figures| format!("{}; {figures}", times.concat()))))
+}
+
+/// Installs `ottla` with cargo from a new clone of the last commit, and removes the clone before it runs the program.
+pub(super) fn with_cargo() -> Result<Finding> {
+    let folder = tempfile::tempdir().context("make a folder")?;
+    let clone = folder.path().join("clone");
+    clone_into(&clone)?;
+    let mut install = Command::new(env!("CARGO"));
+    install.args(["install", "--locked", "--git", &format!("file://{}", clone.display()), "ottla-cli"]);
+    install.args(["--profile", &build::profile(), "--root"]).arg(folder.path()).current_dir(&folder);
+    let (_, failure) = listen(&mut install, "install", "cargo install", |_| false)?;
+    std::fs::remove_dir_all(&clone).context("remove the clone")?;
+    let played = failure.map_or_else(|| play(&folder.path().join("bin")), |failure| Err(anyhow::anyhow!(failure)));
+    Ok(finding("install", &format!("profile {}", build::profile()), played))
+}
+
+/// Builds the archive as `cargo xtask dist` does, and unpacks it.
+pub(super) fn from_archive() -> Result<Finding> {
+    let archive = dist::program_archive(&Target::host()?)?;
+    let folder = tempfile::tempdir().context("make a folder")?;
+    let mut tar = Command::new("tar");
+    program::run(tar.args(["--extract", "--strip-components=1", "--file"]).arg(archive).current_dir(&folder))?;
+    Ok(finding("archive", &format!("profile {}", build::profile()), play(folder.path())))
+}
+
+fn clone_into(folder: &Path) -> Result<()> {
+    program::run(Command::new("git").args(["clone", "--quiet"]).arg(place::checkout()).arg(folder))
+}
+
+/// Runs the three commands with the `ottla` in `programs`, and times a million more records.
+fn play(programs: &Path) -> Result<String> {
+    let cluster = QuickStart::play(programs)?;
+    let began = Instant::now();
+    cluster.run(&format!("seq {RECORDS} | ottla produce my-topic"))?;
+    let written = began.elapsed();
+    let last = cluster.run("ottla consume my-topic --end | tail -n 1")?;
+    let read = began.elapsed() - written;
+    ensure!(last.trim() == RECORDS.to_string(), "the last record must be {RECORDS}; got {last:?}");
+    Ok(format!("the three commands passed; {RECORDS} records were written in {written:.1?} and read in {read:.1?}"))
+}
+
+fn finding(name: &'static str, input: &str, played: Result<String>) -> Finding {
+    let failure = played.as_ref().err().map(|error| format!("{error:#}"));
+    Finding { name, seeds: input.to_owned(), figures: played.unwrap_or_default(), failure }
+}
