@@ -1,58 +1,45 @@
-//! `cargo xtask test`: runs every ring of tests, from unit tests to a real Kubernetes. `--quick` leaves out the tests with
-//! clients and Kubernetes. docs/testing.md describes the rings.
+//! `cargo xtask test`: runs every ring of tests, from unit tests to a real Kubernetes. [`quick`] runs those of
+//! the changed crates. docs/testing.md describes the rings.
 //!
 //! A full run keeps all cores busy (docs/decisions/0041-the-time-of-ci.md). It compiles all [`binaries`] once, and then
 //! runs them as [`job`]s in parallel [`lanes`]. It continues after a failure, and ends with a [`report`].
 
 mod binaries;
+mod changes;
 mod job;
 mod lanes;
+mod quick;
 mod report;
 mod shared_target;
 
-use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 use std::thread;
 use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 use ottla_harness::java::{self, Jars};
 use ottla_test_clients::install;
 
+use self::changes::Snapshot;
 use self::job::{Job, Running};
 use self::lanes::Lanes;
 use self::report::Report;
-use crate::{build, kubernetes, packages, place, tidy};
+use crate::{build, kubernetes, packages};
 
 /// The arguments of `cargo xtask test`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// Run only the checks for daily work: tidy, lints, and unit, golden and property tests.
+    /// Run only the checks for daily work: tidy, and the lints and the unit, golden and property tests of the crates that
+    /// changed since the tests last passed.
     #[arg(long)]
     quick: bool,
+    /// With --quick: test the unchanged crates too.
+    #[arg(long, requires = "quick")]
+    all: bool,
 }
-
-/// Crates whose tests start brokers, other languages or a Kubernetes; left out of the quick ring.
-const SLOW: &[&str] = &[
-    "ottla-client",
-    "ottla-connect",
-    "ottla-plugins",
-    "ottla-registry",
-    "ottla-test-clients",
-    "ottla-test-cluster",
-    "ottla-test-connect",
-    "ottla-test-differential",
-    "ottla-test-hostile",
-    "ottla-test-local",
-    "ottla-test-monitoring",
-    "ottla-test-kubernetes",
-    "ottla-test-end-to-end",
-];
 
 /// The stack size of threads. Clippy compiles without MIR optimizations, which makes frames larger. The default is 2 MiB.
 pub const STACK_BYTES: usize = 4 << 20;
-
-const FORMATTING: &[&str] = &["fmt", "--all", "--check"];
 
 /// Runs the rings.
 ///
@@ -61,60 +48,39 @@ const FORMATTING: &[&str] = &["fmt", "--all", "--check"];
 pub fn run(arguments: &Arguments) -> Result<()> {
     let began = Instant::now();
     shared_target::take_over()?;
-    if arguments.quick {
-        quick()?;
+    // Taken first, so that a file that is edited during the run counts as untested.
+    let files = Snapshot::take()?;
+    let report = Report::default();
+    let completed = if arguments.quick {
+        quick::run(&report, &files, &if arguments.all { Snapshot::default() } else { Snapshot::last_passed() })
     } else {
-        let report = Report::default();
-        let completed = full(&report);
-        let passed = report.finish();
-        completed.and(passed)?;
-    }
-    println!("every ring passed in {} s", began.elapsed().as_secs());
-    Ok(())
-}
-
-/// Runs plain cargo commands, which share their build with a developer's own. Stops at the first failure.
-fn quick() -> Result<()> {
-    // Java is needed to compare our encodings with Kafka's own classes.
-    packages::ensure(packages::CLIENTS)?;
-    tidy::run()?;
-    cargo("formatting", FORMATTING)?;
-    cargo("lints", &["clippy", "--workspace", "--all-targets", "--quiet", "--", "--deny", "warnings"])?;
-    let mut tests = vec!["test", "--workspace"];
-    tests.extend(SLOW.iter().flat_map(|package| ["--exclude", package]));
-    cargo("unit, golden and property tests", &tests)
-}
-
-/// Runs cargo and shows its output as it arrives.
-fn cargo(what: &str, arguments: &[&str]) -> Result<()> {
-    println!("── {what}: cargo {}", arguments.join(" "));
-    let began = Instant::now();
-    let status = Command::new(env!("CARGO"))
-        .args(arguments)
-        .current_dir(place::checkout())
-        .stdin(Stdio::null())
-        .status()
-        .with_context(|| format!("start cargo {}", arguments.join(" ")))?;
-    ensure!(status.success(), "{what} failed; again with: cargo {}", arguments.join(" "));
-    println!("── {what}: passed in {:.0} s", began.elapsed().as_secs_f64());
+        full(&report)
+    };
+    let passed = report.finish();
+    completed.and(passed)?;
+    files.save_as_passed()?;
+    println!(
+        "{} passed in {} s",
+        if arguments.quick { "the quick ring" } else { "every ring" },
+        began.elapsed().as_secs()
+    );
     Ok(())
 }
 
 /// Runs everything. Failures go to `report`; an error means that no test could run.
 fn full(report: &Report) -> Result<()> {
+    println!("This runs all tests. On two slow cores it takes about an hour with empty caches. It needs root.");
     report.phase("tidy", || report.run(&Job::xtask(&["tidy"])));
     let images = std::env::var_os(build::PROFILE).map(|_| Job::xtask(&["images", "--prepare"]).in_background().start());
     let images = images.transpose()?;
     let (compiled, programs) = report.phase("lint, compile and install", || {
         thread::scope(|scope| {
             let installing = scope.spawn(|| check_and_install(report));
-            (binaries::compile(), installing.join().expect("installing does not panic"))
+            (binaries::compile(&["--workspace"]), installing.join().expect("installing does not panic"))
         })
     });
     let (compiled, programs) = (compiled?, programs?);
-    if 0 < compiled.warnings {
-        report.fail("cargo clippy --workspace --all-targets", &format!("warnings: {}", compiled.warnings));
-    }
+    compiled.report_warnings(report);
 
     let lanes = Lanes::of(compiled.binaries);
     let are_built = OnceLock::new();
@@ -122,7 +88,7 @@ fn full(report: &Report) -> Result<()> {
         scope.spawn(|| {
             // The builds come first, because the end-to-end tests wait for them.
             are_built.get_or_init(|| report.wait(programs) && images.is_none_or(|images| report.wait(images)));
-            report.run(&binaries::documentation_tests().in_background());
+            report.run(&binaries::documentation_tests(&["--workspace"]).in_background());
             lanes.background.run(report);
         });
         report.phase("tests that are sensitive to load", || lanes.sensitive.run(report));
@@ -155,8 +121,8 @@ fn check_and_install(report: &Report) -> Result<Running> {
         ]
         .concat(),
     )?;
-    report.run(&Job::cargo(FORMATTING));
-    for check in [&["chart", "--check"][..], &["console", "--check"], &["docs"]] {
+    report.run(&Job::cargo(&["fmt", "--all", "--check"]));
+    for check in [&["chart", "--check"][..], &["console", "--check"], &["lint"], &["docs"]] {
         report.run(&Job::xtask(check));
     }
     let installed = [

@@ -1,6 +1,6 @@
-//! Compiles all test binaries of the workspace with one call of cargo, and lists them.
+//! Compiles the test binaries of the workspace with one call of cargo, and lists them.
 //!
-//! Clippy is the compiler for our own crates, so they are linted in the same pass. Cargo replays the warnings of crates
+//! `xtask/test-compiler` compiles our own crates, and lints them in the same pass. Cargo replays the warnings of crates
 //! that are up to date, so a second run reports them too.
 
 use std::path::PathBuf;
@@ -10,10 +10,11 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use super::job::Job;
+use super::report::Report;
 use crate::place;
 
 /// Unlike a variable, an argument does not reach release builds or the cargo calls of tests.
-const WITH_CLIPPY: [&str; 2] = ["--config", "build.rustc-workspace-wrapper='clippy-driver'"];
+const WITH_TEST_COMPILER: [&str; 2] = ["--config", "build.rustc-workspace-wrapper='xtask/test-compiler'"];
 
 /// The result of compiling.
 #[derive(Debug, Default)]
@@ -22,6 +23,15 @@ pub struct Compiled {
     pub binaries: Vec<Binary>,
     /// The number of warnings from rustc and clippy.
     pub warnings: usize,
+}
+
+impl Compiled {
+    /// Records a failure if there were warnings.
+    pub fn report_warnings(&self, report: &Report) {
+        if 0 < self.warnings {
+            report.fail("cargo clippy --workspace --all-targets", &format!("warnings: {}", self.warnings));
+        }
+    }
 }
 
 /// A test binary.
@@ -38,13 +48,15 @@ pub struct Binary {
 }
 
 /// Compiles the tests, the examples and the programs that tests start, and prints the compiler's diagnostics.
+/// `packages` are cargo's options that select them.
 ///
 /// # Errors
 /// When something does not compile.
-pub fn compile() -> Result<Compiled> {
+pub fn compile(packages: &[&str]) -> Result<Compiled> {
     let output = Command::new(env!("CARGO"))
-        .args(WITH_CLIPPY)
-        .args(["test", "--workspace", "--no-run", "--message-format", "json"])
+        .args(WITH_TEST_COMPILER)
+        .args(["test", "--no-run", "--message-format", "json"])
+        .args(packages)
         .current_dir(place::checkout())
         .stdin(Stdio::null())
         .stderr(Stdio::inherit())
@@ -58,9 +70,9 @@ pub fn compile() -> Result<Compiled> {
 }
 
 /// Returns the job that runs the examples in doc comments, with the libraries that [`compile`] built.
-pub fn documentation_tests() -> Job {
-    let mut job = Job::cargo(&["test", "--workspace", "--doc"]);
-    job.arguments.extend(WITH_CLIPPY.map(str::to_owned));
+pub fn documentation_tests(packages: &[&str]) -> Job {
+    let mut job = Job::cargo(&["test", "--doc"]);
+    job.arguments.extend(packages.iter().chain(&WITH_TEST_COMPILER).map(|&word| word.to_owned()));
     job
 }
 
@@ -103,6 +115,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn debug_assertions_and_overflow_checks_are_on() {
+        let one = std::hint::black_box(1_u8);
+        assert!(std::panic::catch_unwind(|| debug_assert_eq!(one, 2)).is_err());
+        assert!(std::panic::catch_unwind(|| u8::MAX + one).is_err());
+    }
 
     #[test]
     fn test_binaries_and_distinct_warnings_are_found_in_cargos_messages() {

@@ -79,7 +79,8 @@ impl Lane {
         }
     }
 
-    fn push(&self, job: Job) {
+    /// Adds a job at the end.
+    pub fn push(&self, job: Job) {
         self.0.lock().expect("no holder of the lock panics").push_back(job);
     }
 
