@@ -211,7 +211,7 @@ mod tests {
     async fn a_size_is_generated_once_it_is_asked_for_unless_all_are_prepared() {
         let keys = Arc::new(Keys::default());
         keys.start_with(|_| PrivateKey::sample()).unwrap();
-        // This size is generated last, so the others would be there by now.
+        // If all sizes were prepared, this one would come last.
         keys.take(KeySize::Authority).await;
         assert_eq!(Vec::from_iter(keys.reserve().keys().copied()), [KeySize::Authority]);
 

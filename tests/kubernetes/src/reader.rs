@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
 use crate::operator::eventually;
@@ -21,6 +21,9 @@ const SUPERVISOR: &str = r#""$@" proxy --unix-socket="$0/socket" & read -r _; ki
 const ACCEPT: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json";
 /// Longer than the minute after which the API server gives up on a request.
 const TIMEOUT: Duration = Duration::from_secs(90);
+/// An API server that is busy, or still fills its cache for a new kind, asks clients to try again after a second.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+const RETRIES_MAX: usize = 30;
 
 /// A connection to an API server.
 #[derive(Debug)]
@@ -99,19 +102,30 @@ impl Reader {
 
     /// Returns the document at a path, or `None` if there is none.
     fn fetch(&self, path: &str) -> Result<Option<Value>> {
+        let mut response = self.request(path)?;
+        for _ in 0..RETRIES_MAX {
+            if status(&response) != Some("429") {
+                break;
+            }
+            std::thread::sleep(RETRY_AFTER);
+            response = self.request(path)?;
+        }
+        match (status(&response), response.split_once("\r\n\r\n")) {
+            (Some("200"), Some((_, body))) => serde_json::from_str(body).with_context(|| format!("parse {path}")),
+            (Some("404"), _) => Ok(None),
+            _ => bail!("{path}: {response}"),
+        }
+    }
+
+    /// Returns the whole response to a GET.
+    fn request(&self, path: &str) -> Result<String> {
         let mut stream = UnixStream::connect(&self.socket).context("connect to kubectl's proxy")?;
         stream.set_read_timeout(Some(TIMEOUT))?;
         // A response to HTTP/1.0 is never chunked, and ends with the connection.
         stream.write_all(format!("GET {path} HTTP/1.0\r\nhost: localhost\r\naccept: {ACCEPT}\r\n\r\n").as_bytes())?;
         let mut response = String::new();
         stream.read_to_string(&mut response).with_context(|| format!("read {path}"))?;
-        let (head, body) = response.split_once("\r\n\r\n").with_context(|| format!("{path}: {response:?}"))?;
-        let status = head.split(' ').nth(1);
-        if status == Some("404") {
-            return Ok(None);
-        }
-        ensure!(status == Some("200"), "{path}: {response}");
-        serde_json::from_str(body).map(Some).with_context(|| format!("parse {path}"))
+        Ok(response)
     }
 }
 
@@ -151,6 +165,10 @@ impl Resource {
         }
         object
     }
+}
+
+fn status(response: &str) -> Option<&str> {
+    response.split(' ').nth(1)
 }
 
 fn each(list: &Value) -> impl Iterator<Item = &Value> {

@@ -39,7 +39,6 @@ fn a_request_on_a_secret_is_fulfilled_once_and_removed_and_nothing_is_written_wi
     eventually("the authority is there", || find()["data"]["ca.crt"].is_string());
     let first = find();
     let written = |log: &str| log.matches(&format!("apply    Secret {name}")).count();
-    eventually("the write is logged", || 1 <= written(&operator.log()));
     assert!(!operator.log().contains("PRIVATE KEY") && written(&operator.log()) == 1, "{}", operator.log());
     drop(operator);
 
@@ -50,7 +49,6 @@ fn a_request_on_a_secret_is_fulfilled_once_and_removed_and_nothing_is_written_wi
     eventually("the request is gone", || annotations()["strimzi.io/force-renew"].is_null());
     assert_eq!(annotations()["strimzi.io/ca-cert-generation"], "1");
     assert_ne!(find()["data"]["ca.crt"], first["data"]["ca.crt"]);
-    eventually("both writes are logged", || 2 <= written(&operator.log()));
     assert_eq!(written(&operator.log()), 2, "one write fulfils the request, and one removes it:\n{}", operator.log());
     drop(operator);
 

@@ -160,6 +160,7 @@ fn a_mutated_service_is_reported_and_rewritten_with_backoff() {
     let begin = std::time::Instant::now();
     while begin.elapsed().as_secs() < 5 {
         versions.insert(service()["metadata"]["resourceVersion"].to_string());
+        std::thread::sleep(std::time::Duration::from_millis(200));
     }
     assert!(versions.len() <= 12, "{} versions within 5 s:\n{}", versions.len(), operator.log());
     stop_mutating(server, &namespace);
