@@ -16,7 +16,7 @@ use std::sync::OnceLock;
 use std::thread;
 use std::time::Instant;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use ottla_harness::java::{self, Jars};
 use ottla_test_clients::install;
 
@@ -80,6 +80,7 @@ fn full(report: &Report) -> Result<()> {
         })
     });
     let (compiled, programs) = (compiled?, programs?);
+    ensure!(!compiled.binaries.is_empty(), "cargo reported no test binaries");
     compiled.report_warnings(report);
 
     let lanes = Lanes::of(compiled.binaries);

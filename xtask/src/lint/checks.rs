@@ -49,7 +49,8 @@ fn python(root: &Path, files: &[PathBuf]) -> Result<()> {
 }
 
 fn go(root: &Path, files: &[PathBuf]) -> Result<()> {
-    let unformatted = program::output(Command::new("gofmt").arg("-l").args(files).current_dir(root))?;
+    let unformatted = program::output(Command::new("gofmt").arg("-l").args(files).current_dir(root))
+        .context("check the formatting, which needs Go; apt-get install golang")?;
     ensure!(unformatted.is_empty(), "run `gofmt -w` on:\n{unformatted}");
     // `go vet` checks types too, and takes whole packages. With these flags it reuses the build of the clients.
     for package in files.iter().filter_map(|file| file.parent()).collect::<BTreeSet<_>>() {

@@ -21,7 +21,9 @@ pub enum Language {
 impl Language {
     /// Returns the language of a file, or `None` if the file is not code, is generated, or has another check.
     pub fn of(file: &Path, text: &str) -> Option<Language> {
-        if file.starts_with("console/web") && is_script_of_a_page(file) || file.starts_with(crate::console::PAGE) {
+        if file.starts_with("console/web") && is_typescript_or_javascript(file)
+            || file.starts_with(crate::console::PAGE)
+        {
             return None;
         }
         match file.extension().and_then(|extension| extension.to_str()) {
@@ -29,7 +31,7 @@ impl Language {
             Some("py") => Some(Language::Python),
             Some("go") => Some(Language::Go),
             Some("rs") => OUTSIDE_THE_WORKSPACE.iter().any(|one| file.starts_with(one)).then_some(Language::Rust),
-            _ if is_script_of_a_page(file) => Some(Language::TypeScript),
+            _ if is_typescript_or_javascript(file) => Some(Language::TypeScript),
             _ => Language::of_interpreter(text.lines().next()?.strip_prefix("#!")?),
         }
     }
@@ -49,7 +51,7 @@ impl fmt::Display for Language {
     }
 }
 
-fn is_script_of_a_page(file: &Path) -> bool {
+fn is_typescript_or_javascript(file: &Path) -> bool {
     file.extension()
         .is_some_and(|found| ["ts", "tsx", "mts", "js", "jsx", "mjs", "cjs"].iter().any(|one| found == *one))
 }

@@ -17,7 +17,7 @@ const RECORDS: u32 = 1_000_000;
 pub(super) fn quick_start() -> Result<Finding> {
     let folder = tempfile::tempdir().context("make a folder")?;
     let clone = folder.path().join("clone");
-    clone_into(&clone)?;
+    program::run(Command::new("git").args(["clone", "--quiet"]).arg(place::checkout()).arg(&clone))?;
     // Bash reports the time of the script and of the compilers that it waited for.
     let mut script = Command::new("bash");
     script.args(["-c", "time ./quick-start"]).env("TIMEFORMAT", "took %0R s, with %0U + %0S s of CPU time");
@@ -32,16 +32,13 @@ pub(super) fn quick_start() -> Result<Finding> {
     Ok(finding("quick-start", "a new clone", played.map(|figures| format!("{}; {figures}", times.concat()))))
 }
 
-/// Installs `ottla` with cargo from a new clone of the last commit, and removes the clone before it runs the program.
+/// Installs the last commit's `ottla` with cargo, which clones this checkout.
 pub(super) fn with_cargo() -> Result<Finding> {
     let folder = tempfile::tempdir().context("make a folder")?;
-    let clone = folder.path().join("clone");
-    clone_into(&clone)?;
     let mut install = Command::new(env!("CARGO"));
-    install.args(["install", "--locked", "--git", &format!("file://{}", clone.display()), "ottla-cli"]);
+    install.args(["install", "--locked", "--git", &format!("file://{}", place::checkout().display()), "ottla-cli"]);
     install.args(["--profile", &build::profile(), "--root"]).arg(folder.path()).current_dir(&folder);
     let (_, failure) = listen(&mut install, "install", "cargo install", |_| false)?;
-    std::fs::remove_dir_all(&clone).context("remove the clone")?;
     let played = failure.map_or_else(|| play(&folder.path().join("bin")), |failure| Err(anyhow::anyhow!(failure)));
     Ok(finding("install", &format!("profile {}", build::profile()), played))
 }
@@ -53,10 +50,6 @@ pub(super) fn from_archive() -> Result<Finding> {
     let mut tar = Command::new("tar");
     program::run(tar.args(["--extract", "--strip-components=1", "--file"]).arg(archive).current_dir(&folder))?;
     Ok(finding("archive", &format!("profile {}", build::profile()), play(folder.path())))
-}
-
-fn clone_into(folder: &Path) -> Result<()> {
-    program::run(Command::new("git").args(["clone", "--quiet"]).arg(place::checkout()).arg(folder))
 }
 
 /// Runs the three commands with the `ottla` in `programs`, and times a million more records.

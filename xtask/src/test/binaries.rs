@@ -65,7 +65,6 @@ pub fn compile(packages: &[&str]) -> Result<Compiled> {
     let (compiled, diagnostics) = read_messages(&String::from_utf8_lossy(&output.stdout))?;
     print!("{}", diagnostics.concat());
     ensure!(output.status.success(), "the tests do not compile; again with: cargo clippy --workspace --all-targets");
-    ensure!(!compiled.binaries.is_empty(), "cargo reported no test binaries");
     Ok(compiled)
 }
 

@@ -79,8 +79,7 @@ impl Lane {
         }
     }
 
-    /// Adds a job at the end.
-    pub fn push(&self, job: Job) {
+    fn push(&self, job: Job) {
         self.0.lock().expect("no holder of the lock panics").push_back(job);
     }
 

@@ -5,10 +5,9 @@ use std::thread;
 
 use anyhow::Result;
 
-use super::binaries;
+use super::binaries::{self, Binary};
 use super::changes::Snapshot;
 use super::job::Job;
-use super::lanes::Lane;
 use super::report::Report;
 use crate::packages;
 
@@ -29,26 +28,27 @@ const SLOW: &[&str] = &[
     "ottla-test-end-to-end",
 ];
 
-/// The other crates whose tests start a broker, which must be built from the current sources.
-const WITH_BROKER: &[&str] =
-    &["ottla-bridge", "ottla-cli", "ottla-console-screens", "ottla-mirror", "ottla-performance", "ottla-worker"];
+/// The other crates whose tests start programs, with the packages that must be built from the current sources for them.
+const WITH_PROGRAMS: &[(&str, &[&str])] = &[
+    ("ottla-bridge", &["ottla-server"]),
+    ("ottla-cli", &["ottla-server"]),
+    ("ottla-console-screens", &["ottla-server"]),
+    ("ottla-mirror", &["ottla-server"]),
+    ("ottla-worker", &["ottla-server", "ottla-connect"]),
+];
 
 /// Runs the ring for the packages in which `files` differ from `passed`. Failures go to `report`.
 ///
 /// # Errors
 /// When no test could run.
 pub fn run(report: &Report, files: &Snapshot, passed: &Snapshot) -> Result<()> {
-    let mut changed = files.changed_since(passed);
-    if changed.iter().any(|package| WITH_BROKER.contains(package)) && !changed.contains(&"ottla-server") {
-        changed.push("ottla-server");
-    }
+    let changed = files.changed_since(passed);
     let is_everything = changed.len() == files.packages().count();
     match &changed[..] {
         [] => println!("No crate has changed since the tests last passed; --all tests them anyway."),
         _ if is_everything => println!("Testing all crates. Later runs test those that have changed."),
-        _ => println!("Testing {}; --all tests the unchanged crates too.", changed.join(", ")),
+        _ => println!("Testing {}. Other crates are only compiled; --all tests them too.", changed.join(", ")),
     }
-    let selection: Vec<&str> = changed.iter().flat_map(|package| ["--package", package]).collect();
     report.phase("tidy", || report.run(&Job::xtask(&["tidy"])) & report.run(&Job::xtask(&["lint"])));
     if changed.is_empty() {
         return Ok(());
@@ -57,26 +57,35 @@ pub fn run(report: &Report, files: &Snapshot, passed: &Snapshot) -> Result<()> {
     packages::ensure(packages::CLIENTS)?;
     let compiled = report.phase("lint and compile", || {
         let mut formatting = Job::cargo(&["fmt", "--check"]);
-        formatting.arguments.extend(selection.iter().map(|&word| word.to_owned()));
+        formatting.arguments.extend(selection(&changed).into_iter().map(str::to_owned));
         report.run(&formatting);
-        binaries::compile(&selection)
+        let needed = WITH_PROGRAMS.iter().filter(|(user, _)| changed.contains(user)).flat_map(|(_, needed)| *needed);
+        binaries::compile(&selection(&Vec::from_iter(changed.iter().chain(needed).copied())))
     })?;
     compiled.report_warnings(report);
 
-    let lane = Lane::default();
-    lane.push(Job::cargo(&["check", "--workspace", "--quiet"]));
+    let is_tested = |binary: &Binary| changed.contains(&&*binary.package) && !SLOW.contains(&&*binary.package);
+    let tested: Vec<Binary> = compiled.binaries.into_iter().filter(is_tested).collect();
     // Cargo refuses to look for examples in a selection of programs alone.
-    if compiled.binaries.iter().any(|binary| binary.target == "--lib") {
-        lane.push(binaries::documentation_tests(&selection));
-    }
-    for binary in compiled.binaries.into_iter().filter(|binary| !SLOW.contains(&binary.package.as_str())) {
-        lane.push(Job::test(binary));
-    }
+    let has_library = tested.iter().any(|binary| binary.target == "--lib");
     report.phase("unit, golden and property tests", || {
         thread::scope(|scope| {
-            scope.spawn(|| lane.run(report));
-            lane.run(report);
+            // Some tests are sensitive to load, so they run one binary at a time, and cargo gets the time that is left.
+            scope.spawn(|| {
+                if has_library {
+                    report.run(&binaries::documentation_tests(&selection(&changed)).in_background());
+                }
+                report.run(&Job::cargo(&["check", "--workspace", "--quiet"]).in_background());
+            });
+            for binary in tested {
+                report.run(&Job::test(binary));
+            }
         });
     });
     Ok(())
+}
+
+/// Returns cargo's options that select `packages`.
+fn selection<'p>(packages: &[&'p str]) -> Vec<&'p str> {
+    packages.iter().flat_map(|package| ["--package", package]).collect()
 }
