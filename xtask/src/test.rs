@@ -69,7 +69,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
 
 /// Runs everything. Failures go to `report`; an error means that no test could run.
 fn full(report: &Report) -> Result<()> {
-    println!("This runs all tests. On two slow cores it takes about an hour with empty caches. It needs root.");
+    println!("This runs all tests. On two slow cores it takes about 70 minutes with empty caches. It needs root.");
     report.phase("tidy", || report.run(&Job::xtask(&["tidy"])));
     let images = std::env::var_os(build::PROFILE).map(|_| Job::xtask(&["images", "--prepare"]).in_background().start());
     let images = images.transpose()?;
