@@ -27,7 +27,7 @@ pub(crate) struct Settings {
     pub(crate) election: Option<Election>,
     /// Where health and metrics are served.
     pub(crate) http_address: SocketAddr,
-    /// Whether private keys are generated before any cluster needs one.
+    /// Whether to generate a reserve of private keys at startup, instead of on first use.
     pub(crate) prepares_keys: bool,
     /// The name of the operator's pod, which appears in events.
     pub(crate) instance: String,

@@ -1,4 +1,4 @@
-//! What `./quick-start` says on a machine that lacks a tool. `tests/local` runs its commands.
+//! Tests the errors that `./quick-start` prints when a tool is missing or too old. `tests/local` tests its commands.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
