@@ -21,7 +21,7 @@ const AFTER_FAILURE: Duration = Duration::from_secs(1);
 
 /// Generates private keys and keeps a reserve.
 pub(crate) struct Keys {
-    /// Only the sizes that have an entry are generated.
+    /// The spare keys by size. The thread generates keys only for sizes that have an entry.
     reserve: Mutex<BTreeMap<KeySize, Vec<PrivateKey>>>,
     taken: Condvar,
     made: Notify,

@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use crate::operator::eventually;
 
-/// Runs the proxy until the standard input closes, which it does however the test's process ends.
+/// Stops the proxy when standard input closes, so that the proxy never outlives the test process.
 const SUPERVISOR: &str = r#""$@" proxy --unix-socket="$0/socket" & read -r _; kill $!; rm -r "$0""#;
 /// Asks `/api` and `/apis` for the resources of all their groups at once.
 const ACCEPT: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json";
@@ -36,7 +36,7 @@ pub struct Reader {
 /// One version of a kind.
 #[derive(Clone, Debug)]
 struct Resource {
-    /// Its kind, singular, plural and short names in lower case: alone, with the group, and with version and group.
+    /// The lowercase kind, plural and short names, each also qualified by group and by version and group.
     names: Vec<String>,
     kind: String,
     api_version: String,
