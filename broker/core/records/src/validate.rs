@@ -10,6 +10,7 @@
 pub mod refusal;
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use ottla_vocabulary::{Offset, Timestamp};
 
@@ -22,7 +23,7 @@ use crate::inspect::Inspector;
 use crate::patch::stamp;
 use crate::record::record_timestamp;
 use crate::view::BatchView;
-use crate::walk::{Plain, RecordShape, Walk};
+use crate::walk::{Plain, RecordShape, Visitor, Walk};
 
 /// The first version of Produce that allows Zstandard.
 const ZSTD_PRODUCE_VERSION_MIN: i16 = 7;
@@ -166,7 +167,7 @@ pub fn validate_import<'a>(
         return Err(Problem::Control.into());
     }
     let (mut latest, mut previous, mut disorder) = ((Timestamp::NONE, -1), -1, None);
-    let visit = |index, shape: RecordShape| {
+    let mut visit = |index, shape: RecordShape| {
         if shape.offset_delta <= previous || last_offset_delta < shape.offset_delta {
             disorder = disorder.or(Some(index));
         }
@@ -178,7 +179,7 @@ pub fn validate_import<'a>(
     };
     // A batch that compaction has emptied may name a codec and have no compressed data.
     let codec = if records_count == 0 { Codec::None } else { codec };
-    scan(&batch, codec, rules, decompressor, &mut (), visit)?;
+    scan(&batch, codec, rules, decompressor, &mut (), &mut visit)?;
     if let Some(index) = disorder {
         return Err(Problem::OffsetGap { index }.into());
     }
@@ -262,8 +263,13 @@ fn check_header(header: &BatchHeader) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The result of one scan over the records.
+/// The inputs and the result of one scan over the records.
 struct Survey {
+    header: BatchHeader,
+    rules: ProduceRules,
+    now: Timestamp,
+    /// See [`valid_timestamps`].
+    valid_timestamps: Range<i64>,
     /// The uncompressed size of the records.
     plain_bytes: u64,
     max_timestamp: Timestamp,
@@ -284,6 +290,10 @@ fn survey(
 ) -> Result<Survey, Refusal> {
     let header = batch.header();
     let mut survey = Survey {
+        header: *header,
+        rules: *rules,
+        now,
+        valid_timestamps: valid_timestamps(header, rules, now),
         plain_bytes: 0,
         max_timestamp: Timestamp::NONE,
         offset_delta_of_max_timestamp: -1,
@@ -291,8 +301,7 @@ fn survey(
         refusals: Vec::new(),
         refusals_count: 0,
     };
-    let visit = |index, shape| survey.see(index, shape, header, rules, now);
-    survey.plain_bytes = scan(batch, codec, rules, decompressor, inspector, visit)?;
+    survey.plain_bytes = scan(batch, codec, rules, decompressor, inspector, &mut survey)?;
     if survey.refusals_count > 0 {
         return Err(Refusal::of_records(survey.refusals, survey.refusals_count));
     }
@@ -304,7 +313,18 @@ fn survey(
     Ok(survey)
 }
 
-/// Parses all records and passes their shapes to `visit`. Returns their uncompressed size.
+/// Returns a range of timestamps that [`check_record`] is certain to accept. It may accept others too.
+fn valid_timestamps(header: &BatchHeader, rules: &ProduceRules, now: Timestamp) -> Range<i64> {
+    match (header.attributes.timestamp_type(), rules.timestamp_type) {
+        (TimestampType::LogAppendTime, _) => 0..0,
+        (TimestampType::CreateTime, TimestampType::LogAppendTime) => i64::MIN..i64::MAX,
+        (TimestampType::CreateTime, TimestampType::CreateTime) => {
+            now.0.saturating_sub(rules.timestamp_before_max_ms)..now.0.saturating_add(rules.timestamp_after_max_ms)
+        }
+    }
+}
+
+/// Parses all records and passes their shapes to `visitor`. Returns their uncompressed size.
 #[inline]
 fn scan(
     batch: &BatchView<'_>,
@@ -312,21 +332,21 @@ fn scan(
     rules: &ProduceRules,
     decompressor: &mut Decompressor,
     inspector: &mut impl Inspector,
-    visit: impl FnMut(i32, RecordShape),
+    visitor: &mut impl Visitor,
 ) -> Result<u64, Refusal> {
     let header = batch.header();
     let unreadable = |error| Refusal::from(Problem::Unreadable(error));
     if codec == Codec::None {
         // The batch's own size bounds its records.
         Walk::new(Plain { bytes: batch.records_bytes() }, i32::MAX)
-            .records(header, inspector, visit)
+            .records(header, inspector, visitor)
             .map_err(unreadable)?;
         Ok(batch.records_bytes().len() as u64)
     } else {
         let output_before = decompressor.output_bytes();
         let pieces = decompressor.pieces(codec, batch.records_bytes(), rules.decompressed_batch_bytes_max);
         let mut walk = Walk::new(pieces, rules.max_decompressed_message_bytes);
-        walk.records(header, inspector, visit).map_err(unreadable)?;
+        walk.records(header, inspector, visitor).map_err(unreadable)?;
         if !walk.source().readable_by_all() {
             return Err(Problem::LinkedBlocks.into());
         }
@@ -335,16 +355,35 @@ fn scan(
     }
 }
 
-impl Survey {
+impl Visitor for Survey {
     #[inline]
-    fn see(&mut self, index: i32, shape: RecordShape, header: &BatchHeader, rules: &ProduceRules, now: Timestamp) {
-        let timestamp = record_timestamp(header, shape.timestamp_delta);
-        if let Some(problem) = check_record(shape, timestamp, header, rules, now) {
+    fn visit(&mut self, index: i32, shape: RecordShape) {
+        let timestamp = record_timestamp(&self.header, shape.timestamp_delta);
+        if let Some(problem) = check_record(shape, timestamp, &self.header, &self.rules, self.now) {
             self.refuse(index, problem);
         }
         if shape.offset_delta != index {
             self.gap = self.gap.or(Some(index));
         }
+        self.track_max_timestamp(index, timestamp);
+    }
+
+    #[inline]
+    fn try_visit(&mut self, index: i32, shape: RecordShape) -> bool {
+        let timestamp = self.header.base_timestamp.0.wrapping_add(shape.timestamp_delta);
+        let is_valid = self.valid_timestamps.contains(&timestamp)
+            && shape.offset_delta == index
+            && (shape.has_key || !self.rules.is_compacted);
+        if is_valid {
+            self.track_max_timestamp(index, Timestamp(timestamp));
+        }
+        is_valid
+    }
+}
+
+impl Survey {
+    #[inline]
+    fn track_max_timestamp(&mut self, index: i32, timestamp: Timestamp) {
         if timestamp > self.max_timestamp {
             self.max_timestamp = timestamp;
             self.offset_delta_of_max_timestamp = index;

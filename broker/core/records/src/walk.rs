@@ -2,7 +2,10 @@
 //!
 //! For each record it yields what validation needs: the deltas, and whether there is a key. A record within one piece
 //! is parsed by `record`. A record that spans pieces is skipped field by field, so even a huge one needs no memory. A
-//! property test below checks that both paths accept the same records.
+//! property test below checks that both paths accept the same records. Runs of ordinary records take the shortcut
+//! in `fast`.
+
+mod fast;
 
 use crate::batch::{BatchError, BatchHeader};
 use crate::compression::{DecompressError, Pieces};
@@ -54,6 +57,26 @@ pub(crate) struct RecordShape {
     pub(crate) has_key: bool,
 }
 
+/// A receiver of the records of a scan.
+pub(crate) trait Visitor {
+    /// Receives the record at `index`.
+    fn visit(&mut self, index: i32, shape: RecordShape);
+
+    /// Receives a record on the fast path. Returns `false`, without any effect, to receive it in `visit` instead.
+    #[inline]
+    fn try_visit(&mut self, index: i32, shape: RecordShape) -> bool {
+        self.visit(index, shape);
+        true
+    }
+}
+
+impl<F: FnMut(i32, RecordShape)> Visitor for F {
+    #[inline]
+    fn visit(&mut self, index: i32, shape: RecordShape) {
+        self(index, shape);
+    }
+}
+
 /// A running scan.
 pub(crate) struct Walk<S> {
     source: S,
@@ -82,18 +105,22 @@ impl<S: Source> Walk<S> {
         Ok(None)
     }
 
-    /// Calls `visit` for each record that the header counts, and fails if bytes remain.
-    pub(crate) fn records(
+    /// Passes each record that the header counts to `visitor`, and fails if bytes remain.
+    pub(crate) fn records<I: Inspector>(
         &mut self,
         header: &BatchHeader,
-        inspector: &mut impl Inspector,
-        mut visit: impl FnMut(i32, RecordShape),
+        inspector: &mut I,
+        visitor: &mut impl Visitor,
     ) -> Result<(), BatchError> {
-        let count = header.records_count;
-        for index in 0..count {
+        let (mut index, count) = (0, header.records_count);
+        while index < count {
             let shape = self.record(inspector).map_err(|failure| failure.at(index))?;
             inspector.on_end(index);
-            visit(index, shape);
+            visitor.visit(index, shape);
+            index += 1;
+            if !I::READS_FIELDS {
+                index = self.fast_records(index, count, inspector, visitor);
+            }
         }
         match self.fill() {
             Ok(false) => Ok(()),
@@ -105,6 +132,29 @@ impl<S: Source> Walk<S> {
     /// Returns the source.
     pub(crate) fn source(&self) -> &S {
         &self.source
+    }
+
+    /// Scans records from `index` until one needs the general path, and returns the index of that record.
+    // Inlined, the loop would share its registers with the general path.
+    #[inline(never)]
+    fn fast_records(
+        &mut self,
+        mut index: i32,
+        count: i32,
+        inspector: &mut impl Inspector,
+        visitor: &mut impl Visitor,
+    ) -> i32 {
+        let piece = self.source.piece();
+        let mut rest = &piece[self.at..];
+        while index < count
+            && let Some((shape, after)) = fast::record(rest, self.size_max)
+            && visitor.try_visit(index, shape)
+        {
+            inspector.on_end(index);
+            (index, rest) = (index + 1, after);
+        }
+        self.at = piece.len() - rest.len();
+        index
     }
 
     fn record<I: Inspector>(&mut self, inspector: &mut I) -> Result<RecordShape, Failure> {
@@ -334,7 +384,7 @@ mod tests {
 
     fn walked<S: Source, I: Inspector + Default>(source: S, header: &BatchHeader) -> Option<(Vec<RecordShape>, I)> {
         let (mut shapes, mut inspector) = (Vec::new(), I::default());
-        Walk::new(source, 1000).records(header, &mut inspector, |_, shape| shapes.push(shape)).ok()?;
+        Walk::new(source, 1000).records(header, &mut inspector, &mut |_, shape| shapes.push(shape)).ok()?;
         Some((shapes, inspector))
     }
 
