@@ -187,6 +187,16 @@ fn lz4_frames_of_every_shape_are_read() {
 }
 
 #[test]
+fn the_lz4_buffer_follows_the_output_and_not_the_declared_block_size() {
+    let (plain, mut decompressor) = (&text()[..250_000], Decompressor::new());
+    let frame = lz4_frame(plain, FrameInfo::new().block_size(BlockSize::Max4MB));
+    let mut pieces = decompressor.pieces(Codec::Lz4, &frame, u64::MAX);
+    assert!(pieces.advance().unwrap() && pieces.piece() == plain);
+    drop(pieces);
+    assert!(decompressor.kept_bytes() <= 2 * plain.len(), "{decompressor:?}");
+}
+
+#[test]
 fn the_library_reads_our_lz4_frames() {
     let plain = text();
     let mut read = Vec::new();

@@ -1,16 +1,18 @@
-//! The LZ4 frame format, on top of the library's block functions.
+//! The LZ4 frame format. The libraries compress its blocks, and `block` decodes them.
 //!
 //! Frames are parsed here because the library's frame reader cannot reuse its buffers for the next batch, allocates
 //! whatever the frame claims, and does not report whether blocks are linked. Java's reader rejects linked blocks, so a
 //! broker must not store them, although reading them is harmless. Like Java, we write independent blocks of 64 KiB
 //! without checksums.
 
+mod block;
+
 use core::hash::Hasher;
 use core::ops::Range;
 use std::io;
 
 use lz4::block::{CompressionMode, compress_to_buffer};
-use lz4_flex::block::{compress_into, decompress_into, decompress_into_with_dict, get_maximum_output_size};
+use lz4_flex::block::{compress_into, get_maximum_output_size};
 use twox_hash::XxHash32;
 
 use super::{Codec, DecompressError, grow};
@@ -168,20 +170,34 @@ impl Blocks {
         buffer: &mut Vec<u8>,
     ) -> Result<Range<usize>, DecompressError> {
         let history = self.move_history(buffer);
-        let room = if stored { block.len() } else { self.block_bytes_max.min(block.len() * EXPANSION_MAX) };
-        grow(buffer, history + room);
-        let (dictionary, rest) = buffer.split_at_mut(history);
-        let out = &mut rest[..room];
-        let written = if stored {
-            out.copy_from_slice(block);
-            room
-        } else if history == 0 {
-            decompress_into(block, out).map_err(|_| corrupt("invalid block"))?
+        let end = if stored {
+            let end = history + block.len();
+            grow(buffer, end);
+            buffer[history..end].copy_from_slice(block);
+            end
         } else {
-            decompress_into_with_dict(block, out, dictionary).map_err(|_| corrupt("invalid block"))?
+            self.decode(block, buffer, history).ok_or(corrupt("invalid block"))?
         };
-        self.previous = 0..history + written;
-        Ok(history..history + written)
+        self.previous = 0..end;
+        Ok(history..end)
+    }
+
+    /// Decodes a block after the history, and returns the end of the output.
+    ///
+    /// A block does not declare its size, and a frame may allow 4 MiB however small the batch is. A buffer of that size
+    /// would be cleared and shrunk for every batch, so the buffer doubles only while the block fails to decode.
+    fn decode(&self, block: &[u8], buffer: &mut Vec<u8>, history: usize) -> Option<usize> {
+        let room_max = self.block_bytes_max.min(block.len() * EXPANSION_MAX);
+        let mut room = (buffer.len() - history).max(BLOCK_BYTES).max(block.len().next_power_of_two());
+        loop {
+            room = room.min(room_max);
+            grow(buffer, history + room);
+            let end = block::decode(block, &mut buffer[..history + room], history);
+            if end.is_some() || room == room_max {
+                return end;
+            }
+            room *= 2;
+        }
     }
 
     /// Moves the history that a linked block may refer to to the front of the buffer, and returns its length.
