@@ -142,14 +142,18 @@ pub enum DecompressError {
 }
 
 /// Contexts and buffers for decompression, reused between batches. Nothing is allocated before the first use.
-#[derive(Default)]
 pub struct Decompressor {
     gzip: gzip::Context,
-    snappy: snappy::Context,
     zstd: zstd::Context,
     piece: Vec<u8>,
     whole: Vec<u8>,
     output_bytes: u64,
+}
+
+impl Default for Decompressor {
+    fn default() -> Decompressor {
+        Decompressor::new()
+    }
 }
 
 impl core::fmt::Debug for Decompressor {
@@ -160,8 +164,14 @@ impl core::fmt::Debug for Decompressor {
 
 impl Decompressor {
     /// Creates a decompressor without allocating.
-    pub fn new() -> Decompressor {
-        Decompressor::default()
+    pub const fn new() -> Decompressor {
+        Decompressor {
+            gzip: gzip::Context::UNUSED,
+            zstd: zstd::Context::UNUSED,
+            piece: Vec::new(),
+            whole: Vec::new(),
+            output_bytes: 0,
+        }
     }
 
     /// Returns the size of the buffers kept for the next batch, excluding the codecs' own contexts.
@@ -197,7 +207,7 @@ impl Decompressor {
         let source = match codec {
             Codec::None => Source::None(bytes),
             Codec::Gzip => Source::Gzip(self.gzip.open(bytes)),
-            Codec::Snappy => Source::Snappy(self.snappy.open(bytes)),
+            Codec::Snappy => Source::Snappy(snappy::Blocks::open(bytes)),
             Codec::Lz4 => Source::Lz4(lz4::Frame::open(bytes)),
             Codec::Zstd => Source::Zstd(self.zstd.open(bytes)),
         };

@@ -21,12 +21,13 @@ pub(super) fn writer(level: i32, out: &mut Vec<u8>) -> Writer<'_> {
 }
 
 /// The inflater's state of 48 KiB, allocated on first use.
-#[derive(Default)]
 pub(super) struct Context {
     inflate: Option<Box<Decompress>>,
 }
 
 impl Context {
+    pub(super) const UNUSED: Context = Context { inflate: None };
+
     pub(super) fn open<'d>(&'d mut self, bytes: &'d [u8]) -> Members<'d> {
         let inflate = self.inflate.get_or_insert_with(|| Box::new(Decompress::new(false)));
         Members { inflate, input: bytes, member: None }

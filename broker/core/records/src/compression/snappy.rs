@@ -38,27 +38,17 @@ pub(super) fn append(bytes: &[u8], out: &mut Vec<u8>) -> Result<(), snap::Error>
     Ok(())
 }
 
-/// The library's decoder, which keeps no state between blocks.
-#[derive(Default)]
-pub(super) struct Context {
-    decoder: snap::raw::Decoder,
-}
-
-impl Context {
-    pub(super) fn open<'d>(&'d mut self, bytes: &'d [u8]) -> Blocks<'d> {
-        let framed = bytes.starts_with(&MAGIC);
-        Blocks { decoder: &mut self.decoder, input: bytes, framed }
-    }
-}
-
 /// The blocks of a stream.
 pub(super) struct Blocks<'d> {
-    decoder: &'d mut snap::raw::Decoder,
     input: &'d [u8],
     framed: bool,
 }
 
 impl<'d> Blocks<'d> {
+    pub(super) fn open(bytes: &'d [u8]) -> Blocks<'d> {
+        Blocks { input: bytes, framed: bytes.starts_with(&MAGIC) }
+    }
+
     /// Decompresses the next block. The result is empty at the end.
     pub(super) fn next(
         &mut self,
@@ -77,8 +67,9 @@ impl<'d> Blocks<'d> {
                 return Err(DecompressError::TooLarge { codec: Codec::Snappy, bytes_max });
             }
             grow(buffer, claimed);
-            let written =
-                self.decoder.decompress(block, &mut buffer[..claimed]).map_err(|_| corrupt("invalid block"))?;
+            let written = snap::raw::Decoder::new()
+                .decompress(block, &mut buffer[..claimed])
+                .map_err(|_| corrupt("invalid block"))?;
             if written > 0 {
                 return Ok(0..written);
             }

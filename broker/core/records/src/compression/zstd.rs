@@ -39,12 +39,13 @@ pub(super) fn writer(level: i32, plain_bytes: u64, out: &mut Vec<u8>) -> io::Res
 }
 
 /// The library's context, allocated on first use.
-#[derive(Default)]
 pub(super) struct Context {
     decoder: Option<DCtx<'static>>,
 }
 
 impl Context {
+    pub(super) const UNUSED: Context = Context { decoder: None };
+
     pub(super) fn open<'d>(&'d mut self, bytes: &'d [u8]) -> Frames<'d> {
         Frames { context: self, input: bytes, at: 0, started: false, frame_ended: true, large_window: None }
     }
