@@ -8,7 +8,9 @@ use std::time::UNIX_EPOCH;
 
 use ottla_commit_log::{Entry, FileError, FileMetadata, FileOperation, Files};
 use ottla_vocabulary::Timestamp;
+use ottla_waiting::blocking;
 
+use crate::cached;
 use crate::descriptors::Descriptors;
 use crate::fault::refuse;
 use crate::handle::Handle;
@@ -39,6 +41,20 @@ impl Disk {
     pub fn open_files(&self) -> usize {
         self.descriptors.open()
     }
+
+    fn entries(&self, folder: &Path) -> io::Result<Vec<Entry>> {
+        let mut entries = Vec::new();
+        for entry in self.descriptors.open_with_room(|| fs::read_dir(folder))? {
+            let entry = entry?;
+            let Ok(name) = entry.file_name().into_string() else { continue };
+            let mut is_folder = entry.file_type()?.is_dir();
+            if entry.file_type()?.is_symlink() {
+                is_folder = fs::metadata(entry.path()).is_ok_and(|target| target.is_dir());
+            }
+            entries.push(Entry { name, is_folder });
+        }
+        Ok(entries)
+    }
 }
 
 impl Files for Disk {
@@ -54,7 +70,7 @@ impl Files for Disk {
     }
 
     fn facts(&self, path: &Path) -> Result<Option<FileMetadata>, FileError> {
-        let metadata = match fs::metadata(path) {
+        let metadata = match cached::metadata(path).unwrap_or_else(|| blocking(|| fs::metadata(path))) {
             Ok(metadata) => metadata,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(refuse(FileOperation::Measure, path, &error)),
@@ -65,26 +81,15 @@ impl Files for Disk {
     }
 
     fn list(&self, folder: &Path) -> Result<Vec<Entry>, FileError> {
-        let refuse = |error: io::Error| refuse(FileOperation::List, folder, &error);
-        let mut entries = Vec::new();
-        for entry in self.descriptors.open_with_room(|| fs::read_dir(folder)).map_err(refuse)? {
-            let entry = entry.map_err(refuse)?;
-            let Ok(name) = entry.file_name().into_string() else { continue };
-            let mut is_folder = entry.file_type().map_err(refuse)?.is_dir();
-            if entry.file_type().map_err(refuse)?.is_symlink() {
-                is_folder = fs::metadata(entry.path()).is_ok_and(|target| target.is_dir());
-            }
-            entries.push(Entry { name, is_folder });
-        }
-        Ok(entries)
+        blocking(|| self.entries(folder)).map_err(|error| refuse(FileOperation::List, folder, &error))
     }
 
     fn create_folder(&self, path: &Path) -> Result<(), FileError> {
-        fs::create_dir_all(path).map_err(|error| refuse(FileOperation::Create, path, &error))
+        blocking(|| fs::create_dir_all(path)).map_err(|error| refuse(FileOperation::Create, path, &error))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), FileError> {
-        let rename = || fs::rename(from, to).map_err(|error| refuse(FileOperation::Rename, from, &error));
+        let rename = || blocking(|| fs::rename(from, to)).map_err(|error| refuse(FileOperation::Rename, from, &error));
         // On XFS a rename needs space too, and every deletion begins with one.
         match self.reserve.as_ref().filter(|reserve| reserve.is_beside(from)) {
             Some(reserve) => reserve.spend(from, rename),
@@ -93,17 +98,17 @@ impl Files for Disk {
     }
 
     fn remove(&self, path: &Path) -> Result<(), FileError> {
-        gone(fs::remove_file(path), path)
+        gone(blocking(|| fs::remove_file(path)), path)
     }
 
     fn remove_folder(&self, path: &Path) -> Result<(), FileError> {
-        gone(fs::remove_dir_all(path), path)
+        gone(blocking(|| fs::remove_dir_all(path)), path)
     }
 
     fn sync_folder(&self, folder: &Path) -> Result<(), FileError> {
-        let opened = self.descriptors.open_with_room(|| File::open(folder));
+        let opened = self.descriptors.open_with_room(|| blocking(|| File::open(folder)));
         let opened = opened.map_err(|error| refuse(FileOperation::Open, folder, &error))?;
-        opened.sync_all().map_err(|error| refuse(FileOperation::Sync, folder, &error))
+        blocking(|| opened.sync_all()).map_err(|error| refuse(FileOperation::Sync, folder, &error))
     }
 
     fn memory(&self) -> Option<String> {
@@ -111,7 +116,7 @@ impl Files for Disk {
     }
 
     fn lock(&self, path: &Path) -> Result<DirectoryLock, FileError> {
-        DirectoryLock::take(path)
+        blocking(|| DirectoryLock::take(path))
     }
 }
 

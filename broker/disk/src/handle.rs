@@ -1,7 +1,7 @@
 //! A handle to a file, and the open file behind it.
 
 use std::fs::{File, OpenOptions};
-use std::io::{self, IoSlice, IoSliceMut};
+use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
@@ -10,9 +10,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_commit_log::{Descriptor, FileError, FileOperation, LogFile};
+use ottla_waiting::blocking;
 use parking_lot::Mutex;
-use rustix::io::{Errno, ReadWriteFlags};
+use rustix::io::Errno;
 
+use crate::cached;
 use crate::descriptors::{Closing, Descriptors};
 use crate::fault::refuse;
 use crate::reserve::Reserve;
@@ -82,7 +84,7 @@ impl Handle {
     pub(crate) fn create(self) -> Result<Handle, FileError> {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(true);
-        self.with_space(|| self.open_with(&options, FileOperation::Create))?;
+        blocking(|| self.with_space(|| self.open_with(|path| options.open(path), FileOperation::Create)))?;
         Ok(self)
     }
 
@@ -98,23 +100,18 @@ impl Handle {
         if let Some(file) = &*self.slot.file.lock() {
             return Ok(file.clone());
         }
-        self.open_with(OpenOptions::new().read(true).write(true), act).or_else(|error| {
-            // Apache Kafka makes its metadata snapshots read-only.
-            let is_read_only = self.path().metadata().is_ok_and(|found| found.permissions().readonly());
-            if is_read_only { self.open_with(OpenOptions::new().read(true), act) } else { Err(error) }
-        })
+        self.open_with(|path| cached::open(path).unwrap_or_else(|| blocking(|| open_existing(path))), act)
     }
 
-    fn open_with(&self, options: &OpenOptions, act: FileOperation) -> Result<Arc<File>, FileError> {
+    fn open_with(&self, open: impl Fn(&Path) -> io::Result<File>, act: FileOperation) -> Result<Arc<File>, FileError> {
         let descriptors = &self.slot.descriptors;
         descriptors.make_room();
+        let opened = descriptors.open_with_room(|| open(self.path()));
+        let file = Arc::new(opened.map_err(|error| refuse(act, self.path(), &error))?);
         let mut slot = self.slot.file.lock();
         if let Some(file) = &*slot {
             return Ok(file.clone()); // another thread was faster
         }
-        let path = self.path();
-        let opened = descriptors.open_with_room(|| options.open(path));
-        let file = Arc::new(opened.map_err(|error| refuse(act, path, &error))?);
         *slot = Some(file.clone());
         drop(slot);
         descriptors.opened(&self.slot);
@@ -142,12 +139,12 @@ impl LogFile for Handle {
 
     fn sync(&self) -> Result<(), FileError> {
         let file = self.file(FileOperation::Open)?; // a failed sync is permanent, but a failed open can be retried
-        file.sync_data().map_err(|error| refuse(FileOperation::Sync, self.path(), &error))
+        blocking(|| file.sync_data()).map_err(|error| refuse(FileOperation::Sync, self.path(), &error))
     }
 
     fn forget_cached(&self) -> Result<(), FileError> {
         let file = self.file(FileOperation::Open)?;
-        let advised = rustix::fs::fadvise(&*file, 0, None, rustix::fs::Advice::DontNeed);
+        let advised = blocking(|| rustix::fs::fadvise(&*file, 0, None, rustix::fs::Advice::DontNeed));
         advised.map_err(|error| refuse(FileOperation::Open, self.path(), &error.into()))
     }
 
@@ -158,7 +155,7 @@ impl LogFile for Handle {
 
     fn truncate(&self, length: u64) -> Result<(), FileError> {
         let file = self.file(FileOperation::Truncate)?;
-        file.set_len(length).map_err(|error| refuse(FileOperation::Truncate, self.path(), &error))
+        blocking(|| file.set_len(length)).map_err(|error| refuse(FileOperation::Truncate, self.path(), &error))
     }
 
     fn unreadable(&self) -> Option<Range<u64>> {
@@ -176,19 +173,11 @@ impl Descriptor for OpenFile {
     }
 
     fn read_cached(&self, position: u64, buffer: &mut [u8]) -> Result<Option<usize>, FileError> {
-        let mut slices = [IoSliceMut::new(buffer)];
-        match rustix::io::preadv2(&*self.file, &mut slices, position, ReadWriteFlags::NOWAIT) {
-            Ok(read) => Ok(Some(read)),
-            Err(Errno::AGAIN | Errno::INTR) => Ok(None),
-            // The file system, tmpfs for example, does not support non-blocking reads. Treat the data as cached.
-            Err(Errno::OPNOTSUPP) => self.read_at(position, buffer).map(Some),
-            // The caller falls back to a blocking read, which records the unreadable range.
-            Err(_) => Ok(None),
-        }
+        Ok(cached::read(&self.file, position, buffer))
     }
 
     fn sync(&self) -> Result<(), FileError> {
-        self.file.sync_data().map_err(|error| refuse(FileOperation::Sync, &self.known.path, &error))
+        blocking(|| self.file.sync_data()).map_err(|error| refuse(FileOperation::Sync, &self.known.path, &error))
     }
 }
 
@@ -202,7 +191,8 @@ impl SharedState {
     fn read(&self, file: &File, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
         let mut filled = 0;
         while filled < buffer.len() {
-            match file.read_at(&mut buffer[filled..], position + filled as u64) {
+            let (rest, from) = (&mut buffer[filled..], position + filled as u64);
+            match cached::read(file, from, rest).map_or_else(|| blocking(|| file.read_at(rest, from)), Ok) {
                 Ok(0) => break,
                 Ok(read) => filled += read,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
@@ -214,6 +204,14 @@ impl SharedState {
         }
         Ok(filled)
     }
+}
+
+fn open_existing(path: &Path) -> io::Result<File> {
+    OpenOptions::new().read(true).write(true).open(path).or_else(|error| {
+        // Apache Kafka makes its metadata snapshots read-only.
+        let is_read_only = path.metadata().is_ok_and(|found| found.permissions().readonly());
+        if is_read_only { File::open(path) } else { Err(error) }
+    })
 }
 
 /// Writes all slices with one call, and repeats it after a short write.

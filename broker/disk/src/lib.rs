@@ -6,7 +6,8 @@
 //! Reading order: [`disk`] (paths and folders), [`handle`] (reading and writing), [`descriptors`] (the budget of open
 //! files), [`lock`] (the directory lock), `reserve` (space for the metadata log) and `fault` (error mapping).
 
-pub mod descriptors;
+pub mod cached;
+mod descriptors;
 pub mod disk;
 mod fault;
 pub mod handle;

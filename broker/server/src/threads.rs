@@ -5,6 +5,9 @@
 //! own threads. One hanging disk therefore does not slow the others, and however many hang, one worker still serves
 //! everything that needs no disk.
 //!
+//! Before a worker does anything that is known to wait, it [hands over](hand_over) its other tasks to a new thread.
+//! That leaves writes to the page cache, which can stall without notice.
+//!
 //! In tokio, the worker that polls the sockets also runs the tasks that become ready. If it then blocks on a disk,
 //! nobody polls the sockets, because idle workers are parked elsewhere. So [`Threads::watch`] detects blocked workers
 //! and wakes replacements from the [`Reserve`].
@@ -19,7 +22,7 @@ use anyhow::{Context, Result};
 use ottla_vocabulary::{Instant, Now};
 use ottla_waiting::{BoxFuture, Disk, Job, Runtime, Work};
 use parking_lot::Mutex;
-use tokio::runtime::Handle;
+use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::reserve::{RESERVE, Reserve};
 use crate::shell::Clocks;
@@ -34,12 +37,17 @@ const LOADING_MAX: usize = 4;
 /// take turns.
 const COMPACTING_MAX: usize = 8;
 
-/// The maximum number of threads that block on disks. They are started on demand.
-pub const BLOCKING_MAX: usize = 256;
+/// The maximum number of threads that block on disks. They are started on demand, and each lane has its own limit. This
+/// one must stay out of reach with dozens of disks, because a worker needs a free thread to hand over its tasks.
+pub const BLOCKING_MAX: usize = 8192;
 
 /// How often the watcher checks for blocked workers. Sockets may go unpolled for up to twice this time when their
 /// worker blocks on a disk; a shorter interval costs more wake-ups under light load.
 const WATCH_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The watcher parks after this many checks without disk I/O. If it parked at once, a lightly loaded broker would pay
+/// for waking it in the latency of many requests.
+const QUIET_CHECKS_MAX: u32 = 2;
 
 /// How many disk operations a worker must complete between two checks not to count as blocked. A worker that waits more
 /// than half of the time can be replaced without competing for a processor.
@@ -50,6 +58,14 @@ pub fn workers(processors: usize) -> usize {
     /// More workers help only with very many requests on very many processors.
     const PROCESSORS_MAX: usize = 8;
     processors.min(PROCESSORS_MAX) + RESERVE
+}
+
+/// Calls `act` after passing the tasks of this worker to another thread. Other threads just call it.
+fn hand_over(act: &mut dyn FnMut()) {
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(act),
+        _ => act(),
+    }
 }
 
 /// The threads of the tokio runtime.
@@ -102,6 +118,7 @@ impl Threads {
     /// # Errors
     /// If the watcher thread cannot be started.
     pub(crate) fn new(clocks: Clocks, directories: usize) -> Result<Arc<Threads>> {
+        ottla_waiting::set_hand_over(hand_over);
         let handle = Handle::current();
         let at_disks_max = handle.metrics().num_workers().saturating_sub(1);
         let lane = |work| {
@@ -140,16 +157,19 @@ impl Threads {
 
     /// Wakes spare workers while others are blocked on disks. Parks while no worker is doing disk I/O.
     fn watch(threads: &Weak<Threads>, mut reserve: Reserve) {
-        let mut returns = Vec::new();
+        let (mut returns, mut quiet_checks) = (Vec::new(), 0);
         loop {
             std::thread::sleep(WATCH_INTERVAL);
             let Some(this) = threads.upgrade() else { return };
+            let returns_before: u64 = returns.iter().sum();
             let hanging = this.hanging(&mut returns);
+            quiet_checks =
+                if returns_before < returns.iter().sum() { 0 } else { QUIET_CHECKS_MAX.min(quiet_checks + 1) };
             if reserve.replace(hanging, &this.handle) || 0 < hanging {
                 // A new task wakes an idle worker, which then takes over polling the sockets.
                 this.handle.spawn(async {});
             }
-            if 0 < this.at_disks.load(Ordering::SeqCst) || !reserve.is_parked() {
+            if quiet_checks < QUIET_CHECKS_MAX || 0 < this.at_disks.load(Ordering::SeqCst) || !reserve.is_parked() {
                 continue;
             }
             this.is_watcher_parked.store(true, Ordering::SeqCst);
@@ -325,6 +345,22 @@ mod tests {
         }
         block.send(()).expect("the first job waits");
         assert!(told.iter().take(100).eq(0..100));
+    }
+
+    #[test]
+    fn the_only_worker_serves_on_while_tasks_wait_for_a_disk_and_for_its_lock() {
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let _threads = runtime.block_on(async { Threads::new(Clocks::start(), 1).unwrap() });
+        let (_goes_on, hangs) = mpsc::channel::<()>();
+        let log = Arc::new(ottla_waiting::Lock::new(ottla_waiting::ranks::LOG, hangs));
+        for task in 0..5 {
+            let (log, (tell, told)) = (Arc::clone(&log), mpsc::channel());
+            runtime.spawn(async move {
+                tell.send(task).unwrap();
+                log.with(|hangs| ottla_waiting::blocking(|| hangs.recv()))
+            });
+            assert_eq!(told.recv_timeout(Duration::from_secs(60)), Ok(task));
+        }
     }
 
     /// Echoes every byte. A 0 first blocks on a disk.

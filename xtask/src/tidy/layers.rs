@@ -162,7 +162,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     ("keystores", &["config"]),
     ("endpoint", &["client", "config", "external", "keystores"]),
     ("http", &["client", "config", "endpoint", "keystores", "logging", "metrics"]),
-    ("disk", &["vocabulary", "commit-log"]),
+    ("disk", &["vocabulary", "waiting", "commit-log"]),
     (
         "server",
         &[

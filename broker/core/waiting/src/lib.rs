@@ -6,7 +6,7 @@
 //!
 //! This crate knows nothing about partitions or requests, except that [`ranks`] lists the broker's locks in one place.
 //!
-//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`join`], [`wanted`], [`account`], [`backlog`], [`Entropy`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`join`], [`wanted`], [`account`], [`backlog`], [`Entropy`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -25,6 +25,7 @@
 
 pub mod account;
 pub mod backlog;
+mod blocking;
 mod due;
 mod entropy;
 pub mod join;
@@ -36,6 +37,7 @@ pub mod wanted;
 pub mod watched;
 
 pub use account::Account;
+pub use blocking::{HandOver, blocking, set_hand_over};
 pub use due::Due;
 pub use entropy::Entropy;
 pub use join::all;

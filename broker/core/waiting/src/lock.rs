@@ -8,7 +8,14 @@
 
 use std::cell::Cell;
 
-use parking_lot::Mutex;
+use ottla_vocabulary::Duration;
+use parking_lot::{Mutex, MutexGuard};
+
+use crate::{blocking, ranks};
+
+/// How long a thread waits for a lock before it assumes that the holder is waiting for a disk. Appending a mebibyte to
+/// the page cache takes less.
+const PATIENCE: Duration = Duration::from_millis(1);
 
 /// A lock's position in the lock order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,7 +67,14 @@ impl<T> Lock<T> {
             preempt(); // never while a lock is held, which the other tasks may need
         }
         let _held = Held::begin(self.rank);
-        act(&mut self.value.lock())
+        act(&mut self.acquire())
+    }
+
+    fn acquire(&self) -> MutexGuard<'_, T> {
+        if ranks::LOG < self.rank {
+            return self.value.lock();
+        }
+        self.value.try_lock_for(PATIENCE).unwrap_or_else(|| blocking(|| self.value.lock()))
     }
 }
 
