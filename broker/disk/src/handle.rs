@@ -22,6 +22,9 @@ use crate::reserve::Reserve;
 /// The most slices that Linux accepts in one call.
 const SLICES_MAX: usize = 1024;
 
+/// The largest unit of the page cache: 2 MiB with pages of 4 KiB, and 512 MiB with pages of 64 KiB.
+const FOLIO_BYTES_MAX: u64 = if cfg!(target_arch = "x86_64") { 2 << 20 } else { 512 << 20 };
+
 /// A handle to a file by path. It opens the file on first use.
 #[derive(Clone, Debug)]
 pub struct Handle {
@@ -142,9 +145,11 @@ impl LogFile for Handle {
         blocking(|| file.sync_data()).map_err(|error| refuse(FileOperation::Sync, self.path(), &error))
     }
 
-    fn forget_cached(&self) -> Result<(), FileError> {
+    fn forget_cached(&self, from: u64) -> Result<(), FileError> {
         let file = self.file(FileOperation::Open)?;
-        let advised = blocking(|| rustix::fs::fadvise(&*file, 0, None, rustix::fs::Advice::DontNeed));
+        // Linux keeps a folio that lies only partly in the range.
+        let from = from - from % FOLIO_BYTES_MAX;
+        let advised = blocking(|| rustix::fs::fadvise(&*file, from, None, rustix::fs::Advice::DontNeed));
         advised.map_err(|error| refuse(FileOperation::Open, self.path(), &error.into()))
     }
 

@@ -218,6 +218,6 @@ fn a_file_is_read_from_the_disk_after_its_cached_pages_are_dropped() {
         counters.lines().find_map(|line| line.strip_prefix("read_bytes: ")).unwrap().parse::<u64>().unwrap()
     };
     let before = read_and_count();
-    file.forget_cached().unwrap();
+    file.forget_cached(0).unwrap();
     assert!(before < read_and_count(), "the read did not reach a disk; the target directory must be on one");
 }

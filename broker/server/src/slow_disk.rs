@@ -149,8 +149,8 @@ impl LogFile for SlowFile<Handle> {
         self.file.sync()
     }
 
-    fn forget_cached(&self) -> Result<(), FileError> {
-        self.file.forget_cached()
+    fn forget_cached(&self, from: u64) -> Result<(), FileError> {
+        self.file.forget_cached(from)
     }
 
     fn length(&self) -> Result<u64, FileError> {

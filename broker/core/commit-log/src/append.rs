@@ -185,7 +185,7 @@ impl<F: Files> Log<F> {
             max_timestamp: summaries.iter().map(|batch| batch.max_timestamp).max().unwrap_or(Timestamp::NONE),
         };
         let rolled = self.roll_before(&whole, first.base_offset, now).map_err(|error| self.noted(error))?;
-        let former_epochs = self.assign_epochs(found)?;
+        let former_epochs = self.assign_epochs(found);
         let aborted = self.producers.aborted_by(found);
         if let Err(fault) = self.write_batches(slices, &summaries, &aborted) {
             self.restore_epochs(former_epochs);
@@ -231,9 +231,9 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// Records the epochs that start with these batches, before their first records are written. Returns the previous
-    /// history if it changed.
-    fn assign_epochs(&mut self, found: &[(BatchHeader, Option<Marker>)]) -> Result<Option<EpochHistory>, FileError> {
+    /// Records the epochs that start with these batches, and returns the previous history if it changed. The file can
+    /// wait for the next flush, because recovery finds the epochs of unflushed batches in their headers.
+    fn assign_epochs(&mut self, found: &[(BatchHeader, Option<Marker>)]) -> Option<EpochHistory> {
         let mut former = None;
         for (header, _) in found {
             let (epoch, start) = (header.partition_leader_epoch, header.base_offset);
@@ -242,21 +242,15 @@ impl<F: Files> Log<F> {
                 self.epochs.assign(epoch, start);
             }
         }
-        if former.is_none() && !self.are_epochs_unwritten {
-            return Ok(None);
-        }
-        if let Err(error) = self.write_epochs() {
-            self.restore_epochs(former);
-            return Err(self.noted(error));
-        }
-        Ok(former)
+        self.are_epochs_unwritten |= former.is_some();
+        former
     }
 
     /// Removes epochs whose records could not be written. Otherwise, when the leader resends records of an earlier
     /// epoch, that epoch would appear to start there.
     fn restore_epochs(&mut self, former: Option<EpochHistory>) {
         if let Some(former) = former {
-            (self.epochs, self.are_epochs_unwritten) = (former, true);
+            self.epochs = former;
         }
     }
 }

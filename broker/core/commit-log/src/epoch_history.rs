@@ -1,7 +1,7 @@
 //! The start offset of each leader epoch (`leader-epoch-checkpoint`). Followers and consumers use it to find where
 //! their log diverges from the leader's (KIP-101, KIP-279, KIP-320).
 //!
-//! The history is kept in memory. The log writes it to the file before the first record of a new epoch.
+//! The history is kept in memory. The log writes it to the file when it flushes the first record of a new epoch.
 
 use std::path::Path;
 

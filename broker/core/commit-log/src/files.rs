@@ -111,12 +111,12 @@ pub trait LogFile: Clone + fmt::Debug + Send + Sync + 'static {
     /// as if they were durable. With [`FileOperation::Open`], the file could not be opened and nothing was lost.
     fn sync(&self) -> Result<(), FileError>;
 
-    /// Drops the file's clean pages from the page cache, so that later reads do not return data that a failed sync
-    /// never wrote. Dirty pages are kept.
+    /// Drops the file's clean pages from the page cache, at least from a position on, so that later reads do not
+    /// return data that a failed sync never wrote. Dirty pages are kept.
     ///
     /// # Errors
     /// If the file cannot be opened.
-    fn forget_cached(&self) -> Result<(), FileError>;
+    fn forget_cached(&self, from: u64) -> Result<(), FileError>;
 
     /// Returns the length in bytes.
     ///

@@ -15,6 +15,7 @@ use ottla_vocabulary::{Now, Offset};
 use crate::failure::Failure;
 use crate::files::{Descriptor, FileError, FileOperation, Files, LogFile};
 use crate::log::Log;
+use crate::resume::ResumePoint;
 use crate::segment::INDEXES;
 
 /// A log is flushed after this many new bytes even if no request needs it. Linux throttles writers once dirty pages
@@ -35,6 +36,7 @@ pub struct FlushWork<F: Files> {
     up_to: Offset,
     truncations: u64,
     cuts: Option<Cuts>,
+    resume_point: Option<ResumePoint>,
 }
 
 /// The truncations of a segment's file that a flush makes durable.
@@ -55,12 +57,17 @@ pub struct FlushOutcome {
     up_to: Offset,
     truncations: u64,
     cuts: Option<Cuts>,
+    resume_point: Option<ResumePoint>,
 }
 
 impl<F: Files> FlushWork<F> {
     /// Returns the offset up to which this flush makes the log durable.
     pub fn up_to(&self) -> Offset {
         self.up_to
+    }
+
+    pub(crate) fn with_resume_point(self, resume_point: Option<ResumePoint>) -> FlushWork<F> {
+        FlushWork { resume_point, ..self }
     }
 
     /// Syncs the files. Blocks on the disk, and on any other running flush of the log.
@@ -78,8 +85,9 @@ impl<F: Files> FlushWork<F> {
         {
             self.failure.set(error, &self.files, &self.folder);
         }
+        let resume_point = self.resume_point.and_then(|point| point.seal(&self.files, &self.folder));
         let Self { failure, name_changes, up_to, truncations, cuts, .. } = self;
-        FlushOutcome { failure, result, name_changes, up_to, truncations, cuts }
+        FlushOutcome { failure, result, name_changes, up_to, truncations, cuts, resume_point }
     }
 
     fn sync(&self) -> Result<(), FileError> {
@@ -150,7 +158,10 @@ impl<F: Files> Log<F> {
         }
         self.recovery_point = self.recovery_point.max(outcome.up_to.min(self.log_end));
         self.trusted = self.trusted.max(self.recovery_point);
-        Ok(())
+        match outcome.resume_point.map(|point| self.store_resume_point(&point)) {
+            Some(Err(error)) if !error.may_be_transient() => Err(self.noted(error)),
+            _ => Ok(()),
+        }
     }
 
     /// Runs all three steps of a flush.
@@ -242,6 +253,7 @@ impl<F: Files> Log<F> {
             up_to,
             truncations: self.truncations,
             cuts,
+            resume_point: None,
         }))
     }
 }

@@ -15,6 +15,9 @@ pub const TIME_INDEX: &str = ".timeindex";
 pub const TRANSACTION_INDEX: &str = ".txnindex";
 /// Suffix of a snapshot of the producer state at an offset.
 pub const PRODUCER_SNAPSHOT: &str = ".snapshot";
+/// Suffix of a [resume point](crate::resume). Specific to Ottla. It ends in [`DELETED`], so that Kafka and older
+/// releases, which would not keep the file valid, remove it when they open the log.
+pub const RESUME_POINT: &str = ".resume.deleted";
 /// Additional suffix of a file that awaits removal.
 pub const DELETED: &str = ".deleted";
 /// Additional suffix of a file that compaction is writing. Recovery discards it.
@@ -77,6 +80,8 @@ pub enum PartitionFile {
     TransactionIndex(Offset),
     /// A snapshot of the producer state at an offset.
     ProducerSnapshot(Offset),
+    /// The state from which recovery can continue at an offset.
+    ResumePoint(Offset),
     /// A file that awaits removal, or unfinished output of compaction.
     Leftover,
     /// A file that compaction has finished but not yet swapped in.
@@ -91,7 +96,7 @@ impl PartitionFile {
         if name.ends_with(CHECKPOINT_DELETED) {
             return PartitionFile::Other;
         }
-        if name.ends_with(DELETED) || name.ends_with(CLEANED) {
+        if (name.ends_with(DELETED) && !name.ends_with(RESUME_POINT)) || name.ends_with(CLEANED) {
             return PartitionFile::Leftover;
         }
         if name.ends_with(SWAP) {
@@ -108,6 +113,7 @@ impl PartitionFile {
             TIME_INDEX => PartitionFile::TimeIndex(base),
             TRANSACTION_INDEX => PartitionFile::TransactionIndex(base),
             PRODUCER_SNAPSHOT => PartitionFile::ProducerSnapshot(base),
+            RESUME_POINT => PartitionFile::ResumePoint(base),
             _ => PartitionFile::Other,
         }
     }
@@ -198,6 +204,7 @@ mod tests {
             ("00000000000000368769.timeindex", PartitionFile::TimeIndex(at)),
             ("00000000000000368769.txnindex", PartitionFile::TransactionIndex(at)),
             ("00000000000000368769.snapshot", PartitionFile::ProducerSnapshot(at)),
+            ("00000000000000368769.resume.deleted", PartitionFile::ResumePoint(at)),
             ("00000000000000368769.log.deleted", PartitionFile::Leftover),
             ("00000000000000368769.index.cleaned", PartitionFile::Leftover),
             ("00000000000000368769.log.swap", PartitionFile::Swap),

@@ -16,6 +16,8 @@ pub(crate) struct Contents {
     pub(crate) segments: Vec<Offset>,
     /// Offsets of the producer snapshots, in ascending order.
     pub(crate) snapshots: Vec<Offset>,
+    /// Offsets of the resume points, in ascending order.
+    pub(crate) resume_points: Vec<Offset>,
     pub(crate) has_offloaded: bool,
 }
 
@@ -36,6 +38,7 @@ pub(crate) fn tidy<F: Files>(files: &F, folder: &Path) -> Result<Contents, FileE
         match PartitionFile::of(&name) {
             PartitionFile::Log(base) => contents.segments.push(base),
             PartitionFile::ProducerSnapshot(offset) => contents.snapshots.push(offset),
+            PartitionFile::ResumePoint(offset) => contents.resume_points.push(offset),
             PartitionFile::OffsetIndex(base)
             | PartitionFile::TimeIndex(base)
             | PartitionFile::TransactionIndex(base) => {
@@ -47,6 +50,7 @@ pub(crate) fn tidy<F: Files>(files: &F, folder: &Path) -> Result<Contents, FileE
     }
     contents.segments.sort_unstable();
     contents.snapshots.sort_unstable();
+    contents.resume_points.sort_unstable();
     for (base, name) in indexes {
         if contents.segments.binary_search(&base).is_err() {
             files.remove(&folder.join(name))?;

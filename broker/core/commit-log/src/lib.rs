@@ -5,7 +5,7 @@
 //! `records`, real files are in `disk`, and `replicas` decides what each reader may see and when each log is compacted.
 //!
 //! Reading order: [`files`] (the seam to a disk), [`layout`] (names on disk), [`log`] and its operations [`append`],
-//! [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`offload`], [`compaction`], [`truncate`] and [`recover`]; then
+//! [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`offload`], [`compaction`], [`truncate`], [`recover`] and [`resume`]; then
 //! [`log_directory`] with [`positions`], [`deletion`] and [`relocation`]. Underneath are [`offset_index`],
 //! [`time_index`], [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`],
 //! [`partition_metadata`], [`meta_properties`], [`clean_shutdown`] and [`past_incarnations`].
@@ -37,6 +37,7 @@ pub mod producer_state;
 pub mod read;
 pub mod recover;
 pub mod relocation;
+pub mod resume;
 pub mod retain;
 pub mod roll;
 mod segment;

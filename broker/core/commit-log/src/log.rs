@@ -48,11 +48,13 @@ pub struct Log<F: Files> {
     /// Recovery does not check the segments before it, so they must all be synced.
     pub(crate) trusted: Offset,
     pub(crate) epochs: EpochHistory,
-    /// Whether the epoch file is out of date because writing it failed.
+    /// Whether the next flush must write the epoch file.
     pub(crate) are_epochs_unwritten: bool,
     pub(crate) producers: ProducerState,
     /// The offsets of the producer snapshots on disk, in ascending order.
     pub(crate) snapshots: Vec<Offset>,
+    /// The offsets of the resume points on disk, in ascending order.
+    pub(crate) resume_points: Vec<Offset>,
     /// Files that must be synced before the recovery point can advance, each with the value of `name_changes` when it
     /// was written.
     pub(crate) unsynced: Vec<(PathBuf, u64)>,

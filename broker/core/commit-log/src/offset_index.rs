@@ -8,7 +8,7 @@ use ottla_vocabulary::Offset;
 use crate::entry_file::EntryFile;
 use crate::files::{FileError, LogFile};
 
-const ENTRY_BYTES: usize = 8;
+pub(crate) const ENTRY_BYTES: usize = 8;
 
 /// An offset and the position of its batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

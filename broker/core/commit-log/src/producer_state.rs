@@ -68,7 +68,7 @@ pub struct ProducerEntry {
     /// The first offset of its open transaction.
     pub transaction_start: Option<Offset>,
     /// Its last batches in this epoch, the oldest first; at most [`BATCHES_REMEMBERED`].
-    batches: Vec<RememberedBatch>,
+    pub(crate) batches: Vec<RememberedBatch>,
 }
 
 /// A marker that ends a transaction, as found in a control batch.
@@ -142,7 +142,7 @@ pub struct ProducerState {
     open: BTreeMap<Offset, ProducerId>,
     /// Ended transactions whose markers are not yet below the high watermark: maps the first offset to the marker's
     /// offset.
-    unreplicated: BTreeMap<Offset, Offset>,
+    pub(crate) unreplicated: BTreeMap<Offset, Offset>,
     /// The offset after the last replayed batch.
     end: Offset,
 }

@@ -2,8 +2,11 @@
 //! verified, the log is truncated before the first invalid one, and the indexes, leader epochs and producer state are
 //! rebuilt to match.
 //!
-//! In the segment that contains the recovery point, the headers before that point are scanned without checksums.
-//! Earlier segments are not read. Recovery therefore costs the unflushed data plus at most one segment.
+//! The scan starts at the latest [resume point](crate::resume), or else at the start of the segment that contains the
+//! recovery point. Up to the recovery point, it skips the checksums.
+
+mod epochs;
+mod producers;
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -12,15 +15,14 @@ use std::sync::Arc;
 use ottla_records::BatchHeader;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset};
 
-use crate::checkpoint::CheckpointError;
 use crate::epoch_history::EpochHistory;
-use crate::files::{FileError, FileFault, FileOperation, Files, LogFile, read_whole};
-use crate::layout::{LEADER_EPOCHS, LOG, PARTITION_METADATA, SYNC_FAILED, TRANSACTION_INDEX, segment_path};
+use crate::files::{FileError, FileFault, FileOperation, Files, LogFile};
+use crate::layout::{LEADER_EPOCHS, LOG, PARTITION_METADATA, SYNC_FAILED, segment_path};
 use crate::leftovers::{self, Contents};
 use crate::log::{Log, Reached};
 use crate::offload::Offloaded;
-use crate::producer_snapshot;
 use crate::producer_state::ProducerState;
+use crate::resume::ResumePoint;
 use crate::segment::Segment;
 use crate::settings::LogSettings;
 use crate::walk::WalkError;
@@ -84,6 +86,7 @@ impl<F: Files> Log<F> {
             are_epochs_unwritten: false,
             producers: ProducerState::default(),
             snapshots: contents.snapshots,
+            resume_points: contents.resume_points,
             unsynced: Vec::new(),
             name_changes: 0,
             is_folder_unsynced: false,
@@ -106,10 +109,7 @@ impl<F: Files> Log<F> {
         let sync_failed = log.folder.join(SYNC_FAILED);
         let had_failed = log.files.facts(&sync_failed)?.is_some();
         if had_failed {
-            log.forget_cached(Offset::ZERO)?;
-        } else if !checkpointed.clean_stop {
-            // The process may have died after a failed sync, before it could write the marker.
-            log.forget_cached(checkpointed.recovery_point)?;
+            log.forget_cached(0)?;
         }
         let recovery = log.load(checkpointed, now)?;
         log.sealed_bytes = log.count_sealed();
@@ -128,6 +128,7 @@ impl<F: Files> Log<F> {
     fn load(&mut self, checkpointed: Checkpointed, now: Now) -> Result<Recovery, FileError> {
         let had_snapshots = !self.snapshots.is_empty();
         let epochs_are_lost = !self.read_epochs()?;
+        let stored_epochs = self.epochs.clone();
         let mut recovery = Recovery::default();
         let clean_end = if checkpointed.clean_stop { self.clean_end()? } else { None };
         match clean_end {
@@ -135,6 +136,7 @@ impl<F: Files> Log<F> {
                 self.log_end = end;
                 self.recovery_point = end;
                 recovery.lost_synced = end < checkpointed.recovery_point;
+                self.forget_resume_points_after(end)?;
             }
             None => recovery = self.recover(checkpointed, now)?,
         }
@@ -157,8 +159,11 @@ impl<F: Files> Log<F> {
         }
         let epochs_changed =
             self.epochs.truncate_from_end(end) | self.epochs.truncate_from_start(start) | self.find_first_epochs()?;
-        if epochs_changed || epochs_are_lost || recovery.segments_scanned > 0 {
+        if epochs_changed || epochs_are_lost || self.epochs != stored_epochs {
             self.write_epochs()?;
+        } else {
+            // A failed sync may have left the file's content in the page cache alone.
+            self.are_epochs_unwritten = 0 < recovery.segments_scanned;
         }
         if clean_end.is_some() && !had_snapshots {
             self.producers = ProducerState::starting_at(self.log_end); // like Kafka, assume that there are no producers
@@ -168,12 +173,12 @@ impl<F: Files> Log<F> {
         Ok(recovery)
     }
 
-    /// Drops the cached pages of the segments from this offset on, which a failed sync may have left unwritten.
-    fn forget_cached(&mut self, from: Offset) -> Result<(), FileError> {
-        for segment in self.segments.iter().skip(self.segment_of(from)) {
+    /// Drops the cached pages of the segments from this index on, which a failed sync may have left unwritten.
+    fn forget_cached(&mut self, first: usize) -> Result<(), FileError> {
+        for segment in self.segments.iter().skip(first) {
             for path in segment.paths(&self.folder) {
                 if self.files.facts(&path)?.is_some() {
-                    self.files.file(&path).forget_cached()?;
+                    self.files.file(&path).forget_cached(0)?;
                 }
             }
         }
@@ -209,13 +214,8 @@ impl<F: Files> Log<F> {
         // After a clean shutdown with a corrupt tail, the segments before the active one are still trusted.
         let synced = if checkpointed.clean_stop { self.active().1.base() } else { self.recovery_point };
         let first = self.segment_of(synced);
-        let first_base = self.segments[first].base();
         self.recovery_point = self.recovery_point.min(synced);
-        // Later snapshots and epochs may describe records that were truncated before the crash.
-        self.forget_snapshots_after(first_base)?;
-        self.epochs.truncate_from_end(first_base);
-        self.log_end = first_base;
-        self.reload_producers(now)?;
+        let mut point = self.begin_recovery(first, synced, now)?;
         let mut index = first;
         while index < self.segments.len() {
             let base = self.segments[index].base();
@@ -234,7 +234,7 @@ impl<F: Files> Log<F> {
                 self.log_end = base;
                 self.take_snapshot(base)?;
             }
-            let cut = self.recover_segment(index, synced, &mut recovery)?;
+            let cut = self.recover_segment(index, point.take().as_ref(), synced, &mut recovery)?;
             index += 1;
             if cut > 0 {
                 recovery.bytes_cut += cut;
@@ -250,6 +250,25 @@ impl<F: Files> Log<F> {
         Ok(recovery)
     }
 
+    /// Restores the state at the offset where the scan of a segment starts. Returns the resume point there, if any.
+    fn begin_recovery(&mut self, first: usize, synced: Offset, now: Now) -> Result<Option<ResumePoint>, FileError> {
+        let base = self.segments[first].base();
+        let point = self.choose_resume_point(base, synced)?;
+        // The process may have died after a failed sync, before it could write the marker.
+        self.forget_cached(first + usize::from(point.is_some()))?;
+        // Later snapshots and epochs may describe records that were truncated before the crash.
+        self.forget_snapshots_after(base)?;
+        self.log_end = point.as_ref().map_or(base, |point| point.producers.end());
+        self.epochs.truncate_from_end(self.log_end);
+        let Some(point) = point else { return self.reload_producers(now).map(|()| None) };
+        self.producers = point.producers.clone();
+        let (place, segment) = self.segment(first);
+        if point.lengths[0] < segment.size() {
+            segment.log(place).forget_cached(point.lengths[0].into())?;
+        }
+        Ok(Some(point))
+    }
+
     /// Returns whether a segment starts with a valid batch.
     fn has_valid_batch(&mut self, index: usize) -> Result<bool, FileError> {
         let (place, segment) = self.segment(index);
@@ -260,20 +279,23 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// Verifies a segment and rebuilds its indexes. Returns the number of bytes truncated from its end.
-    fn recover_segment(&mut self, index: usize, synced: Offset, recovery: &mut Recovery) -> Result<u64, FileError> {
+    /// Verifies a segment and rebuilds its indexes, from a point or from its start. Returns the number of bytes
+    /// truncated from its end.
+    fn recover_segment(
+        &mut self,
+        index: usize,
+        point: Option<&ResumePoint>,
+        synced: Offset,
+        recovery: &mut Recovery,
+    ) -> Result<u64, FileError> {
         recovery.segments_scanned += 1;
         let (place, segment) = self.segment(index);
         let (base, size) = (segment.base(), segment.size());
-        let mut walk = segment.walk(place, 0);
+        let mut valid = point.map_or(0, |point| point.lengths[0]);
+        let mut walk = segment.walk(place, valid);
         let path = segment_path(place.folder, base, LOG);
-        walk.refuse_legacy(0, &path)?;
-        segment.begin_rebuild(place)?;
-        let transactions = segment_path(place.folder, base, TRANSACTION_INDEX);
-        if place.files.facts(&transactions)?.is_some() {
-            place.files.file(&transactions).truncate(0)?;
-        }
-        let mut valid = 0;
+        walk.refuse_legacy(valid.into(), &path)?;
+        segment.rewind(place, point)?;
         loop {
             let batch = match walk.next() {
                 Ok(Some(batch)) => batch,
@@ -311,129 +333,6 @@ impl<F: Files> Log<F> {
         segment.finish_indexes(place)?;
         self.note_indexes_unsynced(index);
         Ok(u64::from(size - valid))
-    }
-
-    /// Rebuilds the producer state at the log end from the latest snapshot and the batches after it.
-    pub(crate) fn reload_producers(&mut self, now: Now) -> Result<(), FileError> {
-        let end = self.log_end;
-        let start = self.log_start.max(self.segments[0].base()).min(end);
-        let offloaded = self.offloaded.as_ref().and_then(|part| part.producers_before(end));
-        let snapshot = offloaded.into_iter().chain(self.load_snapshot(end)?).max_by_key(ProducerState::end);
-        self.producers = snapshot.unwrap_or(ProducerState::starting_at(start));
-        self.producers.expire(now.wall, self.settings.producer_expiration_ms);
-        let first = self.segment_of(self.producers.end());
-        for index in first..self.segments.len() {
-            if self.producers.end() >= end {
-                break;
-            }
-            self.replay_segment(index, end)?;
-        }
-        self.producers.skip_to(end);
-        self.producers.on_high_watermark(self.high_watermark);
-        Ok(())
-    }
-
-    fn replay_segment(&mut self, index: usize, end: Offset) -> Result<(), FileError> {
-        let from = self.producers.end();
-        let (place, segment) = self.segment(index);
-        let position = match segment.find(place, from) {
-            Ok(Some(batch)) => batch.position,
-            Ok(None) | Err(WalkError::Batch { .. } | WalkError::Misdirected { .. }) => return Ok(()),
-            Err(WalkError::File(error)) => return Err(error),
-        };
-        let mut walk = segment.walk(place, position);
-        while let Some(batch) = walk.next_valid()? {
-            if batch.header.base_offset >= end {
-                break;
-            }
-            let marker = walk.marker(&batch)?;
-            // An aborted transaction was already indexed when its marker was appended.
-            let _ = self.producers.replay(&batch.header, marker);
-        }
-        Ok(())
-    }
-
-    /// Loads the latest valid snapshot at or before `end`. Removes invalid snapshots on the way.
-    fn load_snapshot(&mut self, end: Offset) -> Result<Option<ProducerState>, FileError> {
-        for place in (0..self.snapshots.len()).rev() {
-            let offset = self.snapshots[place];
-            if offset > end {
-                continue;
-            }
-            let path = self.snapshot_path(offset);
-            let bytes = read_whole(&self.files, &path, producer_snapshot::BYTES_MAX)?;
-            match bytes.map(|bytes| producer_snapshot::parse(offset, &bytes)) {
-                Some(Ok(state)) => return Ok(Some(state)),
-                Some(Err(_)) | None => {
-                    self.files.remove(&path)?;
-                    self.snapshots.remove(place);
-                }
-            }
-        }
-        Ok(None)
-    }
-
-    pub(crate) fn forget_snapshots_after(&mut self, offset: Offset) -> Result<(), FileError> {
-        while let Some(last) = self.snapshots.last().copied().filter(|last| *last > offset) {
-            self.files.remove(&self.snapshot_path(last))?;
-            self.snapshots.pop();
-        }
-        Ok(())
-    }
-
-    /// Reads the leader epoch file. Returns false if it is malformed.
-    fn read_epochs(&mut self) -> Result<bool, FileError> {
-        match EpochHistory::read(&self.files, &self.folder.join(LEADER_EPOCHS)) {
-            Ok(epochs) => self.epochs = epochs,
-            Err(CheckpointError::File(error)) => return Err(error),
-            Err(CheckpointError::Malformed { .. }) => return Ok(false),
-        }
-        Ok(true)
-    }
-
-    /// Rebuilds the leader epochs from the batches after their file was lost.
-    fn find_epochs(&mut self) -> Result<(), FileError> {
-        let (start, end) = (self.log_start, self.log_end);
-        self.epochs = self.epochs_within(start, end)?;
-        Ok(())
-    }
-
-    /// Restores the epochs before the first known one, and returns whether there were any. After a power failure, the
-    /// epoch file may reflect a newer log start than the checkpoint does.
-    fn find_first_epochs(&mut self) -> Result<bool, FileError> {
-        let start = self.log_start;
-        let Some(first) = self.epochs.entries().first().copied().filter(|first| first.start > start) else {
-            return Ok(false);
-        };
-        let mut epochs = self.epochs_within(start, first.start)?;
-        if epochs.entries().is_empty() {
-            return Ok(false);
-        }
-        for known in self.epochs.entries() {
-            epochs.assign(known.epoch, known.start);
-        }
-        self.epochs = epochs;
-        Ok(true)
-    }
-
-    /// Scans the batches between these offsets for their epochs.
-    fn epochs_within(&mut self, start: Offset, end: Offset) -> Result<EpochHistory, FileError> {
-        let mut epochs = EpochHistory::default();
-        for index in self.segment_of(start)..self.segments.len() {
-            let (place, segment) = self.segment(index);
-            if segment.base() >= end {
-                break;
-            }
-            let mut walk = segment.walk(place, 0);
-            while let Some(batch) = walk.next_valid()? {
-                let header = batch.header;
-                let is_within = start < header.next_offset() && header.base_offset < end;
-                if is_within && header.partition_leader_epoch >= LeaderEpoch(0) {
-                    epochs.assign(header.partition_leader_epoch, header.base_offset.max(start));
-                }
-            }
-        }
-        Ok(epochs)
     }
 }
 

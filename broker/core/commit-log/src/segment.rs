@@ -7,6 +7,7 @@
 
 mod indexes;
 mod lookup;
+mod resume;
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
@@ -21,6 +22,10 @@ use crate::layout::{LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX, segment_pa
 use crate::settings::LogSettings;
 use crate::time_index::TimestampOffset;
 use crate::transaction_index::{self, AbortedTransaction, Extent};
+
+/// The files of a segment. The `.log` comes first: when recovery finds `.log.swap`, it removes every unsuffixed file in
+/// that offset range.
+pub(crate) const FILES: [&str; 4] = [LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX];
 
 /// The suffixes of a segment's indexes.
 pub(crate) const INDEXES: [&str; 3] = [OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX];
@@ -72,6 +77,8 @@ pub(crate) struct Segment<F: Files> {
     cuts: u32,
     /// How many of these truncations are synced.
     synced_cuts: u32,
+    /// The position of the latest resume point; 0 if none is known.
+    resume_position: u32,
 }
 
 /// The properties of a batch that the indexes need.
@@ -124,6 +131,7 @@ impl<F: Files> Segment<F> {
             is_half_indexed: false,
             cuts: 0,
             synced_cuts: 0,
+            resume_position: 0,
         }
     }
 
@@ -222,7 +230,7 @@ impl<F: Files> Segment<F> {
     ) -> Result<(), FileError> {
         self.load_indexes(place)?;
         self.cut_log(place, position)?;
-        self.size = position;
+        (self.size, self.resume_position) = (position, 0);
         if position == 0 {
             self.first_timestamp = None;
             self.touched = now;
@@ -321,7 +329,7 @@ impl<F: Files> Segment<F> {
 
     /// Returns the paths of the `.log` file and of the offset, time and transaction indexes.
     pub(crate) fn paths(&self, folder: &Path) -> [PathBuf; 4] {
-        [LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX].map(|suffix| segment_path(folder, self.base, suffix))
+        FILES.map(|suffix| segment_path(folder, self.base, suffix))
     }
 }
 

@@ -8,7 +8,7 @@ use ottla_vocabulary::{Offset, Timestamp};
 use crate::entry_file::EntryFile;
 use crate::files::{FileError, LogFile};
 
-const ENTRY_BYTES: usize = 12;
+pub(crate) const ENTRY_BYTES: usize = 12;
 
 /// A timestamp and its offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -162,6 +162,9 @@ impl<F: Files> Log<F> {
     }
 
     fn cut_at(&mut self, cut: &Cut, now: Now) -> Result<(), FileError> {
+        // A sealed segment may have been compacted since its points were taken.
+        let is_in_active = cut.segment + 1 == self.segments.len();
+        self.forget_resume_points_after(if is_in_active { cut.end } else { Offset::NONE })?;
         self.drop_segments_after(cut.segment)?;
         let (place, segment) = self.segment(cut.segment);
         if let Some(batch) = cut.batch {
@@ -178,6 +181,7 @@ impl<F: Files> Log<F> {
 
     pub(crate) fn try_reset_to(&mut self, offset: Offset, now: Now) -> Result<(), FileError> {
         self.lineage = Arc::default();
+        self.forget_resume_points_after(Offset::NONE)?;
         self.drop_segments_after(0)?;
         for path in self.segments[0].paths(&self.folder) {
             self.files.remove(&path)?;

@@ -51,6 +51,7 @@ struct State {
     random: Random,
     /// The number of operations that changed or synced something.
     operations: u64,
+    bytes_read: u64,
     is_without_power: bool,
     /// Identifies the page cache. It changes with each power loss.
     memory: u64,
@@ -85,6 +86,7 @@ impl SimulatedDisk {
             faults: Faults::default(),
             random: Random::new(seed),
             operations: 0,
+            bytes_read: 0,
             is_without_power: false,
             memory,
             faults_met: 0,
@@ -101,6 +103,11 @@ impl SimulatedDisk {
     /// numbering.
     pub fn operations(&self) -> u64 {
         self.state.lock().operations
+    }
+
+    /// Returns the number of bytes that this process has read.
+    pub fn bytes_read(&self) -> u64 {
+        self.state.lock().bytes_read
     }
 
     /// Returns the number of operations that hit a fault.

@@ -225,14 +225,16 @@ impl Image {
         }
     }
 
-    /// Drops the page cache, so that programs see only durable and pending data.
-    pub(crate) fn forget_cached(&mut self, inode: Inode) {
+    /// Drops the page cache from a position on, so that programs see only durable and pending data.
+    pub(crate) fn forget_cached(&mut self, inode: Inode, from: usize) {
         let content = self.contents.entry(inode).or_default();
         content.rewrites += 1;
-        content.bytes = content.durable.clone();
+        let mut stored = content.durable.clone();
         for change in &content.waiting {
-            change.apply(&mut content.bytes);
+            change.apply(&mut stored);
         }
+        content.bytes.truncate(from);
+        content.bytes.extend(stored.get(content.bytes.len()..).unwrap_or_default());
     }
 
     /// Flips a bit of a file, both on the medium and in the page cache.

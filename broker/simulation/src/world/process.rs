@@ -32,6 +32,7 @@ offsets.topic.replication.factor=1
 offsets.load.buffer.size=1000
 group.initial.rebalance.delay.ms=100
 log.flush.offset.checkpoint.interval.ms=3000
+log.index.interval.bytes=1
 log.retention.check.interval.ms=2000
 log.initial.task.delay.ms=500
 ";

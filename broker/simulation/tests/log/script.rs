@@ -113,7 +113,8 @@ impl World {
             0..55 => self.append(&mut machine.log, model),
             55..62 => self.append_replicated(&mut machine.log, model),
             62..65 => drop(machine.log.roll(now(self.millis))),
-            65..73 => flush(&mut machine.log, model),
+            65..68 => flush(&mut machine.log, model),
+            68..73 => self.sweep(&mut machine, model),
             73..76 => flush_of_rolled(&mut machine.log, model),
             76..81 => {
                 let start = machine.log.log_start();
@@ -148,6 +149,26 @@ impl World {
             }
         }
         Some(machine)
+    }
+
+    /// Takes a resume point and usually checkpoints it. Other work may overtake the flush.
+    fn sweep(&mut self, machine: &mut Machine, model: &mut Model) {
+        let Ok(Some(work)) = machine.log.begin_resumable_flush() else { return };
+        let up_to = work.up_to();
+        match self.random.below(6) {
+            0 => self.append(&mut machine.log, model),
+            1 => {
+                self.truncate(machine, model);
+                return drop(machine.log.finish_flush(work.run()));
+            }
+            _ => {}
+        }
+        if machine.log.finish_flush(work.run()).is_ok() {
+            model.flushed_up_to(up_to);
+        }
+        if self.random.percent(80) && machine.checkpoint() {
+            model.durable_start = machine.log.log_start();
+        }
     }
 
     /// Restarts on the same disk. A process that was stopped or killed loses nothing.

@@ -15,16 +15,9 @@ use ottla_vocabulary::Offset;
 use super::CompactionError;
 use super::output::Output;
 use crate::files::{FileError, Files};
-use crate::layout::{
-    CLEANED, DELETED, LOG, OFFSET_INDEX, PRODUCER_SNAPSHOT, SWAP, TIME_INDEX, TRANSACTION_INDEX, segment_path,
-    staged_path,
-};
+use crate::layout::{CLEANED, DELETED, PRODUCER_SNAPSHOT, SWAP, TRANSACTION_INDEX, segment_path, staged_path};
 use crate::log::Log;
-use crate::segment::Segment;
-
-/// The files of a segment. The `.log` comes first: when recovery finds `.log.swap`, it removes every unsuffixed file in
-/// that offset range.
-const FILES: [&str; 4] = [LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX];
+use crate::segment::{FILES, Segment};
 
 impl<F: Files> Log<F> {
     /// Replaces the segments in this offset range with a sealed output. Returns the old files, which the caller

@@ -57,7 +57,7 @@ impl<F: Files> Segment<F> {
         Ok(offsets_are && times_are)
     }
 
-    fn open_indexes(&self, place: Place<'_, F>) -> Result<Box<Indexes<F::File>>, FileError> {
+    pub(super) fn open_indexes(&self, place: Place<'_, F>) -> Result<Box<Indexes<F::File>>, FileError> {
         let offset_path = segment_path(place.folder, self.base, OFFSET_INDEX);
         let time_path = segment_path(place.folder, self.base, TIME_INDEX);
         let offset_metadata = place.files.facts(&offset_path)?;
@@ -116,7 +116,7 @@ impl<F: Files> Segment<F> {
         self.write_indexes(place)
     }
 
-    fn write_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+    pub(super) fn write_indexes(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
         let base = self.base;
         let indexes = self.load_indexes(place)?;
         if !indexes.offset_file_exists {
@@ -159,7 +159,7 @@ impl<F: Files> Segment<F> {
     }
 
     /// Empties the indexes. The caller then passes every batch, in order, to [`Segment::note_found`].
-    pub(crate) fn begin_rebuild(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
+    fn begin_rebuild(&mut self, place: Place<'_, F>) -> Result<(), FileError> {
         let mut indexes = self.open_indexes(place)?;
         indexes.offset = OffsetIndex::of_length(self.base, 0);
         indexes.time = TimeIndex::of_length(self.base, 0, &indexes.time_file)?;

@@ -115,7 +115,7 @@ impl<F: Files> Segment<F> {
         if let Some(first) = self.first_timestamp {
             return Ok(first);
         }
-        let batch = self.walk(place, 0).next_valid()?;
+        let batch = Walk::new(self.log(place), 0, self.size.into(), LOOKUP_BYTES).next_valid()?;
         let first = batch.map_or(Timestamp::NONE, |batch| batch.header.max_timestamp);
         self.first_timestamp = Some(first);
         Ok(first)
@@ -137,7 +137,8 @@ impl<F: Files> Segment<F> {
         let none = TimestampOffset { timestamp: Timestamp::NONE, offset: self.base };
         let indexes = self.load_indexes(place)?;
         let mut largest = indexes.time.last().unwrap_or(none);
-        let from = indexes.offset.at_or_before(largest.offset, &indexes.offset_file)?;
+        // Both indexes are extended together, so the time index covers all batches up to the last offset entry.
+        let from = indexes.offset.last(&indexes.offset_file)?;
         let mut walk = self.walk(place, from.map_or(0, |entry| entry.position));
         while let Some(batch) = walk.next_valid()? {
             if batch.header.max_timestamp > largest.timestamp {

@@ -146,9 +146,9 @@ impl LogFile for SimulatedFile {
         self.disk.sync_inode(&self.path, |image| image.inode(&self.path))
     }
 
-    fn forget_cached(&self) -> Result<(), FileError> {
+    fn forget_cached(&self, from: u64) -> Result<(), FileError> {
         let inode = self.descriptor()?.inode;
-        self.disk.state.lock().image.forget_cached(inode);
+        self.disk.state.lock().image.forget_cached(inode, from as usize);
         Ok(())
     }
 
@@ -194,13 +194,15 @@ impl Descriptor for SimulatedDescriptor {
             let fault = FileFault::Io("input/output error".to_owned());
             return Err(FileError::new(FileOperation::Read, path, fault));
         }
-        self.disk.look(FileOperation::Read, &self.path, |state| {
+        let read = self.disk.look(FileOperation::Read, &self.path, |state| {
             let bytes = state.image.bytes(self.inode);
             let from = usize::try_from(position).unwrap_or(usize::MAX).min(bytes.len());
             let read = buffer.len().min(bytes.len() - from);
             buffer[..read].copy_from_slice(&bytes[from..from + read]);
             Ok(read)
-        })
+        })?;
+        self.disk.state.lock().bytes_read += read as u64;
+        Ok(read)
     }
 
     fn read_cached(&self, position: u64, buffer: &mut [u8]) -> Result<Option<usize>, FileError> {

@@ -1,0 +1,66 @@
+//! Loads a log's leader epochs, and finds those that their file has lost in the batch headers.
+
+use ottla_vocabulary::{LeaderEpoch, Offset};
+
+use crate::checkpoint::CheckpointError;
+use crate::epoch_history::EpochHistory;
+use crate::files::{FileError, Files};
+use crate::layout::LEADER_EPOCHS;
+use crate::log::Log;
+
+impl<F: Files> Log<F> {
+    /// Reads the leader epoch file. Returns false if it is malformed.
+    pub(super) fn read_epochs(&mut self) -> Result<bool, FileError> {
+        match EpochHistory::read(&self.files, &self.folder.join(LEADER_EPOCHS)) {
+            Ok(epochs) => self.epochs = epochs,
+            Err(CheckpointError::File(error)) => return Err(error),
+            Err(CheckpointError::Malformed { .. }) => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// Rebuilds the leader epochs from the batches after their file was lost.
+    pub(super) fn find_epochs(&mut self) -> Result<(), FileError> {
+        let (start, end) = (self.log_start, self.log_end);
+        self.epochs = self.epochs_within(start, end)?;
+        Ok(())
+    }
+
+    /// Restores the epochs before the first known one, and returns whether there were any. After a power failure, the
+    /// epoch file may reflect a newer log start than the checkpoint does.
+    pub(super) fn find_first_epochs(&mut self) -> Result<bool, FileError> {
+        let start = self.log_start;
+        let Some(first) = self.epochs.entries().first().copied().filter(|first| first.start > start) else {
+            return Ok(false);
+        };
+        let mut epochs = self.epochs_within(start, first.start)?;
+        if epochs.entries().is_empty() {
+            return Ok(false);
+        }
+        for known in self.epochs.entries() {
+            epochs.assign(known.epoch, known.start);
+        }
+        self.epochs = epochs;
+        Ok(true)
+    }
+
+    /// Scans the batches between these offsets for their epochs.
+    fn epochs_within(&mut self, start: Offset, end: Offset) -> Result<EpochHistory, FileError> {
+        let mut epochs = EpochHistory::default();
+        for index in self.segment_of(start)..self.segments.len() {
+            let (place, segment) = self.segment(index);
+            if segment.base() >= end {
+                break;
+            }
+            let mut walk = segment.walk(place, 0);
+            while let Some(batch) = walk.next_valid()? {
+                let header = batch.header;
+                let is_within = start < header.next_offset() && header.base_offset < end;
+                if is_within && header.partition_leader_epoch >= LeaderEpoch(0) {
+                    epochs.assign(header.partition_leader_epoch, header.base_offset.max(start));
+                }
+            }
+        }
+        Ok(epochs)
+    }
+}
