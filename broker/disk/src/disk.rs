@@ -10,12 +10,12 @@ use ottla_commit_log::{Entry, FileError, FileMetadata, FileOperation, Files};
 use ottla_vocabulary::Timestamp;
 use ottla_waiting::blocking;
 
-use crate::cached;
 use crate::descriptors::Descriptors;
 use crate::fault::refuse;
 use crate::handle::Handle;
 use crate::lock::DirectoryLock;
 use crate::reserve::Reserve;
+use crate::{cached, file_system};
 
 /// The file system of this machine. All log directories of a process share one, and with it the budget of open files.
 #[derive(Clone, Debug)]
@@ -109,6 +109,10 @@ impl Files for Disk {
         let opened = self.descriptors.open_with_room(|| blocking(|| File::open(folder)));
         let opened = opened.map_err(|error| refuse(FileOperation::Open, folder, &error))?;
         blocking(|| opened.sync_all()).map_err(|error| refuse(FileOperation::Sync, folder, &error))
+    }
+
+    fn sync_together(&self, lock: &DirectoryLock, folders: &[&Path]) -> Result<bool, FileError> {
+        blocking(|| file_system::sync(lock, folders))
     }
 
     fn memory(&self) -> Option<String> {

@@ -10,7 +10,8 @@ pub mod cached;
 mod descriptors;
 pub mod disk;
 mod fault;
-pub mod handle;
+pub mod file_system;
+mod handle;
 pub mod lock;
 mod reserve;
 

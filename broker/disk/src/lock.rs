@@ -8,7 +8,7 @@
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use ottla_commit_log::{FileError, FileFault, FileOperation};
 use parking_lot::Mutex;
@@ -23,6 +23,7 @@ static HELD: Mutex<Vec<(u64, u64)>> = Mutex::new(Vec::new());
 /// A lock that is held until it is dropped.
 #[derive(Debug)]
 pub struct DirectoryLock {
+    pub(crate) path: PathBuf,
     file: Option<File>,
     identity: (u64, u64),
 }
@@ -48,7 +49,12 @@ impl DirectoryLock {
             Err(error) => return Err(failed(error.into())),
         }
         held.push(identity);
-        Ok(DirectoryLock { file: Some(file), identity })
+        Ok(DirectoryLock { path: path.to_owned(), file: Some(file), identity })
+    }
+
+    /// Returns the lock file, which has been open since before the directory was first written.
+    pub(crate) fn file(&self) -> &File {
+        self.file.as_ref().expect("the file is open until the lock is dropped")
     }
 }
 

@@ -122,6 +122,11 @@ impl Files for SlowDisk {
         self.disk.sync_folder(folder)
     }
 
+    fn sync_together(&self, lock: &DirectoryLock, folders: &[&Path]) -> Result<bool, FileError> {
+        folders.iter().for_each(|folder| self.pass(folder, true));
+        self.disk.sync_together(lock, folders)
+    }
+
     fn memory(&self) -> Option<String> {
         self.disk.memory()
     }

@@ -27,16 +27,6 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use crate::reserve::{RESERVE, Reserve};
 use crate::shell::Clocks;
 
-/// The number of threads for requests that were handed over to one disk. More would only wait for the same disk.
-const SERVING_MAX: usize = 4;
-
-/// The number of coordinators that load at once on one disk. With only one, a large partition would delay all others.
-const LOADING_MAX: usize = 4;
-
-/// The maximum number of threads that compact logs on one disk, whatever `log.cleaner.threads` says. Further passes
-/// take turns.
-const COMPACTING_MAX: usize = 8;
-
 /// The maximum number of threads that block on disks. They are started on demand, and each lane has its own limit. This
 /// one must stay out of reach with dozens of disks, because a worker needs a free thread to hand over its tasks.
 pub const BLOCKING_MAX: usize = 8192;
@@ -121,20 +111,12 @@ impl Threads {
         ottla_waiting::set_hand_over(hand_over);
         let handle = Handle::current();
         let at_disks_max = handle.metrics().num_workers().saturating_sub(1);
-        let lane = |work| {
-            let threads_max = match work {
-                Work::Serve => SERVING_MAX,
-                Work::Compact => COMPACTING_MAX,
-                Work::Load => LOADING_MAX,
-                Work::Arrange | Work::Sync | Work::Upkeep | Work::Compute => 1,
-            };
-            Arc::new(Lane { threads_max, state: Mutex::default() })
-        };
+        let lane = |disk, work: Work| Arc::new(Lane { threads_max: work.threads_max(disk), state: Mutex::default() });
         let disks = (0..=directories)
-            .map(|_| DiskThreads {
+            .map(|disk| DiskThreads {
                 present: AtomicUsize::new(0),
                 returns: AtomicU64::new(0),
-                lanes: Work::ALL.map(lane),
+                lanes: Work::ALL.map(|work| lane(Disk(disk as u16), work)),
             })
             .collect();
         let threads = Arc::new(Threads {

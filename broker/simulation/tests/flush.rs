@@ -97,8 +97,8 @@ fn append_until_write_back(log: &mut Log<SimulatedDisk>) -> (usize, FlushWork<Si
     let mebibyte = vec![7; 1 << 20];
     for count in 1..100 {
         append_value(log, 0, &mebibyte);
-        if let Some(work) = log.begin_write_back().unwrap() {
-            return (count, work);
+        if log.needs_write_back() {
+            return (count, log.begin_flush().unwrap().unwrap());
         }
     }
     panic!("nothing is written back");
@@ -112,7 +112,7 @@ fn a_busy_log_is_written_back_again_and_again_and_one_flush_at_a_time() {
     let up_to = work.up_to();
     for _ in 0..64 {
         append_value(&mut log, 0, &[7; 1 << 20]);
-        assert!(log.begin_write_back().unwrap().is_none(), "the disk is busy with the first");
+        assert!(!log.needs_write_back(), "the disk is busy with the first");
     }
     log.finish_flush(work.run()).unwrap();
     assert_eq!(log.recovery_point(), up_to);

@@ -176,6 +176,7 @@ impl<F: Files> Log<F> {
         slices: &[IoSlice<'_>],
         now: Now,
     ) -> Result<bool, AppendError> {
+        self.is_as_closed = false;
         let summaries: Vec<BatchSummary> = found.iter().map(|(header, _)| BatchSummary::of(header)).collect();
         let bytes: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
         let (first, last) = (&found[0].0, &found[found.len() - 1].0);

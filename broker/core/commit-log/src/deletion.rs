@@ -61,9 +61,8 @@ impl<F: Files> LogDirectory<F> {
         topic: TopicId,
         unique: Uuid,
     ) -> Result<Option<String>, FileError> {
-        let mut found = self.partitions().iter();
-        let is_known = found.any(|found| found.partition == *partition && found.topic.is_none_or(|id| id == topic));
-        if !is_known || self.files().facts(&self.path().join(partition.to_string()))?.is_none() {
+        if !self.has_found(partition, topic) || self.files().facts(&self.path().join(partition.to_string()))?.is_none()
+        {
             return Ok(None);
         }
         self.rename_for_removal(partition, unique).map(Some)

@@ -75,6 +75,13 @@ pub trait Files: Clone + fmt::Debug + Send + Sync + 'static {
     /// folder could not be opened: nothing was lost, and the call may be retried.
     fn sync_folder(&self, folder: &Path) -> Result<(), FileError>;
 
+    /// Makes everything in these folders of a locked directory durable, and their names too, with one call. Returns
+    /// false, and does nothing, if that would be unsafe or slower than syncing each file.
+    ///
+    /// # Errors
+    /// If any write to the disk has failed since the lock was taken.
+    fn sync_together(&self, lock: &Self::Lock, folders: &[&Path]) -> Result<bool, FileError>;
+
     /// Returns an identifier of the page cache in front of the disk, or `None` if it is unknown. As long as the
     /// identifier stays the same, unsynced writes survive even if the process is killed.
     fn memory(&self) -> Option<String>;

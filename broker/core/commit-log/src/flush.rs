@@ -10,13 +10,12 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use ottla_vocabulary::{Now, Offset};
+use ottla_vocabulary::Offset;
 
 use crate::failure::Failure;
 use crate::files::{Descriptor, FileError, FileOperation, Files, LogFile};
 use crate::log::Log;
 use crate::resume::ResumePoint;
-use crate::segment::INDEXES;
 
 /// A log is flushed after this many new bytes even if no request needs it. Linux throttles writers once dirty pages
 /// exceed about 15% of a pod's memory, or 300 MiB of 2 GiB, so this leaves room for four logs written at full speed.
@@ -78,7 +77,7 @@ impl<F: Files> FlushWork<F> {
     }
 
     /// Like [`FlushWork::run`], for a caller that already holds [`Failure::turn`].
-    fn run_in_turn(self) -> FlushOutcome {
+    pub(crate) fn run_in_turn(self) -> FlushOutcome {
         let result = self.failure.check().and_then(|()| self.sync());
         if let Err(error) = &result
             && error.act == FileOperation::Sync
@@ -117,16 +116,17 @@ impl<F: Files> Log<F> {
         self.flush_work(base).map_err(|error| self.noted(error))
     }
 
-    /// Like [`Log::begin_flush`], but only if enough was appended since the last flush. Otherwise the kernel would
-    /// accumulate dirty pages until it has to throttle writers. Call it after an append.
+    /// Returns whether so much was appended since the last flush that another should begin. Otherwise the kernel would
+    /// accumulate dirty pages until it has to throttle writers.
     ///
-    /// Returns `None` while another flush is running, so that flushes do not pile up on a slow disk.
-    ///
-    /// # Errors
-    /// As [`Log::begin_flush`].
-    pub fn begin_write_back(&mut self) -> Result<Option<FlushWork<F>>, FileError> {
-        let is_flushing = 1 < Arc::strong_count(&self.failure);
-        if is_flushing || self.unflushed_bytes < WRITE_BACK_BYTES { Ok(None) } else { self.begin_flush() }
+    /// Returns false while another flush is running, so that flushes do not pile up on a slow disk.
+    pub fn needs_write_back(&self) -> bool {
+        WRITE_BACK_BYTES <= self.unflushed_bytes && Arc::strong_count(&self.failure) == 1
+    }
+
+    /// Returns the number of bytes that were appended since the last flush began.
+    pub fn unflushed_bytes(&self) -> u64 {
+        self.unflushed_bytes
     }
 
     /// Records the outcome of a flush.
@@ -152,6 +152,7 @@ impl<F: Files> Log<F> {
         }
         // A file that was replaced after the flush began still needs a sync.
         self.unsynced.retain(|(_, change)| outcome.name_changes < *change);
+        self.unsynced.shrink_to_fit();
         self.is_parent_unsynced = false;
         if outcome.name_changes == self.name_changes {
             self.is_folder_unsynced = false;
@@ -175,37 +176,11 @@ impl<F: Files> Log<F> {
         }
     }
 
-    /// Closes the log for a clean shutdown, as both Kafka and the next start expect it: everything synced, indexes
-    /// written and trimmed, and a producer snapshot at the log end. Returns the log end offset.
-    ///
-    /// # Errors
-    /// If the log has failed, or on an I/O error. The shutdown is then unclean.
-    pub fn close(mut self, _now: Now) -> Result<Offset, FileError> {
-        let failure = Arc::clone(&self.failure);
-        let _turn = failure.turn(); // held throughout: a concurrent flush could consume a write error
-        self.close_in_turn().map_err(|error| self.noted(error))
-    }
-
-    fn close_in_turn(&mut self) -> Result<Offset, FileError> {
-        self.check_writable()?;
-        let (place, active) = self.active();
-        active.finish_indexes(place)?;
-        active.sync_cut(place)?;
-        if self.log_end > self.log_start || !self.snapshots.is_empty() {
-            self.take_snapshot(self.log_end)?;
-        }
-        if let Some(work) = self.begin_flush()? {
-            self.finish_flush(work.run_in_turn())?;
-        }
-        let (place, active) = self.active();
-        for descriptor in active.index_descriptors(place, &INDEXES)? {
-            descriptor.sync()?;
-        }
-        self.files.sync_folder(&self.folder)?;
-        for to_delete in std::mem::take(&mut self.to_delete) {
-            self.files.remove(&to_delete.path)?;
-        }
-        Ok(self.log_end)
+    pub(crate) fn is_durable(&self, up_to: Offset) -> bool {
+        up_to <= self.recovery_point
+            && self.unsynced.is_empty()
+            && !self.is_folder_unsynced
+            && !self.are_epochs_unwritten
     }
 
     fn flush_work(&mut self, up_to: Offset) -> Result<Option<FlushWork<F>>, FileError> {
@@ -213,7 +188,7 @@ impl<F: Files> Log<F> {
         if self.are_epochs_unwritten {
             self.write_epochs()?;
         }
-        if up_to <= self.recovery_point && self.unsynced.is_empty() && !self.is_folder_unsynced {
+        if self.is_durable(up_to) {
             return Ok(None);
         }
         let (log_end, is_folder_unsynced) = (self.log_end, self.is_folder_unsynced);

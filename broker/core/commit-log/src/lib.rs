@@ -5,7 +5,7 @@
 //! `records`, real files are in `disk`, and `replicas` decides what each reader may see and when each log is compacted.
 //!
 //! Reading order: [`files`] (the seam to a disk), [`layout`] (names on disk), [`log`] and its operations [`append`],
-//! [`read`], [`times`], [`roll`], [`flush`], [`retain`], [`offload`], [`compaction`], [`truncate`], [`recover`] and [`resume`]; then
+//! [`read`], [`times`], [`roll`], [`flush`], [`close`], [`retain`], [`offload`], [`compaction`], [`truncate`], [`recover`] and [`resume`]; then
 //! [`log_directory`] with [`positions`], [`deletion`] and [`relocation`]. Underneath are [`offset_index`],
 //! [`time_index`], [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`],
 //! [`partition_metadata`], [`meta_properties`], [`clean_shutdown`] and [`past_incarnations`].
@@ -13,6 +13,7 @@
 pub mod append;
 pub mod checkpoint;
 pub mod clean_shutdown;
+pub mod close;
 pub mod compaction;
 pub mod deletion;
 mod entry_file;
@@ -55,7 +56,7 @@ pub use epoch_history::{EpochHistory, EpochStart};
 pub use files::{Descriptor, Entry, FileError, FileFault, FileMetadata, FileOperation, Files, LogFile};
 pub use flush::{FlushOutcome, FlushWork};
 pub use log::Log;
-pub use log_directory::{DirectoryError, LogDirectory};
+pub use log_directory::{DirectoryError, FoundLog, LogDirectory};
 pub use meta_properties::MetaProperties;
 pub use positions::{Checkpoint, CheckpointWork, LogPositions, RecoveryPoints};
 pub use producer_state::{Origin, ProducerRefusal};

@@ -18,7 +18,7 @@ use crate::log::Log;
 use crate::meta_properties::{self, MetaProperties, MetaPropertiesError};
 use crate::partition_metadata;
 use crate::past_incarnations::{self, PastIncarnations};
-use crate::positions::{Checkpoints, LogPositions};
+use crate::positions::{Checkpoints, LogPositions, RecoveryPoints};
 use crate::recover::{Checkpointed, Recovery};
 use crate::settings::LogSettings;
 
@@ -30,11 +30,12 @@ pub struct LogDirectory<F: Files> {
     meta: Option<MetaProperties>,
     pub(crate) clean_stop: Option<CleanShutdown>,
     past_incarnations: PastIncarnations,
+    /// Sorted by partition.
     partitions: Vec<FoundPartition>,
     others: Vec<(String, PartitionFolder)>,
     pub(crate) checkpoints: Arc<Checkpoints<F>>,
     pub(crate) deletions: Deletions,
-    _lock: F::Lock,
+    pub(crate) lock: F::Lock,
 }
 
 /// A partition found in a directory.
@@ -44,6 +45,15 @@ pub struct FoundPartition {
     pub partition: TopicPartition,
     /// The topic id, if the folder records one.
     pub topic: Option<TopicId>,
+}
+
+/// The log of a found partition. Opening it needs no access to its directory, so several can be opened at once.
+#[derive(Debug)]
+pub struct FoundLog<F: Files> {
+    files: F,
+    partition: TopicPartition,
+    clean_stop: bool,
+    checkpoints: Arc<Checkpoints<F>>,
 }
 
 /// Why a directory cannot be used.
@@ -98,7 +108,7 @@ impl<F: Files> LogDirectory<F> {
             others,
             checkpoints: Arc::new(checkpoints),
             deletions: Deletions::default(),
-            _lock: lock,
+            lock,
         })
     }
 
@@ -162,18 +172,18 @@ impl<F: Files> LogDirectory<F> {
         settings: Arc<LogSettings>,
         now: Now,
     ) -> Result<(Log<F>, Recovery), FileError> {
-        let checkpointed = self.checkpoints.of(partition, self.clean_stop.is_some());
-        let folder = self.path.join(partition.to_string());
-        let (mut log, recovery) = Log::open(self.files.clone(), folder, settings, checkpointed, now)?;
-        if recovery.lost_synced {
-            // This comes first, because the checkpoint is the only other evidence of the loss.
-            self.forget_incarnations();
-        }
-        if log.recovery_point() < checkpointed.recovery_point || log.cleaned < checkpointed.cleaned {
-            // The disk lost synced records. The records that replace them will not be synced yet.
-            self.lower_recovery_points([(partition, &mut log)])?;
-        }
-        Ok((log, recovery))
+        self.found_log(partition).open(settings, now)
+    }
+
+    /// Returns the log of an existing partition, to be opened later.
+    pub fn found_log(&self, partition: &TopicPartition) -> FoundLog<F> {
+        let (files, checkpoints) = (self.files.clone(), Arc::clone(&self.checkpoints));
+        FoundLog { files, partition: partition.clone(), clean_stop: self.clean_stop.is_some(), checkpoints }
+    }
+
+    /// Returns whether a folder of this partition was found that belongs to no other topic.
+    pub fn has_found(&self, partition: &TopicPartition, topic: TopicId) -> bool {
+        self.index_of(partition).is_some_and(|index| self.partitions[index].topic.is_none_or(|id| id == topic))
     }
 
     /// Returns whether the checkpoints show that a partition had records.
@@ -256,7 +266,8 @@ impl<F: Files> LogDirectory<F> {
     /// # Errors
     /// On an I/O error.
     pub fn adopt(&mut self, partition: &TopicPartition, topic: TopicId) -> Result<(), FileError> {
-        let found = self.partitions.iter_mut().find(|found| found.partition == *partition && found.topic.is_none());
+        let found =
+            self.index_of(partition).map(|index| &mut self.partitions[index]).filter(|found| found.topic.is_none());
         let Some(found) = found else { return Ok(()) };
         partition_metadata::write(&self.files, &self.path.join(partition.to_string()), topic)?;
         found.topic = Some(topic);
@@ -283,7 +294,35 @@ impl<F: Files> LogDirectory<F> {
 
     /// Removes a partition from the list of found partitions.
     pub(crate) fn forget_found(&mut self, partition: &TopicPartition) {
-        self.partitions.retain(|found| found.partition != *partition);
+        if let Some(index) = self.index_of(partition) {
+            self.partitions.remove(index);
+        }
+    }
+
+    fn index_of(&self, partition: &TopicPartition) -> Option<usize> {
+        self.partitions.binary_search_by(|found| found.partition.cmp(partition)).ok()
+    }
+}
+
+impl<F: Files> FoundLog<F> {
+    /// Opens the log, and recovers it after an unclean shutdown.
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn open(self, settings: Arc<LogSettings>, now: Now) -> Result<(Log<F>, Recovery), FileError> {
+        let FoundLog { files, partition, clean_stop, checkpoints } = self;
+        let (checkpointed, directory) = (checkpoints.of(&partition, clean_stop), checkpoints.directory());
+        let folder = directory.join(partition.to_string());
+        let (mut log, recovery) = Log::open(files.clone(), folder, settings, checkpointed, now)?;
+        if recovery.lost_synced {
+            // This comes first, because the checkpoint is the only other evidence of the loss.
+            let _refused = past_incarnations::forget(&files, directory);
+        }
+        if log.recovery_point() < checkpointed.recovery_point || log.cleaned < checkpointed.cleaned {
+            // The disk lost synced records. The records that replace them will not be synced yet.
+            RecoveryPoints(checkpoints).lower(&partition, &mut log)?;
+        }
+        Ok((log, recovery))
     }
 }
 
@@ -314,5 +353,6 @@ fn find_partitions<F: Files>(files: &F, path: &Path) -> Result<Folders, FileErro
             other => others.push((entry.name, other)),
         }
     }
+    partitions.sort_unstable_by(|one, other| one.partition.cmp(&other.partition));
     Ok((partitions, others))
 }

@@ -137,9 +137,9 @@ impl<F: Files> LogDirectory<F> {
 }
 
 /// Access to the checkpoints of a log directory for truncating and compacting its logs. It does not need the
-/// directory's lock, which may be held while another log is being opened.
+/// directory's lock, which may be held while another log is being created.
 #[derive(Clone, Debug)]
-pub struct RecoveryPoints<F: Files>(Arc<Checkpoints<F>>);
+pub struct RecoveryPoints<F: Files>(pub(crate) Arc<Checkpoints<F>>);
 
 impl<F: Files> RecoveryPoints<F> {
     /// Lowers the recovery point of a log on disk, and truncates the log as [`Log::truncate_to`] does.
@@ -184,7 +184,7 @@ impl<F: Files> RecoveryPoints<F> {
         self.0.of(partition, false)
     }
 
-    fn lower(&self, partition: &TopicPartition, log: &mut Log<F>) -> Result<(), FileError> {
+    pub(crate) fn lower(&self, partition: &TopicPartition, log: &mut Log<F>) -> Result<(), FileError> {
         self.0.lower_recovery_points(&[(partition, log.positions())])?;
         log.on_recovery_point_lowered();
         Ok(())

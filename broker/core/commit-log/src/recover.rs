@@ -93,6 +93,7 @@ impl<F: Files> Log<F> {
             is_parent_unsynced: false,
             to_delete: VecDeque::new(),
             unflushed_bytes: 0,
+            is_as_closed: false,
             truncations: 0,
             reached: [Reached::NOWHERE; 4],
             failure: Arc::default(),
@@ -135,6 +136,7 @@ impl<F: Files> Log<F> {
             Some(end) => {
                 self.log_end = end;
                 self.recovery_point = end;
+                self.is_as_closed = true;
                 recovery.lost_synced = end < checkpointed.recovery_point;
                 self.forget_resume_points_after(end)?;
             }

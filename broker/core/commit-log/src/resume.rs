@@ -84,6 +84,11 @@ impl<F: Files> Log<F> {
         Ok(self.begin_flush()?.map(|work| work.with_resume_point(point.and_then(Result::ok))))
     }
 
+    /// Returns whether [`Log::begin_resumable_flush`] has nothing to do.
+    pub fn is_settled(&mut self) -> bool {
+        self.is_durable(self.log_end) && !self.is_resume_point_due()
+    }
+
     fn is_resume_point_due(&mut self) -> bool {
         // A log with small segments or a dense index gets denser points too.
         let LogSettings { segment_bytes, index_interval_bytes, .. } = *self.settings;

@@ -315,12 +315,15 @@ impl<F: Files> Segment<F> {
         Ok(())
     }
 
-    /// Closes the files if the segment was not used since the last call. Indexes that are not written yet stay loaded.
+    /// Closes the files if the segment was not used since the last call.
     pub(crate) fn rest(&mut self) {
-        if self.used {
-            self.used = false;
-            return;
+        if !std::mem::take(&mut self.used) {
+            self.release();
         }
+    }
+
+    /// Closes the files. Indexes that are not written yet stay loaded.
+    pub(crate) fn release(&mut self) {
         self.log = None;
         if self.indexes.as_ref().is_some_and(|indexes| self.size == 0 || indexes.are_written()) {
             self.indexes = None;

@@ -5,12 +5,13 @@
 //! directory that is locked by another process, belongs to another node, or was never formatted.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use ottla_commit_log::{DirectoryError, FileError, FileFault, Files, LogDirectory};
+use ottla_commit_log::{DirectoryError, FileError, FileFault, Files, LogDirectory, partition_metadata};
 use ottla_config::BrokerConfig;
 use ottla_peers::Identity;
 use ottla_replicas::directory::{FoundDirectory, SILENCE_MAX, disk_of};
-use ottla_waiting::{Disks, Work, before};
+use ottla_waiting::{Disks, Team, Work, before};
 
 use crate::boot::{BootError, metadata_directory};
 
@@ -33,7 +34,9 @@ pub(crate) async fn open_directories<F: Files>(
     let (paths, metadata) = (directory_paths(config), metadata_directory(config));
     let open = |(place, path): (usize, &PathBuf)| {
         let (files, path) = (files.clone(), path.clone());
+        let team = Team::new(disks, disk_of(place), config.log.recovery_threads);
         disks.later(disk_of(place), Work::Arrange, move || -> Result<_, DirectoryError> {
+            read_ahead(&team, &files, &path);
             let directory = LogDirectory::open(files, &path)?;
             Ok(((disk_of(place), directory.find_inheritance()?), directory))
         })
@@ -69,6 +72,17 @@ pub(crate) async fn open_directories<F: Files>(
     let is_complete = inheritances.len() == directories.len();
     crate::inherit::accept(files, config, disks, inheritances, is_complete).await?;
     Ok((directories, identity))
+}
+
+/// Starts to load the topic ids of a directory's partitions into the page cache. Opening the directory reads them one
+/// after the other, in the same order, and reports any error.
+fn read_ahead<F: Files>(team: &Arc<Team>, files: &F, directory: &Path) {
+    let mut entries = files.list(directory).unwrap_or_default();
+    entries.sort_unstable();
+    for entry in entries.into_iter().filter(|entry| entry.is_folder) {
+        let (files, folder) = (files.clone(), directory.join(entry.name));
+        team.queue(Box::new(move || drop(partition_metadata::read(&files, &folder))));
+    }
 }
 
 /// Returns the identity in a directory's `meta.properties`. It must match this node and the other directories.

@@ -1,11 +1,13 @@
 //! A log directory of the running node. Its partitions share its disk, its health and its checkpoint files.
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 
 use ottla_commit_log::{Checkpointed, Files, LogDirectory, RecoveryPoints};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, TopicPartition, Uuid};
-use ottla_waiting::{Disk, Lock, ranks};
+use ottla_waiting::{Disk, Lock, Team, ranks};
 
 use crate::directory_health::DirectoryHealth;
 
@@ -41,6 +43,10 @@ pub struct Directory<F: Files> {
     /// `None` if the directory could not be opened, and after the broker has stopped.
     pub(crate) files: Lock<Option<LogDirectory<F>>>,
     pub(crate) recovery_points: Option<RecoveryPoints<F>>,
+    /// The threads that open the logs found at startup.
+    pub(crate) recovery: OnceLock<Arc<Team>>,
+    /// A log has failed to open since the last retry.
+    pub(crate) has_refused: AtomicBool,
 }
 
 impl<F: Files> Directory<F> {
@@ -57,6 +63,8 @@ impl<F: Files> Directory<F> {
             id: files.as_ref().map(directory_id),
             disk: disk_of(place),
             health,
+            recovery: OnceLock::new(),
+            has_refused: AtomicBool::new(false),
             recovery_points: files.as_ref().map(LogDirectory::recovery_points),
             files: Lock::new(ranks::DIRECTORY, files),
         }

@@ -8,13 +8,22 @@ use std::sync::Arc;
 use ottla_commit_log::{Checkpoint, FileOperation, Files, FolderRemoval, Log, SegmentRemoval};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, Instant, Now};
-use ottla_waiting::Work;
+use ottla_waiting::{Team, Work, before};
 
 use crate::partition::Partition;
 use crate::replicas::Replicas;
 
 /// How often a directory is checked for due work.
 const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The number of logs that are synced at once before a checkpoint. That covers 20,000 logs in seconds, and leaves most of
+/// the disk's queue to requests.
+const SWEEP_THREADS: usize = 8;
+
+/// The unsynced bytes of a directory above which its busy logs are synced early, before Linux throttles their writers.
+const UNSYNCED_BYTES_MAX: u64 = 256 << 20;
+/// A log with fewer unsynced bytes is left to the kernel, because its sync would free little.
+const BUSY_BYTES_MIN: u64 = 8 << 20;
 
 /// The number of producers per log directory above which some are expired early. They take about 200 MiB.
 const PRODUCERS_MAX: usize = 1_000_000;
@@ -26,7 +35,6 @@ const EARLY_EXPIRATIONS: [Duration; 3] =
 /// When each kind of work is next due.
 #[derive(Debug)]
 struct Schedule {
-    checkpoint: Instant,
     high_watermarks: Instant,
     log_starts: Instant,
     producers: Instant,
@@ -47,7 +55,6 @@ struct Tasks {
 impl Schedule {
     fn new(config: &BrokerConfig, now: Instant) -> Schedule {
         Schedule {
-            checkpoint: now + config.log.recovery_point_interval,
             high_watermarks: now + config.replication.high_watermark_interval,
             log_starts: now + config.log.start_offset_interval,
             producers: now + config.producers.id_expiration_check_interval,
@@ -64,16 +71,10 @@ impl Schedule {
             }
             is_due
         };
-        let all = is_due(&mut self.checkpoint, config.log.recovery_point_interval);
         let high_watermarks = is_due(&mut self.high_watermarks, config.replication.high_watermark_interval);
         let log_starts = is_due(&mut self.log_starts, config.log.start_offset_interval);
-        let due = [
-            (all, Checkpoint::All),
-            (high_watermarks, Checkpoint::HighWatermarks),
-            (log_starts, Checkpoint::LogStarts),
-        ];
-        // A full checkpoint includes the other two.
-        let due = due.into_iter().filter(|(is_due, which)| *is_due && (!all || *which == Checkpoint::All));
+        let due = [(high_watermarks, Checkpoint::HighWatermarks), (log_starts, Checkpoint::LogStarts)];
+        let due = due.into_iter().filter(|(is_due, _)| *is_due);
         let survey = config.log.cleaner && config.log.cleaner_backoff <= now.since(self.surveyed);
         if survey {
             self.surveyed = now;
@@ -90,6 +91,30 @@ impl Schedule {
 impl<F: Files> Replicas<F> {
     /// Maintains one directory until the task is dropped.
     pub async fn maintain(self: Arc<Self>, place: usize) {
+        before(Arc::clone(&self).keep_recovery_points(place), self.keep_up(place)).await;
+    }
+
+    /// Syncs all logs and checkpoints them, periodically. That can take long, so nothing else waits for it.
+    async fn keep_recovery_points(self: Arc<Self>, place: usize) {
+        let (disks, disk) = (&self.disks, self.directories[place].disk);
+        loop {
+            disks.sleep(self.view.config().log.recovery_point_interval.max(INTERVAL)).await;
+            let (this, team) = (Arc::clone(&self), Team::new(disks, disk, SWEEP_THREADS));
+            let partitions = disks.later(disk, Work::Sweep, move || this.unsettled(place)).await;
+            team.map(partitions, |partition| partition.sync_for_checkpoint()).await;
+            let this = Arc::clone(&self);
+            disks.later(disk, Work::Upkeep, move || this.checkpoint(place, Checkpoint::All)).await;
+        }
+    }
+
+    /// Returns the partitions whose logs need a sync or a resume point.
+    fn unsettled(&self, place: usize) -> Vec<Arc<Partition<F>>> {
+        let mut partitions = self.writable(place);
+        partitions.retain(|partition| partition.with_log(Log::is_settled) == Some(false));
+        partitions
+    }
+
+    async fn keep_up(self: Arc<Self>, place: usize) {
         let (disks, disk) = (&self.disks, self.directories[place].disk);
         let mut due = Schedule::new(&self.view.config(), disks.runtime().now().instant);
         loop {
@@ -119,10 +144,16 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Syncs rolled segments, and logs whose `flush.ms` has elapsed. The partitions log their own errors.
+    /// Queues syncs for rolled segments, for logs whose `flush.ms` has elapsed, and for busy logs if too much is unsynced.
     fn sync_late(&self, place: usize, now: Instant) {
-        for partition in self.writable(place) {
-            let _reported = partition.sync_if_late(now);
+        let (mut total, mut busy) = (0, self.writable(place));
+        busy.retain(|partition| {
+            let unsynced = partition.sync_if_late(&self.disks, now).unwrap_or(0);
+            total += unsynced;
+            BUSY_BYTES_MIN <= unsynced
+        });
+        if UNSYNCED_BYTES_MAX < total {
+            busy.iter().for_each(|partition| partition.queue_sync(&self.disks));
         }
     }
 
@@ -140,11 +171,6 @@ impl<F: Files> Replicas<F> {
             self.writable(place).iter().for_each(|partition| retain(partition, expires, now));
         }
         for which in tasks.checkpoints {
-            if which == Checkpoint::All {
-                for partition in self.writable(place) {
-                    let _reported = partition.sync_all();
-                }
-            }
             self.checkpoint(place, which);
         }
     }

@@ -11,6 +11,7 @@ mod followers;
 mod import;
 mod moving;
 mod offloaded;
+mod open;
 mod outline;
 mod queued_reads;
 mod read;
@@ -63,6 +64,8 @@ pub struct Partition<F: Files> {
     /// Set if the broker has tiered storage.
     pub(crate) remote: Option<Arc<Remote<F>>>,
     moving: Moving,
+    /// Held while the log is opened, so that closing waits for it. Unlike `log`, nothing else needs this lock.
+    opening: Lock<()>,
     /// `None` before the log is opened, and after the partition is deleted or closed. Held during I/O.
     log: Lock<Option<LogState<F>>>,
     /// Its mark is the high watermark. Never held during I/O.
@@ -290,6 +293,7 @@ impl<F: Files> Partition<F> {
             load: LoadMeter::new(followers.duty(), followers.since()),
             remote,
             moving: Moving::new(&followers),
+            opening: Lock::new(ranks::RECOVERY, ()),
             log: Lock::new(ranks::LOG, None),
             status: Watched::new(ranks::PUBLISHED_STATE, status, Offset::ZERO),
             followers: Lock::new(ranks::FOLLOWERS, followers),
@@ -325,34 +329,6 @@ impl<F: Files> Partition<F> {
         self.status.read_and_mark(|status, _| *status)
     }
 
-    /// Installs the opened log. If records must be synced before they are read, those found after an unclean stop are
-    /// synced first.
-    pub(crate) fn open(&self, mut log: Log<F>) {
-        let found_end = log.log_end();
-        let mut is_due = self.log.with(|slot| {
-            // The settings may have changed while the log was recovered.
-            log.set_settings(Arc::clone(&self.settings.load().log));
-            let state = slot.insert(LogState {
-                log,
-                found_end: Offset::ZERO,
-                unsynced_since: None,
-                rolled: false,
-                guards: Guards::default(),
-            });
-            self.show(state).0
-        });
-        while is_due {
-            is_due = self.sync();
-        }
-        self.log.with(|slot| {
-            if let Some(state) = slot {
-                state.found_end = found_end;
-            }
-        });
-        self.refresh();
-        self.enter(Phase::Open);
-    }
-
     /// Updates the standing from the log, and returns the log end offset.
     pub(crate) fn refresh(&self) -> Offset {
         let _woken = self.log.with(|slot| slot.as_mut().map(|state| self.show(state).1));
@@ -375,12 +351,6 @@ impl<F: Files> Partition<F> {
     pub(crate) fn enter(&self, phase: Phase) {
         let ((), woken) = self.status.update_and_wake(|status| status.phase = phase);
         drop(woken.and(self.appended.update_and_wake(|()| ()).1));
-    }
-
-    /// Closes the partition and returns its log, for a deletion or a shutdown.
-    pub(crate) fn close(&self) -> Option<Log<F>> {
-        self.enter(Phase::Closed);
-        self.log.with(Option::take).map(|state| state.log)
     }
 
     /// Applies the partition's state from the image.

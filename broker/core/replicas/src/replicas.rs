@@ -421,6 +421,9 @@ impl<F: Files> Replicas<F> {
 
     /// Retries opening the logs that failed to open.
     pub(crate) fn retry_refused(self: &Arc<Self>, place: usize) {
+        if !self.directories[place].has_refused.swap(false, Ordering::AcqRel) {
+            return;
+        }
         let all = self.table.read();
         let refused = all.iter().filter(|(_, partition)| partition.directory().place == place);
         let refused: Vec<_> = refused.map(|((topic, _), partition)| (*topic, Arc::clone(partition))).collect();

@@ -6,7 +6,7 @@
 //!
 //! This crate knows nothing about partitions or requests, except that [`ranks`] lists the broker's locks in one place.
 //!
-//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`join`], [`wanted`], [`account`], [`backlog`], [`Entropy`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], [`wanted`], [`account`], [`backlog`], [`Entropy`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -33,6 +33,7 @@ pub mod lock;
 pub mod ranks;
 pub mod runtime;
 pub mod simulation;
+mod team;
 pub mod wanted;
 pub mod watched;
 
@@ -43,5 +44,6 @@ pub use entropy::Entropy;
 pub use join::all;
 pub use lock::{Lock, Rank};
 pub use runtime::{BoxFuture, Disk, Disks, Job, MaybeReady, Runtime, Work, before};
+pub use team::Team;
 pub use wanted::{Claim, Wanted};
 pub use watched::{Inbox, Seen, Ticket, Watched, Woken};

@@ -11,6 +11,8 @@ pub const REPLAYED: Rank = Rank(1);
 pub const CONTROLLER: Rank = Rank(2);
 /// The shard of a coordinator, held while its records are appended.
 pub const COORDINATOR: Rank = Rank(3);
+/// Held while a log that was found at startup is recovered.
+pub const RECOVERY: Rank = Rank(3);
 /// The checkpoints and other shared files of a log directory.
 pub const DIRECTORY: Rank = Rank(4);
 /// A partition's log.

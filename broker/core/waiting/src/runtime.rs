@@ -35,7 +35,7 @@ pub enum Work {
     Serve,
     /// Opening, creating and renaming folders. Runs sequentially, in queue order.
     Arrange,
-    /// Flushing written data so that it survives a power loss.
+    /// Flushing written data so that it survives a power loss. Runs concurrently, except for the metadata log.
     Sync,
     /// Deleting old files, writing checkpoints, and other background work. Runs sequentially.
     Upkeep,
@@ -46,12 +46,41 @@ pub enum Work {
     Compute,
     /// Replaying the partition of a coordinator, which can take minutes. Runs concurrently.
     Load,
+    /// Opening, syncing or closing all logs of a directory. Runs concurrently, as far as a [`crate::Team`] allows.
+    Sweep,
+    /// Reading records that are not in the page cache. Runs concurrently.
+    Read,
 }
 
 impl Work {
     /// All kinds.
-    pub const ALL: [Work; 7] =
-        [Work::Serve, Work::Arrange, Work::Sync, Work::Upkeep, Work::Compact, Work::Compute, Work::Load];
+    pub const ALL: [Work; 9] = [
+        Work::Serve,
+        Work::Arrange,
+        Work::Sync,
+        Work::Upkeep,
+        Work::Compact,
+        Work::Compute,
+        Work::Load,
+        Work::Sweep,
+        Work::Read,
+    ];
+
+    /// Returns how many jobs of this kind may run at once on a disk.
+    pub fn threads_max(self, disk: Disk) -> usize {
+        match self {
+            Work::Arrange | Work::Upkeep | Work::Compute => 1,
+            // The controller waits for the syncs of the metadata log by queueing behind them.
+            Work::Sync if disk == Disk(0) => 1,
+            // Handed-over requests mostly use the page cache. One large coordinator must not delay all others.
+            Work::Serve | Work::Load => 4,
+            // Further passes take turns, whatever `log.cleaner.threads` says.
+            Work::Compact => 8,
+            // A network disk needs many requests in flight, and concurrent syncs share a commit of its journal.
+            Work::Sync | Work::Read => 32,
+            Work::Sweep => 128,
+        }
+    }
 }
 
 /// The program that runs a core.

@@ -128,7 +128,7 @@ impl Simulated {
                     }
                 }
                 (None, Some(lane)) => {
-                    if !matches!(lane.1, Work::Serve | Work::Compact | Work::Load) {
+                    if lane.1.threads_max(lane.0) == 1 {
                         state.busy.insert(lane);
                     }
                     state.jobs.get_mut(&lane).and_then(VecDeque::pop_front).map(|job| Next::Job(lane, job))

@@ -65,8 +65,9 @@ impl Machine {
         let Machine { directory, mut log, .. } = self;
         let end = log.log_end();
         log.advance_high_watermark(end);
-        let mut positions = log.positions();
-        positions.recovery_point = log.close(now(0)).ok()?;
+        let mut closing = log.begin_close().ok()?;
+        directory.sync_closing([&mut closing]);
+        let positions = closing.finish().ok()?;
         directory.close([(&partition(), positions)], BrokerEpoch(1)).ok()
     }
 }

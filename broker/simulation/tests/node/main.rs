@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod cleaner;
+mod cost;
 mod descriptors;
 mod power;
 mod room;

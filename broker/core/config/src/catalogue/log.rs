@@ -233,10 +233,8 @@ pub(super) const BROKER: &[Key] = &[
         "The minimum number of in-sync replicas for a produce with acks=all. With fewer, the produce is \
              rejected.",
     ),
-    int("num.recovery.threads.per.data.dir", "2")
-        .at_least(1)
-        .high()
-        .cluster_wide()
-        .no_effect("logs are recovered one after the other, on one thread")
-        .doc("The number of threads per log directory that recover logs at startup and flush them at shutdown."),
+    int("num.recovery.threads.per.data.dir", "2").at_least(1).high().cluster_wide().by("log directories").doc(
+        "The number of threads per log directory that recover logs at startup and flush them at shutdown, at most \
+             128. If unset, 16 are used.",
+    ),
 ];

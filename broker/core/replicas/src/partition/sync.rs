@@ -17,66 +17,69 @@ impl<F: Files> Partition<F> {
         0 < unsynced && self.settings.load().flush_messages <= unsynced && log.failure().is_none()
     }
 
-    /// Queues a sync on a disk thread. It covers everything appended before it starts.
-    pub(super) fn queue_sync(self: &Arc<Self>, disks: &Disks) {
-        if !self.is_syncing.swap(true, Ordering::AcqRel) {
-            let this = Arc::clone(self);
-            disks.queue(self.disk(), Work::Sync, move || {
-                loop {
-                    this.is_syncing.store(false, Ordering::Release);
-                    // Records appended during a sync need another one.
-                    if !this.sync() || this.is_syncing.swap(true, Ordering::AcqRel) {
-                        break;
-                    }
-                }
-            });
+    /// Queues a sync on a disk thread, unless one is queued or running. A log occupies only one thread.
+    pub(crate) fn queue_sync(self: &Arc<Self>, disks: &Disks) {
+        if self.is_syncing.swap(true, Ordering::SeqCst) {
+            return;
         }
+        let (this, later) = (Arc::clone(self), disks.clone());
+        disks.queue(self.disk(), Work::Sync, move || {
+            let has_synced = this.sync_all().is_ok();
+            this.is_syncing.store(false, Ordering::SeqCst);
+            // Records appended during a sync need another one. After an error, maintenance retries.
+            let status = this.status();
+            if has_synced && status.must_sync && status.phase == Phase::Open {
+                this.queue_sync(&later);
+            }
+        });
     }
 
     /// Syncs the log. Returns whether another sync is already due.
     pub(super) fn sync(&self) -> bool {
-        self.flush().is_ok_and(|is_due| is_due)
+        self.flush(Log::begin_flush).is_ok_and(|is_due| is_due)
     }
 
-    /// Syncs rolled segments, and records older than `flush.ms`.
-    pub(crate) fn sync_if_late(&self, now: Instant) -> Result<(), FileError> {
-        let flush_ms = self.settings.load().flush_ms;
-        let allowed = Duration::from_millis(u64::try_from(flush_ms).unwrap_or(u64::MAX));
-        let (is_late, has_rolled) = self.log.with(|slot| {
-            let Some(state) = slot else { return (false, false) };
-            let is_late = state.unsynced_since.is_some_and(|since| allowed <= now.since(since));
+    /// Queues a sync if a segment has rolled, or records are older than `flush.ms`. Otherwise returns the number of
+    /// unsynced bytes.
+    pub(crate) fn sync_if_late(self: &Arc<Self>, disks: &Disks, now: Instant) -> Option<u64> {
+        let allowed = || Duration::from_millis(u64::try_from(self.settings.load().flush_ms).unwrap_or(u64::MAX));
+        let unsynced = self.log.with(|slot| {
+            let Some(state) = slot.as_ref().filter(|state| state.log.failure().is_none()) else { return Some(0) };
+            let is_late = state.unsynced_since.is_some_and(|since| allowed() <= now.since(since));
             // This also retries a sync that failed for lack of a file descriptor.
-            (is_late || self.is_sync_due(&state.log), std::mem::take(&mut state.rolled))
+            (!is_late && !state.rolled && !self.is_sync_due(&state.log)).then(|| state.log.unflushed_bytes())
         });
-        match (is_late, has_rolled) {
-            (true, _) => self.flush().map(drop),
-            (false, true) => self.flush_rolled().map(drop),
-            (false, false) => Ok(()),
+        if unsynced.is_none() {
+            self.queue_sync(disks);
         }
+        unsynced
     }
 
     /// Syncs the whole log.
     pub(crate) fn sync_all(&self) -> Result<(), FileError> {
-        self.flush().map(drop)
+        self.flush(Log::begin_flush).map(drop)
+    }
+
+    /// Syncs the whole log, so that recovery can resume there after the next checkpoint.
+    pub(crate) fn sync_for_checkpoint(&self) {
+        let _reported = self.flush(Log::begin_resumable_flush);
     }
 
     /// Syncs the log up to its end without holding its lock. Returns whether another sync is already due.
-    fn flush(&self) -> Result<bool, FileError> {
+    fn flush(
+        &self,
+        begin: impl FnOnce(&mut Log<F>) -> Result<Option<FlushWork<F>>, FileError>,
+    ) -> Result<bool, FileError> {
         let (begun, since) = self.log.with(|slot| {
             let Some(state) = slot else { return (Ok(None), None) };
-            (state.log.begin_flush(), state.unsynced_since.take())
+            state.rolled = false;
+            (begin(&mut state.log), state.unsynced_since.take())
         });
         self.finish_flush(begun.map(|work| work.map(FlushWork::run)), since)
     }
 
-    /// Syncs all segments but the active one, which keeps its `unsynced_since`.
-    fn flush_rolled(&self) -> Result<bool, FileError> {
-        let begun = self.with_log(Log::begin_flush_of_rolled).unwrap_or(Ok(None));
-        self.finish_flush(begun.map(|work| work.map(FlushWork::run)), None)
-    }
-
     /// Applies the outcome of a flush. Returns whether another sync is already due.
-    pub(super) fn finish_flush(
+    fn finish_flush(
         &self,
         outcome: Result<Option<FlushOutcome>, FileError>,
         since: Option<Instant>,

@@ -10,8 +10,8 @@ use ottla_records::{
 };
 use ottla_schema_check::Check;
 use ottla_vocabulary::{LeaderEpoch, NodeId, Now, Offset, Timestamp, TopicPartition};
+use ottla_waiting::Disks;
 use ottla_waiting::backlog::Waiting;
-use ottla_waiting::{Disks, Work};
 use ottla_wire::ErrorCode;
 
 use super::{Admission, Partition, PartitionStatus, Phase, Role, import};
@@ -187,7 +187,7 @@ impl<F: Files> Partition<F> {
         now: Now,
     ) -> Result<(Appended, u64), NotWritten> {
         let (settings, bytes) = (self.settings.load(), HEADER_BYTES + batch.records.len());
-        let (appended, is_due, write_back, woken) = self.log.with(|slot| {
+        let (appended, needs_sync, woken) = self.log.with(|slot| {
             let status = self.status();
             let role = status.role;
             if !role.is_leader || led_since.is_some_and(|since| since != role.led_since) {
@@ -226,26 +226,15 @@ impl<F: Files> Partition<F> {
             let records = if appended.duplicate_of.is_some() { 0 } else { batch.header.records_count as u64 };
             self.load.on_appended(if records == 0 { 0 } else { bytes });
             let (is_due, woken) = self.show(state);
-            // The batch is already in the log, so returning an error would make the producer send it again.
-            let write_back = state.log.begin_write_back().unwrap_or_else(|error| {
-                let _reported = self.refused(&error);
-                None
-            });
             Ok((
                 (Appended { written, last_offset: appended.last_offset, led_since: role.led_since }, records),
-                is_due,
-                write_back,
+                is_due || state.log.needs_write_back(),
                 woken,
             ))
         })?;
         drop(woken);
-        if is_due {
+        if needs_sync {
             self.queue_sync(disks);
-        } else if let Some(work) = write_back {
-            let this = Arc::clone(self);
-            disks.queue(self.disk(), Work::Sync, move || {
-                let _reported = this.finish_flush(Ok(Some(work.run())), None);
-            });
         }
         Ok(appended)
     }

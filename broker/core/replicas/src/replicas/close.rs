@@ -3,19 +3,30 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{Checkpoint, FileError, FileOperation, Files, LogPositions, past_incarnations};
+use ottla_commit_log::{Checkpoint, FileError, FileOperation, Files, Log, LogPositions, past_incarnations};
 use ottla_vocabulary::{BrokerEpoch, TopicPartition};
-use ottla_waiting::{BoxFuture, Work, all};
+use ottla_waiting::{BoxFuture, Team, Work, all};
 
 use super::Replicas;
-use crate::partition::Phase;
+use crate::partition::Partition;
 
 /// The outcome of closing the logs of a directory.
+#[derive(Default)]
 struct ClosedLogs {
     positions: Vec<(TopicPartition, LogPositions)>,
     /// The partitions whose logs were never opened.
     unopened: Vec<TopicPartition>,
     failure: Option<FileError>,
+}
+
+impl ClosedLogs {
+    fn on_error(&mut self, partition: &TopicPartition, error: FileError) {
+        tracing::error!(%partition, "close the log: {error}");
+        // A failed sync takes precedence over other errors.
+        if self.failure.is_none() || error.act == FileOperation::Sync {
+            self.failure = Some(error);
+        }
+    }
 }
 
 impl<F: Files> Replicas<F> {
@@ -34,9 +45,7 @@ impl<F: Files> Replicas<F> {
         let is_clean = is_clean && !is_starting;
         self.relocations.stop().await;
         let closing = self.opened_directories().map(|place| {
-            let this = Arc::clone(self);
-            let work = move || this.close_logs(place);
-            let closing = self.disks.later(self.directories[place].disk, Work::Arrange, work);
+            let closing = Arc::clone(self).close_logs(place);
             Box::pin(async move { (place, closing.await) }) as BoxFuture<(usize, ClosedLogs)>
         });
         let closed = all(closing.collect()).await;
@@ -60,27 +69,30 @@ impl<F: Files> Replicas<F> {
         outcome
     }
 
-    fn close_logs(&self, place: usize) -> ClosedLogs {
-        let now = self.disks.runtime().now();
-        let mut closed = ClosedLogs { positions: Vec::new(), unopened: Vec::new(), failure: None };
-        for partition in self.of_directory(place) {
-            let is_open = partition.status().phase == Phase::Open;
-            let Some(log) = partition.close() else {
-                closed.unopened.extend((!is_open).then(|| partition.name.clone()));
-                continue;
-            };
-            let current = log.positions();
-            match log.close(now) {
-                Ok(end) => {
-                    closed.positions.push((partition.name.clone(), LogPositions { recovery_point: end, ..current }));
-                }
-                Err(error) => {
-                    tracing::error!(partition = %partition.name, "close the log: {error}");
-                    // A failed sync takes precedence over other errors.
-                    if closed.failure.is_none() || error.act == FileOperation::Sync {
-                        closed.failure = Some(error);
-                    }
-                }
+    /// Writes the last files of all logs first, so that one call can sync them.
+    async fn close_logs(self: Arc<Self>, place: usize) -> ClosedLogs {
+        let directory = self.directory(place);
+        let team = Team::new(&self.disks, directory.disk, self.view.config().log.recovery_threads);
+        // Logs may still be queued for creation or deletion.
+        self.disks.later(directory.disk, Work::Arrange, || ()).await;
+        let begin = |partition: Arc<Partition<F>>| (partition.name.clone(), partition.close().map(Log::begin_close));
+        let (mut closed, mut closing) = (ClosedLogs::default(), Vec::new());
+        for (name, begun) in Arc::clone(&team).map(self.of_directory(place), begin).await {
+            match begun {
+                Some(Ok(log)) => closing.push((name, log)),
+                Some(Err(error)) => closed.on_error(&name, error),
+                None => closed.unopened.push(name),
+            }
+        }
+        let synced = self.disks.later(directory.disk, Work::Arrange, move || {
+            let logs = closing.iter_mut().map(|(_, log)| log);
+            directory.files.with(|files| files.as_ref().map(|files| files.sync_closing(logs)));
+            closing
+        });
+        for (name, finished) in team.map(synced.await, |(name, log)| (name, log.finish())).await {
+            match finished {
+                Ok(positions) => closed.positions.push((name, positions)),
+                Err(error) => closed.on_error(&name, error),
             }
         }
         closed

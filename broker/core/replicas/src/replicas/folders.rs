@@ -7,69 +7,71 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_commit_log::layout::stray_folder;
-use ottla_commit_log::{FileError, Files, Log, LogDirectory};
+use ottla_commit_log::{FileError, Files, FoundLog, Log, LogDirectory};
 use ottla_controller::metadata_partition;
 use ottla_vocabulary::{TopicId, TopicPartition};
-use ottla_waiting::Work;
+use ottla_waiting::{Team, Work};
 
 use super::Replicas;
 use crate::partition::{Partition, Phase};
-use crate::settings::TopicSettings;
+
+/// A partition's log after its folder was looked for.
+enum Located<F: Files> {
+    /// The log existed at startup, and may need a long recovery.
+    Found(FoundLog<F>),
+    Created(Box<Log<F>>),
+}
 
 impl<F: Files> Replicas<F> {
     pub(super) fn queue_open(self: &Arc<Self>, partition: &Arc<Partition<F>>, topic: TopicId) {
         let (this, partition) = (Arc::clone(self), Arc::clone(partition));
-        self.disks.queue(partition.disk(), Work::Arrange, move || this.open(&partition, topic));
+        self.disks.queue(partition.disk(), Work::Arrange, move || this.open(partition, topic));
     }
 
-    fn open(&self, partition: &Arc<Partition<F>>, topic: TopicId) {
-        if matches!(partition.status().phase, Phase::Closed | Phase::Open) {
+    fn open(self: Arc<Self>, partition: Arc<Partition<F>>, topic: TopicId) {
+        if !partition.needs_log() {
             return;
         }
-        let settings = partition.settings.load_full();
-        let directory = partition.directory();
-        let opened = directory
-            .files
-            .with(|files| files.as_mut().map(|files| self.open_or_create(files, &partition.name, topic, &settings)));
-        match opened {
-            Some(Ok(log)) => partition.open(log),
-            Some(Err(error)) => {
-                // Opening is retried every second, but logged only once.
-                if partition.status().phase != Phase::Refused {
-                    tracing::error!(partition = %partition.name, "open the partition's log: {error}");
-                }
-                partition.directory().health.on_refusal(&error);
-                partition.enter(Phase::Refused);
+        let directory = Arc::clone(&partition.directory());
+        match directory.files.with(|files| files.as_mut().map(|files| self.locate(files, &partition, topic))) {
+            Some(Ok(Located::Found(log))) => {
+                let team = || Team::new(&self.disks, directory.disk, self.view.config().log.recovery_threads);
+                directory.recovery.get_or_init(team).queue(Box::new(move || self.recover(&partition, log)));
             }
+            // Installed even if the partition was deleted meanwhile, so that the deletion finds the log.
+            Some(Ok(Located::Created(log))) => partition.open(*log),
+            Some(Err(error)) => partition.open_with(|| Err(error)),
             None => partition.enter(Phase::Closed),
         }
     }
 
-    /// Opens a partition's log if the directory has it, and creates it otherwise.
-    fn open_or_create(
-        &self,
-        directory: &mut LogDirectory<F>,
-        name: &TopicPartition,
-        topic: TopicId,
-        settings: &TopicSettings,
-    ) -> Result<Log<F>, FileError> {
-        let now = self.disks.runtime().now();
-        let folder = directory.path().join(name.to_string());
-        let is_there = self.files.facts(&folder)?.is_some();
-        let mut found = directory.partitions().iter();
-        let is_known = found.any(|found| found.partition == *name && found.topic.is_none_or(|id| id == topic));
-        let log = Arc::clone(&settings.log);
-        if is_known && is_there {
-            directory.adopt(name, topic)?;
-            let (log, recovery) = directory.open_log(name, log, now)?;
+    fn recover(&self, partition: &Partition<F>, log: FoundLog<F>) {
+        partition.open_with(|| {
+            let settings = Arc::clone(&partition.settings.load().log);
+            let (log, recovery) = log.open(settings, self.disks.runtime().now())?;
             if recovery.lost_synced {
-                self.note_loss(name);
+                self.note_loss(&partition.name);
             }
             if 0 < recovery.bytes_cut {
                 let bytes = recovery.bytes_cut;
-                tracing::warn!(partition = %name, bytes, "truncated incomplete batches after an unclean stop");
+                tracing::warn!(partition = %partition.name, bytes, "truncated incomplete batches after an unclean stop");
             }
-            return Ok(log);
+            Ok(log)
+        });
+    }
+
+    /// Finds a partition's log if the directory has it, and creates it otherwise.
+    fn locate(
+        &self,
+        directory: &mut LogDirectory<F>,
+        partition: &Partition<F>,
+        topic: TopicId,
+    ) -> Result<Located<F>, FileError> {
+        let name = &partition.name;
+        let is_there = self.files.facts(&directory.path().join(name.to_string()))?.is_some();
+        if is_there && directory.has_found(name, topic) {
+            directory.adopt(name, topic)?;
+            return Ok(Located::Found(directory.found_log(name)));
         }
         if self.found.with(|found| found.is_some()) && directory.had_records(name) {
             directory.forget_incarnations();
@@ -79,7 +81,8 @@ impl<F: Files> Replicas<F> {
         if is_there && !directory.remove_unused(name, topic)? {
             self.set_aside(directory.path(), name)?;
         }
-        directory.create_log(name, topic, log, now)
+        let settings = Arc::clone(&partition.settings.load().log);
+        Ok(Located::Created(Box::new(directory.create_log(name, topic, settings, self.disks.runtime().now())?)))
     }
 
     /// Records a loss of data, so that the registration does not claim a clean shutdown.

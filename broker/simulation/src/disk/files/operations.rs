@@ -105,6 +105,18 @@ impl Files for SimulatedDisk {
         })
     }
 
+    fn sync_together(&self, _lock: &SimulatedLock, folders: &[&Path]) -> Result<bool, FileError> {
+        if self.state.lock().memory.is_multiple_of(2) {
+            return Ok(false); // half of all machines cannot
+        }
+        // Each step is an operation of its own, so that a fault can interrupt the call anywhere.
+        for folder in folders {
+            self.list(folder)?.iter().try_for_each(|entry| self.file(&folder.join(&entry.name)).sync())?;
+            folder.ancestors().take(2).try_for_each(|folder| self.sync_folder(folder))?;
+        }
+        Ok(true)
+    }
+
     fn memory(&self) -> Option<String> {
         Some(self.state.lock().memory.to_string())
     }

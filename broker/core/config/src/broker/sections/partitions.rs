@@ -21,6 +21,8 @@ pub struct LogConfig {
     pub start_offset_interval: Duration,
     /// `log.initial.task.delay.ms`.
     pub initial_task_delay: Duration,
+    /// `num.recovery.threads.per.data.dir`.
+    pub recovery_threads: usize,
     /// `log.cleaner.enable`.
     pub cleaner: bool,
     /// `log.cleaner.threads`.
@@ -39,6 +41,7 @@ pub struct LogConfig {
 
 impl LogConfig {
     pub(crate) fn read(values: &Values) -> LogConfig {
+        let threads = "num.recovery.threads.per.data.dir";
         LogConfig {
             dirs: LogConfig::read_dirs(values),
             cordoned_dirs: values.list("cordoned.log.dirs"),
@@ -47,6 +50,7 @@ impl LogConfig {
             recovery_point_interval: values.millis("log.flush.offset.checkpoint.interval.ms"),
             start_offset_interval: values.millis("log.flush.start.offset.checkpoint.interval.ms"),
             initial_task_delay: values.millis("log.initial.task.delay.ms"),
+            recovery_threads: if values.is_set(threads) { values.size(threads) as usize } else { 16 },
             cleaner: values.boolean("log.cleaner.enable"),
             cleaner_threads: values.size("log.cleaner.threads"),
             cleaner_dedupe_bytes: values.long("log.cleaner.dedupe.buffer.size").unsigned_abs(),
