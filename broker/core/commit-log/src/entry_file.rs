@@ -16,6 +16,18 @@ const WAITING_MAX: usize = 128;
 /// A search reads single entries until at most this many remain, and then reads the rest in one call.
 const SEARCH_AT_ONCE: u32 = 256;
 
+/// The file that a search reads entries from.
+pub trait Source {
+    /// Fills the buffer, as far as the file goes.
+    fn fill(&self, position: u64, buffer: &mut [u8]) -> Result<(), FileError>;
+}
+
+impl<L: LogFile> Source for L {
+    fn fill(&self, position: u64, buffer: &mut [u8]) -> Result<(), FileError> {
+        self.read_at(position, buffer).map(drop)
+    }
+}
+
 /// An append-only list of entries of `SIZE` bytes: a prefix on disk and the rest in memory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct EntryFile<const SIZE: usize> {
@@ -76,14 +88,14 @@ impl<const SIZE: usize> EntryFile<SIZE> {
     }
 
     /// Returns the entry at an index below [`EntryFile::count`].
-    pub(crate) fn get(&self, place: u32, file: &impl LogFile) -> Result<[u8; SIZE], FileError> {
+    pub(crate) fn get(&self, place: u32, file: &impl Source) -> Result<[u8; SIZE], FileError> {
         if place >= self.on_disk {
             return Ok(self.waiting[(place - self.on_disk) as usize]);
         }
         let mut entry = [0; SIZE];
         // A file that has shrunk reads as zeroes. Such an entry points to the segment's start, so lookups still
         // succeed.
-        file.read_at(u64::from(place) * SIZE as u64, &mut entry)?;
+        file.fill(u64::from(place) * SIZE as u64, &mut entry)?;
         Ok(entry)
     }
 
@@ -95,7 +107,7 @@ impl<const SIZE: usize> EntryFile<SIZE> {
     /// Returns the number of leading entries that satisfy a predicate, like [`slice::partition_point`].
     pub(crate) fn partition_point(
         &self,
-        file: &impl LogFile,
+        file: &impl Source,
         holds: impl Fn(&[u8; SIZE]) -> bool,
     ) -> Result<u32, FileError> {
         if let Some(first_waiting) = self.waiting.first()
@@ -116,7 +128,7 @@ impl<const SIZE: usize> EntryFile<SIZE> {
             return Ok(low);
         }
         let mut bytes = vec![0; (high - low) as usize * SIZE];
-        file.read_at(u64::from(low) * SIZE as u64, &mut bytes)?;
+        file.fill(u64::from(low) * SIZE as u64, &mut bytes)?;
         let (entries, _) = bytes.as_chunks::<SIZE>();
         Ok(low + entries.partition_point(holds) as u32)
     }

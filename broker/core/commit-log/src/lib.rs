@@ -5,7 +5,7 @@
 //! `records`, real files are in `disk`, and `replicas` decides what each reader may see and when each log is compacted.
 //!
 //! Reading order: [`files`] (the seam to a disk), [`layout`] (names on disk), [`log`] and its operations [`append`],
-//! [`read`], [`times`], [`roll`], [`flush`], [`close`], [`retain`], [`offload`], [`compaction`], [`truncate`], [`recover`] and [`resume`]; then
+//! [`read`], [`prefetch`], [`times`], [`roll`], [`flush`], [`close`], [`retain`], [`offload`], [`compaction`], [`truncate`], [`recover`] and [`resume`]; then
 //! [`log_directory`] with [`positions`], [`deletion`] and [`relocation`]. Underneath are [`offset_index`],
 //! [`time_index`], [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`],
 //! [`partition_metadata`], [`meta_properties`], [`clean_shutdown`] and [`past_incarnations`].
@@ -33,6 +33,7 @@ pub mod offset_index;
 pub mod partition_metadata;
 pub mod past_incarnations;
 pub mod positions;
+pub mod prefetch;
 pub mod producer_snapshot;
 pub mod producer_state;
 pub mod read;
@@ -59,6 +60,7 @@ pub use log::Log;
 pub use log_directory::{DirectoryError, FoundLog, LogDirectory};
 pub use meta_properties::MetaProperties;
 pub use positions::{Checkpoint, CheckpointWork, LogPositions, RecoveryPoints};
+pub use prefetch::Prefetch;
 pub use producer_state::{Origin, ProducerRefusal};
 pub use read::{ReadError, ReadLimits, Span, SpanOf};
 pub use recover::{Checkpointed, Recovery};

@@ -5,7 +5,7 @@
 
 use ottla_vocabulary::Offset;
 
-use crate::entry_file::EntryFile;
+use crate::entry_file::{EntryFile, Source};
 use crate::files::{FileError, LogFile};
 
 pub(crate) const ENTRY_BYTES: usize = 8;
@@ -79,6 +79,13 @@ impl OffsetIndex {
         self.get_before(above, file)
     }
 
+    /// Returns the positions of the entries on both sides of an offset. Its batch begins between them.
+    pub(crate) fn around(&self, offset: Offset, file: &impl Source) -> Result<[Option<u32>; 2], FileError> {
+        let above = self.entries.partition_point(file, |entry| self.parse(entry).offset <= offset)?;
+        let after = if above < self.count() { self.get_before(above + 1, file)? } else { None };
+        Ok([self.get_before(above, file)?, after].map(|entry| entry.map(|entry| entry.position)))
+    }
+
     /// Returns the last entry at or before this position. Its position is a batch boundary.
     ///
     /// # Errors
@@ -86,7 +93,7 @@ impl OffsetIndex {
     pub fn at_or_before_position(
         &self,
         position: u32,
-        file: &impl LogFile,
+        file: &impl Source,
     ) -> Result<Option<OffsetPosition>, FileError> {
         let above = self.entries.partition_point(file, |entry| self.parse(entry).position <= position)?;
         self.get_before(above, file)
@@ -109,7 +116,7 @@ impl OffsetIndex {
         self.entries.truncate(keep, file)
     }
 
-    fn get_before(&self, above: u32, file: &impl LogFile) -> Result<Option<OffsetPosition>, FileError> {
+    fn get_before(&self, above: u32, file: &impl Source) -> Result<Option<OffsetPosition>, FileError> {
         above.checked_sub(1).map(|place| Ok(self.parse(&self.entries.get(place, file)?))).transpose()
     }
 

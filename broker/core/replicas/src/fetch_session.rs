@@ -468,7 +468,7 @@ impl<F: Files> Position<F> {
         }
         let asked = &self.asked;
         let idle = partition.idle(asked, scope);
-        let fetched = idle.or_else(|| partition.now(disks, |one| one.fetch(asked, scope, bytes_max, at_least_one)));
+        let fetched = idle.or_else(|| partition.fetch_now(disks, asked, scope, bytes_max, at_least_one));
         if fetched.is_none() {
             let notify = (Arc::clone(inbox), key);
             self.reading = Some(partition.fetch_later(disks, asked.clone(), scope, bytes_max, at_least_one, notify));

@@ -28,6 +28,8 @@ pub(crate) struct Faults {
     pub(crate) capacity: Option<u64>,
     /// Reads fail.
     pub(crate) reads_fail: bool,
+    /// No page stays in the page cache.
+    pub(crate) is_cold: bool,
     /// An unreadable range of a file, and whether a read has hit it.
     pub(crate) spoiled: Option<(PathBuf, Range<u64>, bool)>,
     /// Paths with this suffix cannot be opened, and so cannot be written or synced.

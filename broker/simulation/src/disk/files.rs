@@ -156,6 +156,11 @@ impl SimulatedDisk {
         self.state.lock().faults.reads_fail = fail;
     }
 
+    /// Sets whether every read needs the disk. Half of all machines start like that after a power loss.
+    pub fn set_cold(&self, is_cold: bool) {
+        self.state.lock().faults.is_cold = is_cold;
+    }
+
     /// Makes a range of a file unreadable, like a bad sector.
     pub fn spoil(&self, path: &Path, stretch: Range<u64>) {
         self.state.lock().faults.spoiled = Some((path.to_owned(), stretch, false));
@@ -233,7 +238,9 @@ impl SimulatedDisk {
         let state = self.state.lock();
         let image = state.image.after_power_loss(&mut random);
         let seed = random.number();
-        SimulatedDisk::of(image, seed, seed, state.now)
+        let disk = SimulatedDisk::of(image, seed, seed, state.now);
+        disk.set_cold(random.percent(50));
+        disk
     }
 
     /// Runs an operation that changes or syncs something. `change` gets the fault that interrupts it, if any.

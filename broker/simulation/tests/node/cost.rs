@@ -1,8 +1,11 @@
 //! Starting, stopping and appending cost disk operations for what has changed, not for what is stored.
 
+use ottla_api::Answer;
 use ottla_simulation::SimulatedDisk;
 use ottla_vocabulary::Duration;
-use ottla_wire::ErrorCode;
+use ottla_waiting::{Disk, Work};
+use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
+use ottla_wire::{ErrorCode, FetchRequest};
 
 use crate::world::{World, batch, produced};
 
@@ -63,4 +66,25 @@ fn the_first_append_of_an_epoch_is_one_write() {
     world.create("flights", &[]).take().unwrap();
     let operations = operations(&world, || write(&world, 0));
     assert!(matches!(&operations[..], [write] if write.ends_with(".log")), "{operations:?}");
+}
+
+#[test]
+fn readers_of_old_records_wait_for_the_disk_on_threads_of_their_own() {
+    let world = at_rest();
+    let partition = FetchPartition { fetch_offset: 10, partition_max_bytes: 60_000, ..FetchPartition::default() };
+    let topic = FetchTopic { topic: "flights".into(), partitions: vec![partition].into(), ..FetchTopic::default() };
+    let fetch = FetchRequest { max_bytes: 60_000, session_epoch: -1, topics: vec![topic].into(), ..Default::default() };
+    world.runtime.hang(Disk(1), Work::Read, true);
+    assert!(world.send(&fetch, 12).take().is_some(), "cached records need no disk");
+
+    world.disk.set_cold(true);
+    let before = world.disk.bytes_read();
+    let fetches = [(); 8].map(|()| world.send(&fetch, 12));
+    write(&world, 100);
+    assert_eq!((world.disk.bytes_read(), world.runtime.queued(Disk(1), Work::Read)), (before, 8));
+    world.runtime.resume_all();
+    world.pass(1);
+    for fetched in fetches {
+        assert!(matches!(fetched.take(), Some(Answer::Reply(reply)) if reply.splices.len() == 1));
+    }
 }

@@ -43,6 +43,11 @@ impl<F: Files> Segment<F> {
         Ok(self.indexes.as_mut().expect("the indexes were just loaded"))
     }
 
+    /// Returns a copy of the offset index with its file, if it is loaded.
+    pub(crate) fn loaded_offset_index(&self) -> Option<(OffsetIndex, F::File)> {
+        self.indexes.as_ref().map(|indexes| (indexes.offset.clone(), indexes.offset_file.clone()))
+    }
+
     fn is_plausible(&self, indexes: &Indexes<F::File>) -> Result<bool, FileError> {
         if !indexes.offset_file_exists || !indexes.time_file_exists || indexes.has_torn_entry {
             return Ok(false);

@@ -4,10 +4,11 @@
 //! clients give up and retry while a disk hangs, the memory used is proportional to the fetches that still wait.
 
 use std::collections::VecDeque;
+use std::fmt;
 use std::sync::{Arc, Weak};
 
-use ottla_commit_log::Files;
-use ottla_waiting::{Account, Disks, Inbox, Work};
+use ottla_commit_log::{Files, Prefetch};
+use ottla_waiting::{Account, BoxFuture, Disks, Inbox, Work};
 use parking_lot::Mutex;
 
 use super::{Fetched, Partition, PartitionRequest, Scope};
@@ -26,6 +27,17 @@ pub(crate) struct QueuedRead<F: Files> {
     notify: (Arc<Inbox>, u32),
     account: Option<Account>,
     result: Mutex<Option<Fetched<F>>>,
+    loading: Loading,
+}
+
+/// The job that loads the records of a read. Dropping it cancels the job, unless that has started.
+#[derive(Default)]
+struct Loading(Mutex<Option<BoxFuture<()>>>);
+
+impl fmt::Debug for Loading {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Loading")
+    }
 }
 
 impl<F: Files> QueuedRead<F> {
@@ -37,6 +49,21 @@ impl<F: Files> QueuedRead<F> {
     /// Takes the result, if the read has finished.
     pub(crate) fn take(&self) -> Option<Fetched<F>> {
         self.result.lock().take()
+    }
+
+    /// Reads now if the records are cached, and otherwise on a thread that no append or cached read waits for.
+    fn start(self: Arc<Self>, partition: Arc<Partition<F>>, disks: &Disks) {
+        let Some(prefetch) = partition.uncached(&self.asked, self.bytes_max) else {
+            return self.run(&partition, disks);
+        };
+        let (read, later) = (Arc::downgrade(&self), disks.clone());
+        let loading = disks.run_cancellable(partition.disk(), Work::Read, move || {
+            prefetch.load();
+            if let Some(read) = read.upgrade() {
+                read.run(&partition, &later);
+            }
+        });
+        *self.loading.0.lock() = Some(loading);
     }
 
     fn run(&self, partition: &Partition<F>, disks: &Disks) {
@@ -51,6 +78,25 @@ impl<F: Files> QueuedRead<F> {
 }
 
 impl<F: Files> Partition<F> {
+    /// Runs [`Partition::fetch`] on this thread, unless it would wait for the disk.
+    pub(crate) fn fetch_now(
+        &self,
+        disks: &Disks,
+        asked: &PartitionRequest,
+        scope: Scope,
+        bytes_max: u32,
+        at_least_one: bool,
+    ) -> Option<Fetched<F>> {
+        let fetch = || self.fetch(asked, scope, bytes_max, at_least_one);
+        self.now(disks, |_| self.uncached(asked, bytes_max).is_none().then(fetch))?
+    }
+
+    /// Returns the prefetch for a read whose lookups are not in the page cache.
+    fn uncached(&self, asked: &PartitionRequest, bytes_max: u32) -> Option<Prefetch<F>> {
+        let prefetch = self.with_log(|log| log.prefetch(asked.offset, bytes_max.min(asked.bytes_max)))?;
+        prefetch.filter(|prefetch| !prefetch.is_cached())
+    }
+
     /// Runs [`Partition::fetch`] on a disk thread once the log is open, and then puts the key into the inbox.
     pub(crate) fn fetch_later(
         self: &Arc<Self>,
@@ -61,8 +107,8 @@ impl<F: Files> Partition<F> {
         at_least_one: bool,
         notify: (Arc<Inbox>, u32),
     ) -> Arc<QueuedRead<F>> {
-        let (account, result) = (Account::current(), Mutex::new(None));
-        let read = Arc::new(QueuedRead { asked, scope, bytes_max, at_least_one, notify, account, result });
+        let (account, result, loading) = (Account::current(), Mutex::new(None), Loading::default());
+        let read = Arc::new(QueuedRead { asked, scope, bytes_max, at_least_one, notify, account, result, loading });
         let is_first = self.queued_reads.with(|reads| {
             let is_first = reads.is_empty();
             if reads.len() == reads.capacity() {
@@ -97,7 +143,7 @@ impl<F: Files> Partition<F> {
                 this.queue_next_read(&later);
             }
             if let Some(read) = read {
-                read.run(&this, &later);
+                read.start(this, &later);
             }
         });
     }

@@ -218,7 +218,8 @@ impl Descriptor for SimulatedDescriptor {
     }
 
     fn read_cached(&self, position: u64, buffer: &mut [u8]) -> Result<Option<usize>, FileError> {
-        self.read_at(position, buffer).map(Some)
+        let is_cold = self.disk.state.lock().faults.is_cold;
+        if is_cold { Ok(None) } else { self.read_at(position, buffer).map(Some) }
     }
 
     fn sync(&self) -> Result<(), FileError> {
