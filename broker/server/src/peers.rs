@@ -30,8 +30,9 @@ use crate::tls::{Stores, explain};
 /// The size limit for a response. Fetch responses are the largest: they contain at least one whole batch, and
 /// `socket.request.max.bytes` (100 MiB by default) limits the batches that clients can produce.
 const ANSWER_BYTES_MAX: usize = 512 << 20;
-/// The initial size of a response buffer. It grows with the bytes received, not with the announced length.
-const FIRST_BYTES_MAX: usize = 64 << 10;
+/// A response buffer up to this size is allocated at once, so that records are not copied as it grows. Its pages take
+/// memory only when bytes arrive.
+const FIRST_BYTES_MAX: usize = 40 << 20;
 
 /// Connects to other nodes over TCP.
 #[derive(Clone, Debug)]

@@ -259,6 +259,10 @@ impl Runtime for Threads {
         self.handle.spawn(task);
     }
 
+    fn processors(&self) -> usize {
+        self.at_one_disk_max
+    }
+
     fn may_wait(&self, disk: Disk) -> bool {
         let present = &self.disk(disk).present;
         if !Threads::enter(present, self.at_one_disk_max) {

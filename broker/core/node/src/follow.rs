@@ -89,12 +89,12 @@ impl<F: Files> Broker<F> {
             self.coordinators.coordinate_all(&image);
         }
         self.replicas.check_all_assigned(before, &image);
-        self.replicas.start_fetchers();
         for resource in delta.configs.iter().filter(|resource| resource.kind == ResourceType::TOPIC) {
             if let Some(topic) = image.topics.by_text(&resource.name) {
                 self.replicas.reconfigure_topic(&config, &image, topic);
             }
         }
+        self.replicas.start_fetchers();
         let end = image.end;
         self.view.publish(image);
         self.replicas.on_published(&delta);

@@ -20,7 +20,7 @@ use crate::replicas::Replicas;
 
 /// The maximum number of partitions with records in one response. Each span keeps its file open until the client has
 /// received it, however slow the client is. Partitions that are left out come first in the session's next response, as
-/// with the byte limit.
+/// with the byte limit. Followers are exempt: they are few, and producers wait for all their partitions.
 const SPANS_MAX: usize = 256;
 
 /// The partitions that one client reads.
@@ -253,7 +253,7 @@ impl<F: Files> Session<F> {
         for _ in 0..self.to_read.len() {
             let Some(key) = self.to_read.pop_front() else { break };
             let Some(position) = self.positions.get_mut(&key) else { continue };
-            if SPANS_MAX <= progress.spans {
+            if SPANS_MAX <= progress.spans && limits.follower.is_none() {
                 progress.is_urgent = true;
                 self.to_read.push_front(key);
                 break;

@@ -32,7 +32,6 @@ use ottla_wire::ErrorCode;
 
 pub use self::followers::Follower;
 pub(crate) use self::followers::Followers;
-pub(crate) use self::moving::Lane;
 use self::moving::Moving;
 pub(crate) use self::outline::outline_batches;
 pub use self::outline::{BatchOutline, Outline, Readable};
@@ -47,6 +46,7 @@ pub use self::transactions::{Admission, FirstBatch, Guard as TransactionGuard, M
 pub use self::write::{Acks, Appended, NotWritten, Written};
 use crate::counts::TrafficCounts;
 use crate::directory::Directory;
+use crate::fetcher::Seat;
 use crate::load::LoadMeter;
 use crate::settings::TopicSettings;
 use crate::tiered::Remote;
@@ -64,6 +64,8 @@ pub struct Partition<F: Files> {
     /// Set if the broker has tiered storage.
     pub(crate) remote: Option<Arc<Remote<F>>>,
     moving: Moving,
+    /// Which fetcher replicates the partition.
+    pub(crate) seat: Seat,
     /// Held while the log is opened, so that closing waits for it. Unlike `log`, nothing else needs this lock.
     opening: Lock<()>,
     /// `None` before the log is opened, and after the partition is deleted or closed. Held during I/O.
@@ -154,8 +156,8 @@ pub(crate) struct Role {
     /// The leader epoch since which this node has led without interruption. Records appended before it may have been
     /// truncated.
     pub(crate) led_since: LeaderEpoch,
-    /// A reassignment is adding the local replica, which is not in sync yet.
-    pub(crate) is_copying: bool,
+    /// The local replica is in the ISR.
+    pub(crate) is_in_sync: bool,
 }
 
 impl Role {
@@ -293,6 +295,7 @@ impl<F: Files> Partition<F> {
             load: LoadMeter::new(followers.duty(), followers.since()),
             remote,
             moving: Moving::new(&followers),
+            seat: Seat::default(),
             opening: Lock::new(ranks::RECOVERY, ()),
             log: Lock::new(ranks::LOG, None),
             status: Watched::new(ranks::PUBLISHED_STATE, status, Offset::ZERO),

@@ -56,7 +56,7 @@ pub struct Replicas<F: Files> {
     own: NodeId,
     pub(crate) view: Arc<ClusterView>,
     pub(crate) peers: Arc<Peers>,
-    pub(crate) fetchers: Fetchers,
+    pub(crate) fetchers: Fetchers<F>,
     pub(crate) new_leaderships: NewLeaderships,
     pub(crate) assignments: Assignments,
     pub(crate) entropy: Arc<Entropy>,
@@ -291,6 +291,7 @@ impl<F: Files> Replicas<F> {
         described: &ottla_metadata::image::Partition,
     ) -> Option<Arc<Partition<F>>> {
         let partition = self.place(config, image, topic, index, described)?;
+        self.route(config, topic.id, &partition);
         self.check_assigned(image, topic.id, &partition, described);
         if let Some(rate_max) = described.move_rate_max.and_then(|_| partition.census().rate_max) {
             self.moves.limit(rate_max);
@@ -383,6 +384,7 @@ impl<F: Files> Replicas<F> {
         for index in topic.partitions.keys() {
             if let Ok(partition) = self.get(topic.id, *index) {
                 partition.set_settings(&self.disks, settings.clone());
+                self.route(config, topic.id, &partition);
             }
         }
     }
@@ -392,6 +394,7 @@ impl<F: Files> Replicas<F> {
         let removed = self.table.write().remove(&(topic, index));
         let Some(partition) = removed else { return };
         partition.enter(Phase::Closed);
+        self.fetchers.assign(topic, &partition, None);
         self.relocations.give_up((topic, index));
         let this = Arc::clone(self);
         self.disks.queue(partition.disk(), Work::Arrange, move || this.delete_files(&partition, topic));

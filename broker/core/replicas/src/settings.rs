@@ -35,6 +35,13 @@ pub(crate) struct TopicSettings {
     pub(crate) throttled_from_leader: Throttled,
 }
 
+impl TopicSettings {
+    /// Returns whether `flush.messages` makes some writes wait for a sync.
+    pub(crate) fn syncs_writes(&self) -> bool {
+        self.flush_messages < i64::MAX
+    }
+}
+
 /// The partitions of a topic whose replicas on this broker are throttled.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Throttled {

@@ -94,6 +94,9 @@ pub trait Runtime: fmt::Debug + Send + Sync + 'static {
     /// Runs a background task until it completes or the program ends.
     fn spawn(&self, task: BoxFuture<()>);
 
+    /// Returns how many tasks can run at the same time.
+    fn processors(&self) -> usize;
+
     /// Returns whether this thread may block on the disk now. If it may, [`Runtime::waited`] must be called afterwards.
     fn may_wait(&self, disk: Disk) -> bool;
 

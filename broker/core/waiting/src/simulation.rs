@@ -360,6 +360,10 @@ impl Runtime for Simulated {
         state.tasks.push(Task::Waiting(task));
     }
 
+    fn processors(&self) -> usize {
+        1
+    }
+
     fn may_wait(&self, disk: Disk) -> bool {
         let state = &mut *self.state.lock();
         // A request never blocks on a hanging disk, and sometimes finds all threads taken.

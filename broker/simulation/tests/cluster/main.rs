@@ -10,6 +10,7 @@ mod disks;
 mod fencing;
 mod forwarding;
 mod history;
+mod lanes;
 mod moves;
 mod mutants;
 mod nearest;

@@ -17,11 +17,11 @@ use crate::configs::{BROKER, set};
 use crate::directories::partition;
 
 /// Four brokers. Both partitions are on the first three, and the first leads them.
-struct Moving(Cluster);
+pub(crate) struct Moving(pub(crate) Cluster);
 
 impl Moving {
     /// Starts the cluster, and writes this many batches of 50 kB to partition 0.
-    fn begin(batches: usize) -> Moving {
+    pub(crate) fn begin(batches: usize) -> Moving {
         let mut cluster = Cluster::new(Layout { controllers: 1, brokers: 4, ..THREE }, 3);
         cluster.set_network_faults(NetworkFaults { is_steady: true, ..NetworkFaults::default() });
         cluster.start_all();
@@ -40,7 +40,7 @@ impl Moving {
     }
 
     /// Produces with acks=all, and returns the latency in milliseconds.
-    fn produce(&mut self, index: i32, bytes: usize) -> u64 {
+    pub(crate) fn produce(&mut self, index: i32, bytes: usize) -> u64 {
         let mut builder = BatchBuilder::new(BatchOptions::default());
         builder.push(Timestamp(1_700_000_000_000), None, Some(&vec![7; bytes]), &[]);
         let batch = builder.finish().unwrap();

@@ -22,20 +22,18 @@ pub(super) const BROKER: &[Key] = &[
             "The number of threads that move replicas from one log directory to another. If unset, one for each \
              directory.",
         ),
-    int("num.replica.fetchers", "1")
-        .at_least(1)
-        .high()
-        .cluster_wide()
-        .no_effect("one fetch at a time covers all partitions of a leader")
-        .doc("The number of concurrent fetches from this broker to each leader that it follows."),
+    int("num.replica.fetchers", "1").at_least(1).high().cluster_wide().by("replication").doc(
+        "The number of concurrent fetches from this broker to each leader that it follows. If unset, one for \
+             every two cores, from 2 to 8. Replicas that catch up or sync their writes have as many again.",
+    ),
     int("replica.fetch.backoff.ms", "1000")
         .at_least(0)
         .by("replication")
         .doc("How long a follower waits after a fetch of a partition failed. More than 200 ms counts as 200 ms."),
-    int("replica.fetch.max.bytes", "1048576")
-        .at_least(0)
-        .by("replication")
-        .doc("The maximum bytes per partition that a follower requests. A larger first batch is still returned."),
+    int("replica.fetch.max.bytes", "1048576").at_least(0).by("replication").doc(
+        "The maximum bytes per partition that a follower requests. A larger first batch is still returned. If \
+             neither this nor replica.fetch.response.max.bytes is set, both grow with the distance to the leader.",
+    ),
     int("replica.fetch.min.bytes", "1")
         .high()
         .by("replication")

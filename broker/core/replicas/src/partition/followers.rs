@@ -286,7 +286,7 @@ impl Followers {
             replicas: self.described.replicas.len(),
             adding: self.described.adding.len(),
             led_since: self.led_since,
-            is_copying: self.is_copying(self.own),
+            is_in_sync: self.described.isr.contains(&self.own),
         }
     }
 }

@@ -1,8 +1,8 @@
-//! A partition during a reassignment: what the [throttle](crate::moves) charges for it, and which fetcher copies it.
+//! A partition during a reassignment: what the [throttle](crate::moves) charges for it.
 //!
 //! The functions on the fetch path take no lock unless the partition has a replica that is being added.
 
-use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_commit_log::Files;
 use ottla_records::batches;
@@ -13,31 +13,15 @@ use super::{Copied, Followers, Partition};
 use crate::load::Load;
 use crate::moves::Census;
 
-/// One of the two fetchers for a leader. Each has its own connection, so that in-sync replicas, which producers wait
-/// for, never queue behind the large responses of a move.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Lane {
-    Main,
-    Moves,
-}
-
-/// The stages of the handover from [`Lane::Moves`] to [`Lane::Main`]. Only one lane fetches a partition at a time: the
-/// leader would take a late fetch of the other lane for the replica's position.
-const IN_MOVES: u8 = 0;
-const REQUESTED: u8 = 1;
-const IN_MAIN: u8 = 2;
-
 /// The state of a reassignment that is read without a lock.
 #[derive(Debug)]
 pub(super) struct Moving {
     has_adding: AtomicBool,
-    handover: AtomicU8,
 }
 
 impl Moving {
     pub(super) fn new(followers: &Followers) -> Moving {
-        let handover = if followers.role().is_copying { IN_MOVES } else { IN_MAIN };
-        Moving { has_adding: followers.has_adding().into(), handover: handover.into() }
+        Moving { has_adding: followers.has_adding().into() }
     }
 
     pub(super) fn update(&self, followers: &Followers) {
@@ -99,30 +83,5 @@ impl<F: Files> Partition<F> {
             account.is_exempt = charged == 0 || copied.high_watermark <= end;
             (copied.records.len() as u128 * u128::from(charged) / u128::from(offsets.max(1))) as u64
         })
-    }
-
-    /// Returns whether a lane fetches the partition from this leader, or is about to.
-    pub(crate) fn belongs_to(&self, leader: NodeId, lane: Lane) -> bool {
-        let (role, handover) = (self.status().role, self.moving.handover.load(Ordering::Acquire));
-        let is_in_lane = match lane {
-            Lane::Main => handover != IN_MOVES || !role.is_copying,
-            Lane::Moves => handover != IN_MAIN,
-        };
-        role.leader == Some(leader) && is_in_lane
-    }
-
-    /// Returns whether a lane may fetch the partition now, and advances the handover. Call it between two fetches.
-    pub(crate) fn claim(&self, leader: NodeId, lane: Lane) -> bool {
-        if self.moving.handover.load(Ordering::Acquire) == IN_MAIN {
-            return lane == Lane::Main;
-        }
-        if !self.belongs_to(leader, lane) {
-            return false;
-        }
-        let advance = |from, to| self.moving.handover.compare_exchange(from, to, Ordering::AcqRel, Ordering::Acquire);
-        match lane {
-            Lane::Main => advance(IN_MOVES, REQUESTED) == Err(IN_MAIN),
-            Lane::Moves => advance(REQUESTED, IN_MAIN) == Err(IN_MOVES),
-        }
     }
 }

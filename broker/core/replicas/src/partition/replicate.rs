@@ -36,14 +36,21 @@ pub(crate) struct Copied<'a> {
     pub(crate) records: &'a [u8],
 }
 
+impl Copied<'_> {
+    /// Returns whether the follower must remove records.
+    pub(crate) fn is_cut(&self) -> bool {
+        self.diverging.is_some() || self.is_out_of_range
+    }
+}
+
 /// The follower's side.
 impl<F: Files> Partition<F> {
     /// Returns what to fetch from this leader; `None` if another broker leads, or the log cannot be written now.
     pub(crate) fn wanted(&self, leader: NodeId) -> Option<Wanted> {
+        let is_taking = self.is_taking(); // read first, or the status could be from before that work
         let status = self.status();
         let role = status.role;
         let follows = role.leader == Some(leader) && !role.is_leader;
-        let is_taking = self.is_taking.load(Ordering::Acquire);
         let is_healthy = !status.has_failed && self.directory().health.failure().is_none();
         // A fetch acknowledges everything before its offset.
         let can_write = status.phase == Phase::Open && is_healthy && !is_taking && !status.must_sync;
@@ -55,6 +62,11 @@ impl<F: Files> Partition<F> {
         })
     }
 
+    /// Returns whether a disk thread is still working on the last response.
+    pub(crate) fn is_taking(&self) -> bool {
+        self.is_taking.load(Ordering::Acquire)
+    }
+
     /// Runs [`Partition::take_copies`] on a disk thread. The partition is not fetched again until that is done.
     pub(crate) fn take_copies_later(
         self: &Arc<Self>,
@@ -64,18 +76,25 @@ impl<F: Files> Partition<F> {
         now: Now,
     ) -> BoxFuture<bool> {
         self.is_taking.store(true, Ordering::Release);
-        let this = Arc::clone(self);
+        let (this, later) = (Arc::clone(self), disks.clone());
+        let work = if self.may_sync(&copied) { Work::Sync } else { Work::Serve };
         let (records, copied) = (copied.records.to_vec(), Copied { records: &[], ..copied });
-        disks.later(self.disk(), Work::Serve, move || {
-            let is_healthy = this.take_copies(&asked, Copied { records: &records, ..copied }, now);
+        disks.later(self.disk(), work, move || {
+            let is_healthy = this.take_copies(&later, &asked, Copied { records: &records, ..copied }, now);
             this.is_taking.store(false, Ordering::Release);
             is_healthy
         })
     }
 
+    /// Returns whether applying a response may have to wait for a sync.
+    pub(crate) fn may_sync(&self, copied: &Copied<'_>) -> bool {
+        copied.is_cut() || (!copied.records.is_empty() && self.settings.load().syncs_writes())
+    }
+
     /// Applies a fetch response: appends records, or truncates the log. If `flush.messages` requires it, records are
     /// synced before this returns, because the next fetch acknowledges them. Returns false on an error.
-    pub(crate) fn take_copies(&self, asked: &Wanted, copied: Copied<'_>, now: Now) -> bool {
+    pub(crate) fn take_copies(self: &Arc<Self>, disks: &Disks, asked: &Wanted, copied: Copied<'_>, now: Now) -> bool {
+        let mut needs_write_back = false;
         let taken = self.log.with(|slot| {
             let directory = self.directory();
             let Some(recovery_points) = &directory.recovery_points else { return Ok(None) };
@@ -86,7 +105,6 @@ impl<F: Files> Partition<F> {
                 return Ok(None); // the leader or the log has changed since the fetch
             };
             let log = &mut state.log;
-            let is_cut = copied.diverging.is_some() || copied.is_out_of_range;
             if let Some(diverging) = copied.diverging {
                 let end = divergence_point(log, diverging);
                 tracing::info!(partition = %self.name, end = end.0, from = asked.offset.0, "truncating the log to match the leader");
@@ -108,10 +126,11 @@ impl<F: Files> Partition<F> {
                 if log.partition_start() < copied.log_start {
                     log.advance_log_start(copied.log_start.min(log.log_end()))?;
                 }
+                needs_write_back = log.needs_write_back();
                 state.unsynced_since.get_or_insert(now.instant);
             }
             let (is_due, woken) = self.show(state);
-            if !is_cut {
+            if !copied.is_cut() {
                 return Ok(Some((is_due, woken)));
             }
             // Truncated offsets may be reused for other records, so the mark that producers wait on must move back.
@@ -123,6 +142,9 @@ impl<F: Files> Partition<F> {
                 drop(woken);
                 while is_due {
                     is_due = self.sync();
+                }
+                if needs_write_back {
+                    self.queue_sync(disks);
                 }
                 true
             }

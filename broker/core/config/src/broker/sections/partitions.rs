@@ -94,6 +94,10 @@ impl TopicCreation {
 /// Replication between brokers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicationConfig {
+    /// `num.replica.fetchers`, if it is set.
+    pub fetchers: Option<u32>,
+    /// Whether fetches may exceed their two default limits, because neither is set.
+    pub fetches_grow: bool,
     /// `replica.fetch.min.bytes`.
     pub fetch_bytes_min: u32,
     /// `replica.fetch.max.bytes`, of one partition.
@@ -129,6 +133,9 @@ pub struct ReplicationConfig {
 impl ReplicationConfig {
     pub(crate) fn read(values: &Values) -> ReplicationConfig {
         ReplicationConfig {
+            fetchers: values.is_set("num.replica.fetchers").then(|| values.size("num.replica.fetchers")),
+            fetches_grow: !values.is_set("replica.fetch.max.bytes")
+                && !values.is_set("replica.fetch.response.max.bytes"),
             fetch_bytes_min: values.size("replica.fetch.min.bytes"),
             fetch_bytes_max: values.size("replica.fetch.max.bytes"),
             fetch_response_bytes_max: values.size("replica.fetch.response.max.bytes"),

@@ -1,0 +1,113 @@
+//! Assigns each followed partition to a lane, and tells the lanes' fetchers about changes.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_records::crc::crc32c;
+use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId};
+use ottla_waiting::{Lock, ranks};
+
+use super::{Fetcher, Key};
+use crate::partition::Partition;
+use crate::replicas::Replicas;
+
+/// A connection to a leader, with one fetch in flight for all its partitions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Lane {
+    pub(super) leader: NodeId,
+    pub(super) traffic: Traffic,
+    /// Below `num.replica.fetchers`.
+    pub(super) number: u32,
+}
+
+/// The kinds of replicas that must not wait for each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Traffic {
+    /// Producers wait for these replicas.
+    InSync,
+    /// Likewise, but their writes wait for syncs.
+    Synced,
+    /// Moved and restarted replicas, whose responses are large and come from the leader's disk.
+    CatchUp,
+}
+
+/// The mailboxes of all lanes.
+#[derive(Debug)]
+pub(crate) struct Fetchers<F: Files>(Lock<BTreeMap<Lane, Arc<Lock<Mailbox<F>>>>>);
+
+/// The state of a lane that outlives its fetcher.
+#[derive(Debug)]
+pub(super) struct Mailbox<F: Files> {
+    /// The partitions that have joined or left the lane, or have a new leader epoch.
+    pub(super) changed: BTreeMap<Key, Arc<Partition<F>>>,
+    /// Set while no fetcher runs. The next one replaces this session, so that the leader does not collect them.
+    pub(super) ended_session: Option<i32>,
+}
+
+impl<F: Files> Fetchers<F> {
+    pub(crate) const fn new() -> Fetchers<F> {
+        Fetchers(Lock::new(ranks::TABLE, BTreeMap::new()))
+    }
+
+    /// Sets the lane in which a partition belongs during a leader epoch, or takes it out of all lanes.
+    pub(crate) fn assign(&self, topic: TopicId, partition: &Arc<Partition<F>>, lane: Option<(Lane, LeaderEpoch)>) {
+        for lane in partition.seat.assign(lane) {
+            let empty =
+                || Arc::new(Lock::new(ranks::TABLE, Mailbox { changed: BTreeMap::new(), ended_session: Some(0) }));
+            let mailbox = self.0.with(|lanes| Arc::clone(lanes.entry(lane).or_insert_with(empty)));
+            mailbox.with(|mailbox| mailbox.changed.insert((topic, partition.index()), Arc::clone(partition)));
+        }
+    }
+}
+
+impl<F: Files> Replicas<F> {
+    /// Chooses the lane of a partition after its role or its settings have changed.
+    pub(crate) fn route(&self, config: &BrokerConfig, topic: TopicId, partition: &Arc<Partition<F>>) {
+        let role = partition.status().role;
+        let traffic = match role.is_in_sync {
+            true if partition.settings.load().syncs_writes() => Traffic::Synced,
+            true => Traffic::InSync,
+            false => Traffic::CatchUp,
+        };
+        // Lanes beyond the processors would only split the same records over more requests.
+        let count = config.replication.fetchers.unwrap_or((self.disks.runtime().processors() as u32 / 2).clamp(2, 8));
+        let number = spread((topic, partition.index()), count);
+        let leader = role.leader.filter(|_| !role.is_leader);
+        self.fetchers.assign(topic, partition, leader.map(|leader| (Lane { leader, traffic, number }, role.epoch)));
+    }
+
+    /// Starts a fetcher for each lane that has new partitions, unless one is already running.
+    pub fn start_fetchers(self: &Arc<Self>) {
+        for (lane, mailbox) in self.fetchers.0.with(|lanes| lanes.clone()) {
+            if let Some(session) = mailbox.with(|one| one.ended_session.take_if(|_| !one.changed.is_empty())) {
+                self.disks.runtime().spawn(Box::pin(Fetcher::new(Arc::clone(self), lane, mailbox, session).run()));
+            }
+        }
+    }
+}
+
+/// Returns a number below `count`. A broker often leads every n-th partition of a topic, so a plain remainder could put
+/// them all in one lane. Multiples of the golden ratio spread any such series.
+fn spread((topic, index): Key, count: u32) -> u32 {
+    let fraction = (index.0 as u32).wrapping_mul(0x9e37_79b9).wrapping_add(crc32c(&topic.0.0));
+    ((u64::from(fraction) * u64::from(count)) >> 32) as u32
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use ottla_vocabulary::{PartitionIndex, Uuid};
+
+    use super::*;
+
+    #[test]
+    fn the_partitions_of_one_leader_use_all_lanes_whatever_the_number_of_brokers() {
+        for brokers in 1..=12 {
+            let led = (0..16).map(|turn| (TopicId(Uuid::ONE), PartitionIndex(turn * brokers)));
+            assert_eq!(led.map(|key| spread(key, 4)).collect::<BTreeSet<_>>(), (0..4).collect(), "{brokers} brokers");
+        }
+    }
+}

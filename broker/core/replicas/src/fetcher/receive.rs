@@ -1,0 +1,67 @@
+//! Applies a leader's response to one partition, and accounts for it in the throttles.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset};
+use ottla_waiting::MaybeReady;
+use ottla_wire::fetch_response::PartitionData;
+use ottla_wire::{ErrorCode, Records};
+
+use crate::partition::{Copied, Partition, Wanted};
+use crate::replicas::Replicas;
+
+impl<F: Files> Replicas<F> {
+    /// Returns how long a throttle delays the next fetch of a partition. In-sync replicas are never throttled, because
+    /// producers would wait for them.
+    pub(super) fn throttle_pause(&self, partition: &Partition<F>, now: Instant) -> Option<Duration> {
+        let is_configured = self.throttles.follower.rate().is_some()
+            && partition.settings.load().throttled_from_leader.contains(partition.index())
+            && !partition.has_in_sync(self.view.identity.node_id);
+        let configured = is_configured.then(|| self.throttles.follower.pause(now)).flatten();
+        configured.max(partition.is_throttled_move().then(|| self.moves.receiving.throttle.pause(now)).flatten())
+    }
+
+    /// Passes the leader's response to a partition. Returns false if its replication must pause.
+    pub(super) fn take(
+        self: &Arc<Self>,
+        partition: &Arc<Partition<F>>,
+        asked: Wanted,
+        received: &PartitionData<'_>,
+    ) -> MaybeReady<bool> {
+        let is_out_of_range =
+            received.error_code == ErrorCode::OffsetOutOfRange.code() && 0 <= received.log_start_offset;
+        if received.error_code == ErrorCode::OffsetMovedToTieredStorage.code() {
+            self.skip_offloaded(partition, asked, Offset(received.log_start_offset));
+        }
+        if received.error_code != 0 && !is_out_of_range {
+            let code = ErrorCode::from_code(received.error_code);
+            tracing::debug!(partition = %partition.name, "the leader returned an error: {}", code.name());
+            return MaybeReady::Now(false);
+        }
+        let records: &[u8] = match &received.records {
+            Some(Records::Bytes(records)) => records,
+            _ => &[],
+        };
+        let diverging = (LeaderEpoch(received.diverging_epoch.epoch), Offset(received.diverging_epoch.end_offset));
+        if partition.settings.load().throttled_from_leader.contains(partition.index()) {
+            self.throttles.follower.on_copied(records.len() as u64, self.disks.runtime().now().instant);
+        }
+        let copied = Copied {
+            high_watermark: Offset(received.high_watermark),
+            log_start: Offset(received.log_start_offset),
+            diverging: Some(diverging).filter(|(epoch, _)| LeaderEpoch(0) <= *epoch),
+            is_out_of_range,
+            records,
+        };
+        let now = self.disks.runtime().now();
+        if let Some(charged) = partition.charge_fetched(asked.offset, &copied) {
+            self.moves.receiving.on_copied(records.len() as u64, charged, now.instant);
+        }
+        let take = |_: &_| partition.take_copies(&self.disks, &asked, copied, now);
+        match (!partition.may_sync(&copied)).then(|| partition.now(&self.disks, take)).flatten() {
+            Some(is_healthy) => MaybeReady::Now(is_healthy),
+            None => MaybeReady::Later(partition.take_copies_later(&self.disks, asked, copied, now)),
+        }
+    }
+}
