@@ -3,19 +3,18 @@
 //! A [`Session`] holds one client's partitions. It reads those that may have new data and watches the others, so the
 //! cost of a fetch depends on the number of changed partitions. `fetch_sessions` stores it between requests.
 
+mod position;
 mod throttled;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use ottla_commit_log::{Files, SpanOf};
 use ottla_vocabulary::{Duration, NodeId, Offset, TopicName};
-use ottla_waiting::{Disk, Disks, Inbox};
+use ottla_waiting::{Disk, Inbox};
 use ottla_wire::ErrorCode;
 
-use crate::partition::{
-    Fetched, Follower, Isolation, Partition, PartitionRequest, Place, QueuedRead, Read, Scope, TopicKey, Watch,
-};
+use crate::partition::{Follower, Partition, PartitionRequest, Place, QueuedRead, Read, Scope, TopicKey, Watch};
 use crate::replicas::Replicas;
 
 /// The maximum number of partitions with records in one response. Each span keeps its file open until the client has
@@ -33,6 +32,8 @@ pub(crate) struct Session<F: Files> {
     /// The partitions that may have new data, in read order. One that returned records moves to the back, so that a
     /// busy partition cannot starve the others. May contain keys of removed partitions.
     to_read: VecDeque<u32>,
+    /// The partitions that were read since the last response.
+    was_read: BTreeSet<u32>,
     inbox: Arc<Inbox>,
     /// Keys of partitions whose changes are included in the next response but do not trigger one.
     quiet: Arc<Inbox>,
@@ -113,6 +114,7 @@ impl<F: Files> Session<F> {
             next_key: 0,
             weight: 0,
             to_read: VecDeque::new(),
+            was_read: BTreeSet::new(),
             inbox: Arc::default(),
             quiet: Arc::default(),
             looked_up_at: Offset::NONE,
@@ -171,6 +173,7 @@ impl<F: Files> Session<F> {
     pub(crate) fn remove(&mut self, place: &Place) {
         let Some(key) = self.keys.remove(place) else { return };
         self.weight -= weight(place);
+        self.was_read.remove(&key);
         if let Some(mut position) = self.positions.remove(&key) {
             position.unwatch();
         }
@@ -260,6 +263,7 @@ impl<F: Files> Session<F> {
             }
             let before = progress.bytes;
             let stays = position.read(replicas, (limits, near), &find, &mut progress, (&self.inbox, of_committed, key));
+            self.was_read.insert(key);
             position.is_queued = stays;
             match stays {
                 true if before < progress.bytes => gave.push(key),
@@ -276,9 +280,10 @@ impl<F: Files> Session<F> {
         // These partitions moved to the back when they were read, but have not had their turn.
         let has_span = |key: &u32| matches!(self.positions.get(key), Some(Position { found: Some((_, Some(_))), .. }));
         self.to_read.make_contiguous().sort_by_key(|key| !has_span(key));
-        for (key, position) in &mut self.positions {
+        for key in std::mem::take(&mut self.was_read) {
+            let Some(position) = self.positions.get_mut(&key) else { continue };
             if position.found.take().is_some() && !std::mem::replace(&mut position.is_queued, true) {
-                self.to_read.push_back(*key);
+                self.to_read.push_back(key);
             }
         }
     }
@@ -286,7 +291,11 @@ impl<F: Files> Session<F> {
     /// Builds the response, with all partitions or only the changed ones, and records it as sent.
     pub(crate) fn answer(&mut self, is_incremental: bool, replicas: &Replicas<F>) -> Vec<PartitionAnswer<F>> {
         let mut answers = Vec::new();
-        for position in self.positions.values_mut() {
+        if !is_incremental {
+            self.was_read.extend(self.positions.keys());
+        }
+        while let Some(key) = self.was_read.pop_first() {
+            let Some(position) = self.positions.get_mut(&key) else { continue };
             let found = position.found.take();
             if found.is_none() && is_incremental {
                 continue;
@@ -324,170 +333,5 @@ fn weight(place: &Place) -> usize {
 impl<F: Files> Drop for Session<F> {
     fn drop(&mut self) {
         self.positions.values_mut().for_each(Position::unwatch);
-    }
-}
-
-impl<F: Files> Position<F> {
-    fn unwatch(&mut self) {
-        let watches = [self.watch.take(), self.watch_committed.take()];
-        if let Some(Ok(partition)) = &self.partition {
-            watches.into_iter().flatten().for_each(|watch| partition.unwatch(watch));
-        }
-    }
-
-    /// Forgets the partition; the next read looks it up again.
-    fn let_go(&mut self) {
-        self.unwatch();
-        (self.partition, self.reading) = (None, None);
-    }
-
-    /// Reads the partition. Returns whether it stays queued, as when it has records.
-    fn read(
-        &mut self,
-        replicas: &Replicas<F>,
-        (limits, near): (Limits, &[NodeId]),
-        find: impl Fn(&Place) -> Result<Arc<Partition<F>>, ErrorCode>,
-        progress: &mut Progress,
-        (inbox, of_committed, key): (&Arc<Inbox>, &Arc<Inbox>, u32),
-    ) -> bool {
-        self.found = None;
-        let found = self.partition.get_or_insert_with(|| find(&self.asked.place)).clone();
-        let partition = match found {
-            Ok(partition) => partition,
-            Err(code) => {
-                progress.is_urgent = true;
-                self.let_go();
-                // Kafka returns an empty list of aborted transactions for a partition that it did not read.
-                self.found = Some((Read { aborted: Some(Vec::new()), ..Read::failed(code) }, None));
-                return true;
-            }
-        };
-        if let Some(preferred) = partition.nearest(near, &self.asked) {
-            progress.is_urgent = true;
-            self.found = Some((Read { preferred: Some(preferred), ..partition.unread() }, None));
-            return true;
-        }
-        let allowance = replicas.allowance(&partition, limits.follower, self.asked.offset, progress.bytes);
-        let (disks, must_wait) = (&replicas.disks, allowance.pause.is_some());
-        progress.pause = progress.pause.into_iter().chain(allowance.pause).min();
-        let left = u64::from(limits.bytes_max).saturating_sub(progress.bytes).min(allowance.bytes);
-        let left = u32::try_from(left).unwrap_or(u32::MAX);
-        // The first batch is sent regardless of its size, or a large batch would block its reader forever.
-        let at_least_one = progress.bytes == 0 && !must_wait;
-        let Some(fetched) = self.fetch(disks, &partition, limits.scope, left, at_least_one, (inbox, key)) else {
-            progress.is_reading = true;
-            return true; // the inbox signals the result
-        };
-        let Fetched { mut read, span, seen } = fetched;
-        if read.code != ErrorCode::None {
-            progress.is_urgent = true;
-            self.let_go();
-            self.found = Some((read, None));
-            return true;
-        }
-        if self.watch.is_none() {
-            self.watch = Some(partition.watch(limits.scope.isolation, seen, inbox, key));
-        }
-        if let Some(follower) = limits.follower.filter(|_| read.diverging.is_none()) {
-            let is_new = self.on_follower(disks, &partition, follower, &mut read, (of_committed, key));
-            progress.is_urgent |= limits.reports_committed && is_new;
-        }
-        let length = u64::from(read.length);
-        if 0 < progress.bytes && u64::from(limits.bytes_max) < progress.bytes + length {
-            progress.is_urgent = true;
-            return true; // it was read before the other partitions used up the limit
-        }
-        let has_records = self.asked.offset < partition.upper_bound(&read, limits.scope.isolation);
-        // A span consists of whole batches of one segment, so a full response may be below the reader's minimum size.
-        // Waiting would only delay the records that did not fit.
-        let is_cut_short = span.as_ref().map_or(has_records && 0 < progress.bytes, |span| span.has_more);
-        progress.is_urgent |= read.diverging.is_some() || (is_cut_short && !must_wait);
-        progress.bytes += length;
-        progress.spans += usize::from(span.is_some());
-        self.found = Some((read, span.map(|span| (partition.disk(), span))));
-        has_records || must_wait
-    }
-
-    /// Records a follower's progress, which may raise the high watermark of `read`. Returns whether that is higher than
-    /// the one last sent.
-    fn on_follower(
-        &mut self,
-        disks: &Disks,
-        partition: &Arc<Partition<F>>,
-        follower: Follower,
-        read: &mut Read,
-        (inbox, key): (&Arc<Inbox>, u32),
-    ) -> bool {
-        let first = *self.first_high_watermark.get_or_insert(read.high_watermark);
-        let last_sent = self.last_sent.map_or(first, |(high_watermark, _)| high_watermark);
-        let seen = partition.on_follower(disks, follower, &self.asked);
-        read.high_watermark = seen.mark;
-        if self.watch_committed.is_none() {
-            self.watch_committed = Some(partition.watch_committed(seen, inbox, key));
-        }
-        last_sent < read.high_watermark
-    }
-
-    /// Reads the partition, or returns `None` while the read waits for a disk or for tiered storage.
-    fn fetch(
-        &mut self,
-        disks: &Disks,
-        partition: &Arc<Partition<F>>,
-        scope: Scope,
-        bytes_max: u32,
-        at_least_one: bool,
-        notify: (&Arc<Inbox>, u32),
-    ) -> Option<Fetched<F>> {
-        if !partition.reads_offloaded(&self.asked, scope) {
-            let fetched = self.fetch_local(disks, partition, scope, bytes_max, at_least_one, notify)?;
-            if fetched.read.code != ErrorCode::OffsetMovedToTieredStorage || scope.isolation == Isolation::Replicate {
-                return Some(fetched);
-            }
-        }
-        self.reading = None;
-        partition.fetch_offloaded(&self.asked, scope.isolation, bytes_max, at_least_one, notify)
-    }
-
-    fn fetch_local(
-        &mut self,
-        disks: &Disks,
-        partition: &Arc<Partition<F>>,
-        scope: Scope,
-        bytes_max: u32,
-        at_least_one: bool,
-        (inbox, key): (&Arc<Inbox>, u32),
-    ) -> Option<Fetched<F>> {
-        if let Some(reading) = &self.reading {
-            let fetched = reading.take()?;
-            // The limit that it was queued with has ended. Nothing else would make the fetch read again.
-            let is_outdated = at_least_one && reading.may_fall_short() && fetched.span.is_none();
-            self.reading = None;
-            if !is_outdated {
-                return Some(fetched);
-            }
-        }
-        let asked = &self.asked;
-        let idle = partition.idle(asked, scope);
-        let fetched = idle.or_else(|| partition.fetch_now(disks, asked, scope, bytes_max, at_least_one));
-        if fetched.is_none() {
-            let notify = (Arc::clone(inbox), key);
-            self.reading = Some(partition.fetch_later(disks, asked.clone(), scope, bytes_max, at_least_one, notify));
-        }
-        fetched
-    }
-
-    /// Returns the response for a partition that was not read in time.
-    fn unread(&self, is_of_follower: bool) -> Read {
-        match &self.partition {
-            // This follower's log has not been checked for divergence. Given the real high watermark, it would treat
-            // its own records below it as committed.
-            Some(Ok(partition)) if is_of_follower => {
-                let read = partition.unread();
-                Read { high_watermark: read.high_watermark.min(self.asked.log_start), ..read }
-            }
-            Some(Ok(partition)) => partition.unread(),
-            Some(Err(code)) => Read::failed(*code),
-            None => Read::failed(ErrorCode::NotLeaderOrFollower),
-        }
     }
 }

@@ -1,17 +1,20 @@
 //! The cache of fetch sessions, with Kafka's eviction rules.
 //!
 //! A request takes its session out of the cache and returns it when it ends for any reason, so no session is locked
-//! during a disk read.
+//! during a disk read. As in Kafka, the cache has several shards, and a new session competes only within one.
+
+mod eviction;
 
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use ottla_commit_log::Files;
-use ottla_vocabulary::{Duration, Instant, Map, NodeId, Offset, Principal, TopicId};
+use ottla_vocabulary::{Instant, Map, NodeId, Offset, Principal, TopicId};
 use ottla_waiting::{Lock, ranks};
 use ottla_wire::ErrorCode;
 
+use self::eviction::Candidates;
 use crate::fetch_session::Session;
 pub use crate::fetch_session::{Limits, PartitionAnswer, Progress};
 use crate::partition::{PartitionRequest, Place, TopicKey};
@@ -22,8 +25,9 @@ use crate::replicas::Replicas;
 /// are served without a session.
 const PLACES_MAX: usize = 500_000;
 
-/// How long Kafka keeps an unused fetch session (`min.incremental.fetch.session.eviction.ms`).
-const EVICTION: Duration = Duration::from_secs(120);
+/// A cache gets a shard for each of these many slots. Smaller shards would refuse sessions while others have room.
+const SHARD_SLOTS_MIN: usize = 125;
+const SHARDS_MAX: usize = 64;
 
 /// The fields of a request that identify its session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,7 +118,7 @@ impl<F: Files> BorrowedSession<F> {
         self.session.withhold();
         if !self.is_incremental {
             let id = std::mem::take(&mut self.id);
-            drop(self.sessions.table.with(|table| table.end(id)));
+            drop(self.sessions.shard(id).with(|table| table.end(id)));
         }
     }
 
@@ -129,8 +133,11 @@ impl<F: Files> Drop for BorrowedSession<F> {
         if self.is_waiting {
             self.sessions.waiting.fetch_sub(1, Ordering::Relaxed);
         }
+        if self.id == 0 {
+            return;
+        }
         let session = std::mem::replace(&mut self.session, Session::new(Vec::new()));
-        let unplaced = self.sessions.table.with(|table| match table.slots.get_mut(&self.id) {
+        let unplaced = self.sessions.shard(self.id).with(|table| match table.slots.get_mut(&self.id) {
             Some(slot) => slot.session.replace(session),
             None => Some(session),
         });
@@ -141,7 +148,10 @@ impl<F: Files> Drop for BorrowedSession<F> {
 /// All sessions of a broker.
 #[derive(Debug)]
 pub struct FetchSessions<F: Files> {
-    table: Lock<Table<F>>,
+    /// A session's id selects its shard. Their number is a power of two, so that this holds when ids wrap around.
+    shards: Vec<Lock<Table<F>>>,
+    /// The number of requests for a new session, which go to the shards in turn.
+    requested: AtomicUsize,
     /// The number of waiting fetches. They are futures, which cannot be enumerated.
     waiting: AtomicUsize,
 }
@@ -151,8 +161,11 @@ struct Table<F: Files> {
     slots: Map<i32, Slot<F>>,
     slots_max: usize,
     places_max: usize,
-    places: usize,
+    /// The partitions of all shards.
+    places: Arc<AtomicUsize>,
     next_id: i32,
+    id_step: i32,
+    candidates: Candidates,
     evicted: u64,
 }
 
@@ -161,9 +174,6 @@ struct Slot<F: Files> {
     owner: Owner,
     kind: SessionKind,
     epoch: i32,
-    created: Instant,
-    used: Instant,
-    places: usize,
     /// `None` while a request is using it.
     session: Option<Session<F>>,
 }
@@ -172,15 +182,23 @@ impl<F: Files> FetchSessions<F> {
     /// Creates an empty cache. `first_id` is random, so that a session from before a restart is not mistaken for a new
     /// one.
     pub fn new(slots_max: usize, first_id: i32) -> FetchSessions<F> {
-        let table = Table {
+        let (count, places) = (1 << (slots_max / SHARD_SLOTS_MIN).clamp(1, SHARDS_MAX).ilog2(), Arc::default());
+        let table = |index: usize| Table {
             slots: Map::default(),
-            slots_max,
+            slots_max: (slots_max + index) / count,
             places_max: PLACES_MAX,
-            places: 0,
-            next_id: first_id.max(1),
+            places: Arc::clone(&places),
+            next_id: (first_id.max(1) as usize / count * count + index) as i32,
+            id_step: count as i32,
+            candidates: Candidates::default(),
             evicted: 0,
         };
-        FetchSessions { table: Lock::new(ranks::TABLE, table), waiting: AtomicUsize::new(0) }
+        let shards = (0..count).map(|index| Lock::new(ranks::TABLE, table(index))).collect();
+        FetchSessions { shards, requested: AtomicUsize::new(0), waiting: AtomicUsize::new(0) }
+    }
+
+    fn shard(&self, id: i32) -> &Lock<Table<F>> {
+        &self.shards[id as usize % self.shards.len()]
     }
 
     /// Returns the number of waiting fetches.
@@ -190,13 +208,15 @@ impl<F: Files> FetchSessions<F> {
 
     /// Returns the numbers of sessions, of their partitions, and of evictions.
     pub fn metrics(&self) -> (usize, usize, u64) {
-        self.table.with(|table| (table.slots.len(), table.places, table.evicted))
+        self.shards.iter().fold((0, 0, 0), |(sessions, _, evicted), shard| {
+            shard.with(|table| (sessions + table.slots.len(), table.places(), evicted + table.evicted))
+        })
     }
 
     /// Makes a session authorize its partitions again at the next read, and returns their topics. This is for rights that change
     /// without a change of the metadata.
     pub fn forget_rights(&self, owner: &Owner, id: i32) -> Vec<TopicKey> {
-        self.table.with(|table| Some(table.slot(owner, id)?.session.as_mut()?.forget_rights())).unwrap_or_default()
+        self.shard(id).with(|table| Some(table.slot(owner, id)?.session.as_mut()?.forget_rights())).unwrap_or_default()
     }
 
     /// Begins or continues a session: adds the partitions that are asked for, and removes the forgotten ones.
@@ -218,20 +238,24 @@ impl<F: Files> FetchSessions<F> {
         };
         if matches!(fields.epoch, FINAL_EPOCH | INITIAL_EPOCH) {
             let session = Session::new(asked);
-            let (ended, id) = self.table.with(|table| {
-                let ended = if table.slot(owner, fields.id).is_some() { table.end(fields.id) } else { None };
-                let places = session.weight();
-                (ended, if fields.is_initial() { table.create(now, owner, kind, places) } else { (Vec::new(), 0) })
-            });
-            drop(ended);
-            let (evicted, id) = id;
+            if fields.id != 0 {
+                drop(
+                    self.shard(fields.id)
+                        .with(|table| table.slot(owner, fields.id).is_some().then(|| table.end(fields.id))),
+                );
+            }
+            if !fields.is_initial() {
+                return Ok(borrowed(0, false, session));
+            }
+            let shard = &self.shards[self.requested.fetch_add(1, Ordering::Relaxed) % self.shards.len()];
+            let (evicted, id) = shard.with(|table| table.create(now, owner, kind, session.weight()));
             drop(evicted);
             return Ok(borrowed(id, false, session));
         }
-        let mut session = self.table.with(|table| table.take(now, owner, fields, kind.by_id))?;
+        let mut session = self.shard(fields.id).with(|table| table.take(now, owner, fields, kind.by_id))?;
         asked.into_iter().for_each(|asked| session.put(asked));
         forgotten.iter().for_each(|place| session.remove(place));
-        let is_kept = self.table.with(|table| table.resize(fields.id, session.weight()));
+        let is_kept = self.shard(fields.id).with(|table| table.resize(fields.id, session.weight()));
         match is_kept {
             Resized::Kept => Ok(borrowed(fields.id, true, session)),
             Resized::Empty => Ok(borrowed(0, false, session)),
@@ -249,6 +273,10 @@ enum Resized {
 }
 
 impl<F: Files> Table<F> {
+    fn places(&self) -> usize {
+        self.places.load(Ordering::Relaxed)
+    }
+
     fn slot(&mut self, owner: &Owner, id: i32) -> Option<&mut Slot<F>> {
         self.slots.get_mut(&id).filter(|slot| slot.owner == *owner)
     }
@@ -269,16 +297,17 @@ impl<F: Files> Table<F> {
         }
         // A session has one request at a time. A concurrent request is treated like one with a wrong epoch.
         let session = slot.session.take().ok_or(ErrorCode::InvalidFetchSessionEpoch)?;
-        slot.used = now;
         slot.epoch = if slot.epoch == i32::MAX { 1 } else { slot.epoch + 1 };
+        self.candidates.on_used(fields.id, now);
         Ok(session)
     }
 
     fn resize(&mut self, id: i32, places: usize) -> Resized {
-        let Some(slot) = self.slots.get_mut(&id) else { return Resized::Empty };
-        let before = std::mem::replace(&mut slot.places, places);
-        self.places = self.places - before + places;
-        if before < places && self.places_max < self.places {
+        let Some(before) = self.candidates.resize(id, places) else { return Resized::Empty };
+        if before != places {
+            self.places.fetch_add(places.wrapping_sub(before), Ordering::Relaxed);
+        }
+        if before < places && self.places_max < self.places() {
             self.end(id);
             self.evicted += 1;
             return Resized::TooLarge;
@@ -296,15 +325,15 @@ impl<F: Files> Table<F> {
         if places == 0 || self.slots_max == 0 || self.places_max < places {
             return (evicted, 0);
         }
-        while self.slots_max <= self.slots.len() || self.places_max < self.places + places {
-            let Some(id) = self.choose_eviction(now, kind.is_follower, places) else { return (evicted, 0) };
+        while self.slots_max <= self.slots.len() || self.places_max < self.places() + places {
+            let Some(id) = self.candidates.choose(now, (kind.is_follower, places)) else { return (evicted, 0) };
             evicted.extend(self.end(id));
             self.evicted += 1;
         }
         let id = self.draw_id();
-        self.places += places;
-        self.slots
-            .insert(id, Slot { owner: owner.clone(), kind, epoch: 1, created: now, used: now, places, session: None });
+        self.places.fetch_add(places, Ordering::Relaxed);
+        self.candidates.add(id, (kind.is_follower, places), now);
+        self.slots.insert(id, Slot { owner: owner.clone(), kind, epoch: 1, session: None });
         (evicted, id)
     }
 
@@ -313,32 +342,16 @@ impl<F: Files> Table<F> {
     fn draw_id(&mut self) -> i32 {
         loop {
             let id = self.next_id;
-            self.next_id = if id == i32::MAX { 1 } else { id + 1 };
-            if !self.slots.contains_key(&id) {
+            self.next_id = id.wrapping_add(self.id_step) & i32::MAX;
+            if id != 0 && !self.slots.contains_key(&id) {
                 return id;
             }
         }
     }
 
-    /// Chooses a session to evict, by Kafka's rules. One that has been idle for the eviction time yields to any
-    /// session, and one that is that old yields to a larger one. A consumer's session always yields to a follower's,
-    /// and an active follower's never to a consumer's.
-    fn choose_eviction(&self, now: Instant, is_follower: bool, places: usize) -> Option<i32> {
-        let unused = self.slots.iter().min_by_key(|(id, slot)| (slot.used, **id));
-        let unused = unused.filter(|(_, slot)| EVICTION < now.since(slot.used));
-        let rank = |slot: &Slot<F>| (slot.kind.is_follower, slot.places);
-        let may_go = |slot: &Slot<F>| EVICTION < now.since(slot.created) || (is_follower && !slot.kind.is_follower);
-        let lesser = || {
-            let candidates = self.slots.iter().filter(|(_, slot)| may_go(slot));
-            let least = candidates.min_by_key(|(id, slot)| (rank(slot), **id));
-            least.filter(|(_, slot)| rank(slot) < (is_follower, places))
-        };
-        unused.or_else(lesser).map(|(id, _)| *id)
-    }
-
     fn end(&mut self, id: i32) -> Option<Session<F>> {
         let slot = self.slots.remove(&id)?;
-        self.places -= slot.places;
+        self.places.fetch_sub(self.candidates.remove(id), Ordering::Relaxed);
         slot.session
     }
 }

@@ -25,7 +25,7 @@ impl<F: Files> Replicas<F> {
         loop {
             self.disks.sleep(INTERVAL).await;
             let Some(epoch) = self.view.broker_epoch() else { continue };
-            let (partitions, asked) = self.proposals();
+            let (partitions, asked) = self.scan(|| self.proposals());
             if !asked.is_empty() {
                 self.propose(&controller, epoch, partitions, asked).await;
             }

@@ -133,7 +133,7 @@ impl<F: Files> Replicas<F> {
         for round in 1u64.. {
             self.disks.sleep(INTERVAL).await;
             let (moves, now) = (&self.moves, self.disks.runtime().now().instant);
-            let census = self.take_census(round.is_multiple_of(LOAD_INTERVALS).then_some(now));
+            let census = self.scan(|| self.take_census(round.is_multiple_of(LOAD_INTERVALS).then_some(now)));
             let rate_min = rate_min(&self.view.config());
             moves.state.with(|state| {
                 let observation = Observation {

@@ -20,7 +20,7 @@ use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
 use ottla_records::Decompressor;
 use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
-use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Work, all, before, ranks};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Work, all, before, blocking, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::{Mutex, RwLock};
 
@@ -47,6 +47,9 @@ type Partitions<F> = Map<(TopicId, PartitionIndex), Arc<Partition<F>>>;
 
 /// Returns the size and the free space of a directory's volume, in bytes. May block on the disk.
 pub type Volumes = Arc<dyn Fn(&Path) -> Option<(u64, u64)> + Send + Sync>;
+
+/// Visiting this many partitions takes about 0.1 ms.
+const QUICK_SCAN_MAX: usize = 256;
 
 /// All replicas of this node.
 pub struct Replicas<F: Files> {
@@ -219,6 +222,12 @@ impl<F: Files> Replicas<F> {
             Some(found) => MaybeReady::Now(Ok(found)),
             None => self.with_partition(topic, index, move |partition| partition.list_offset(isolation, known, spec)),
         }
+    }
+
+    /// Runs a function that visits all local partitions. If they are many, no request waits for it.
+    pub(crate) fn scan<T>(&self, act: impl FnOnce() -> T) -> T {
+        let count = self.table.read().len();
+        if count <= QUICK_SCAN_MAX { act() } else { blocking(act) }
     }
 
     /// Returns all local partitions.

@@ -76,7 +76,7 @@ fn a_session_serves_one_request_at_a_time_and_is_always_returned() {
 #[test]
 fn a_session_that_exceeds_the_total_limit_ends() {
     let sessions = sessions(10);
-    sessions.table.with(|table| table.places_max = 5);
+    sessions.shards[0].with(|table| table.places_max = 5);
     assert_eq!((open(&sessions, at(0), 2), open(&sessions, at(0), 2)), (7, 8));
     assert_eq!(resume(&sessions, 7, 1, vec![asked(2)]), Ok(vec![0, 1, 2]));
     assert_eq!(resume(&sessions, 8, 1, vec![asked(0), asked(1)]).unwrap().len(), 2, "it holds these already");
@@ -88,7 +88,7 @@ fn a_session_that_exceeds_the_total_limit_ends() {
 #[test]
 fn idle_sessions_are_evicted_for_new_ones() {
     let sessions = sessions(10);
-    sessions.table.with(|table| table.places_max = 5);
+    sessions.shards[0].with(|table| table.places_max = 5);
     assert_eq!((open(&sessions, at(0), 3), open(&sessions, at(0), 2)), (7, 8));
     assert_eq!(open(&sessions, at(60), 4), 0, "they may still be used");
     assert_eq!(open(&sessions, at(121), 4), 9);
@@ -147,4 +147,14 @@ fn overlong_topic_names_are_charged_by_their_size() {
     assert_eq!(borrowed.session.weight(), 2 * 132 + 1);
     borrowed.session.remove(&long(0).place);
     assert_eq!(borrowed.session.weight(), 132 + 1);
+}
+
+#[test]
+fn the_shards_together_hold_exactly_the_configured_number_of_sessions() {
+    let sessions = Arc::new(FetchSessions::new(1003, i32::MAX - 100));
+    let ids: Vec<i32> = (0..1100).map(|_| open(&sessions, at(0), 2)).filter(|id| *id != 0).collect();
+    assert_eq!((ids.len(), sessions.metrics()), (1003, (1003, 2006, 0)));
+    for id in ids {
+        assert_eq!(resume(&sessions, id, 1, vec![]), Ok(vec![0, 1]), "session {id}");
+    }
 }

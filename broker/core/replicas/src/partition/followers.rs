@@ -195,7 +195,7 @@ impl Followers {
         // Checked again here, because a follower at the end of the log may have fetched before it was unfenced, or before the start
         // of the epoch was known.
         let joins = |(node, one): &(&NodeId, &Progress)| {
-            is_eligible(**node, one.epoch) && now.since(one.caught_up_at) <= lag_max && self.has_all(**node, led_from)
+            self.has_all(**node, led_from) && now.since(one.caught_up_at) <= lag_max && is_eligible(**node, one.epoch)
         };
         self.joining = self.progress.iter().filter(joins).map(|(node, _)| *node).collect();
         let isr = &self.described.isr;

@@ -1,0 +1,177 @@
+//! Reads one partition of a session, and watches it for further records.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_vocabulary::NodeId;
+use ottla_waiting::{Disks, Inbox};
+use ottla_wire::ErrorCode;
+
+use super::{Limits, Position, Progress};
+use crate::partition::{Fetched, Follower, Isolation, Partition, Place, Read, Scope};
+use crate::replicas::Replicas;
+
+impl<F: Files> Position<F> {
+    pub(super) fn unwatch(&mut self) {
+        let watches = [self.watch.take(), self.watch_committed.take()];
+        if let Some(Ok(partition)) = &self.partition {
+            watches.into_iter().flatten().for_each(|watch| partition.unwatch(watch));
+        }
+    }
+
+    /// Forgets the partition; the next read looks it up again.
+    pub(super) fn let_go(&mut self) {
+        self.unwatch();
+        (self.partition, self.reading) = (None, None);
+    }
+
+    /// Reads the partition. Returns whether it stays queued, as when it has records.
+    pub(super) fn read(
+        &mut self,
+        replicas: &Replicas<F>,
+        (limits, near): (Limits, &[NodeId]),
+        find: impl Fn(&Place) -> Result<Arc<Partition<F>>, ErrorCode>,
+        progress: &mut Progress,
+        (inbox, of_committed, key): (&Arc<Inbox>, &Arc<Inbox>, u32),
+    ) -> bool {
+        self.found = None;
+        let found = self.partition.get_or_insert_with(|| find(&self.asked.place)).clone();
+        let partition = match found {
+            Ok(partition) => partition,
+            Err(code) => {
+                progress.is_urgent = true;
+                self.let_go();
+                // Kafka returns an empty list of aborted transactions for a partition that it did not read.
+                self.found = Some((Read { aborted: Some(Vec::new()), ..Read::failed(code) }, None));
+                return true;
+            }
+        };
+        if let Some(preferred) = partition.nearest(near, &self.asked) {
+            progress.is_urgent = true;
+            self.found = Some((Read { preferred: Some(preferred), ..partition.unread() }, None));
+            return true;
+        }
+        let allowance = replicas.allowance(&partition, limits.follower, self.asked.offset, progress.bytes);
+        let (disks, must_wait) = (&replicas.disks, allowance.pause.is_some());
+        progress.pause = progress.pause.into_iter().chain(allowance.pause).min();
+        let left = u64::from(limits.bytes_max).saturating_sub(progress.bytes).min(allowance.bytes);
+        let left = u32::try_from(left).unwrap_or(u32::MAX);
+        // The first batch is sent regardless of its size, or a large batch would block its reader forever.
+        let at_least_one = progress.bytes == 0 && !must_wait;
+        let Some(fetched) = self.fetch(disks, &partition, limits.scope, left, at_least_one, (inbox, key)) else {
+            progress.is_reading = true;
+            return true; // the inbox signals the result
+        };
+        let Fetched { mut read, span, seen } = fetched;
+        if read.code != ErrorCode::None {
+            progress.is_urgent = true;
+            self.let_go();
+            self.found = Some((read, None));
+            return true;
+        }
+        if self.watch.is_none() {
+            self.watch = Some(partition.watch(limits.scope.isolation, seen, inbox, key));
+        }
+        if let Some(follower) = limits.follower.filter(|_| read.diverging.is_none()) {
+            let is_new = self.on_follower(disks, &partition, follower, &mut read, (of_committed, key));
+            progress.is_urgent |= limits.reports_committed && is_new;
+        }
+        let length = u64::from(read.length);
+        if 0 < progress.bytes && u64::from(limits.bytes_max) < progress.bytes + length {
+            progress.is_urgent = true;
+            return true; // it was read before the other partitions used up the limit
+        }
+        let has_records = self.asked.offset < partition.upper_bound(&read, limits.scope.isolation);
+        // A span consists of whole batches of one segment, so a full response may be below the reader's minimum size.
+        // Waiting would only delay the records that did not fit.
+        let is_cut_short = span.as_ref().map_or(has_records && 0 < progress.bytes, |span| span.has_more);
+        progress.is_urgent |= read.diverging.is_some() || (is_cut_short && !must_wait);
+        progress.bytes += length;
+        progress.spans += usize::from(span.is_some());
+        self.found = Some((read, span.map(|span| (partition.disk(), span))));
+        has_records || must_wait
+    }
+
+    /// Records a follower's progress, which may raise the high watermark of `read`. Returns whether that is higher than
+    /// the one last sent.
+    fn on_follower(
+        &mut self,
+        disks: &Disks,
+        partition: &Arc<Partition<F>>,
+        follower: Follower,
+        read: &mut Read,
+        (inbox, key): (&Arc<Inbox>, u32),
+    ) -> bool {
+        let first = *self.first_high_watermark.get_or_insert(read.high_watermark);
+        let last_sent = self.last_sent.map_or(first, |(high_watermark, _)| high_watermark);
+        let seen = partition.on_follower(disks, follower, &self.asked);
+        read.high_watermark = seen.mark;
+        if self.watch_committed.is_none() {
+            self.watch_committed = Some(partition.watch_committed(seen, inbox, key));
+        }
+        last_sent < read.high_watermark
+    }
+
+    /// Reads the partition, or returns `None` while the read waits for a disk or for tiered storage.
+    fn fetch(
+        &mut self,
+        disks: &Disks,
+        partition: &Arc<Partition<F>>,
+        scope: Scope,
+        bytes_max: u32,
+        at_least_one: bool,
+        notify: (&Arc<Inbox>, u32),
+    ) -> Option<Fetched<F>> {
+        if !partition.reads_offloaded(&self.asked, scope) {
+            let fetched = self.fetch_local(disks, partition, scope, bytes_max, at_least_one, notify)?;
+            if fetched.read.code != ErrorCode::OffsetMovedToTieredStorage || scope.isolation == Isolation::Replicate {
+                return Some(fetched);
+            }
+        }
+        self.reading = None;
+        partition.fetch_offloaded(&self.asked, scope.isolation, bytes_max, at_least_one, notify)
+    }
+
+    fn fetch_local(
+        &mut self,
+        disks: &Disks,
+        partition: &Arc<Partition<F>>,
+        scope: Scope,
+        bytes_max: u32,
+        at_least_one: bool,
+        (inbox, key): (&Arc<Inbox>, u32),
+    ) -> Option<Fetched<F>> {
+        if let Some(reading) = &self.reading {
+            let fetched = reading.take()?;
+            // The limit that it was queued with has ended. Nothing else would make the fetch read again.
+            let is_outdated = at_least_one && reading.may_fall_short() && fetched.span.is_none();
+            self.reading = None;
+            if !is_outdated {
+                return Some(fetched);
+            }
+        }
+        let asked = &self.asked;
+        let idle = partition.idle(asked, scope);
+        let fetched = idle.or_else(|| partition.fetch_now(disks, asked, scope, bytes_max, at_least_one));
+        if fetched.is_none() {
+            let notify = (Arc::clone(inbox), key);
+            self.reading = Some(partition.fetch_later(disks, asked.clone(), scope, bytes_max, at_least_one, notify));
+        }
+        fetched
+    }
+
+    /// Returns the response for a partition that was not read in time.
+    pub(super) fn unread(&self, is_of_follower: bool) -> Read {
+        match &self.partition {
+            // This follower's log has not been checked for divergence. Given the real high watermark, it would treat
+            // its own records below it as committed.
+            Some(Ok(partition)) if is_of_follower => {
+                let read = partition.unread();
+                Read { high_watermark: read.high_watermark.min(self.asked.log_start), ..read }
+            }
+            Some(Ok(partition)) => partition.unread(),
+            Some(Err(code)) => Read::failed(*code),
+            None => Read::failed(ErrorCode::NotLeaderOrFollower),
+        }
+    }
+}
