@@ -4,8 +4,6 @@ LABEL org.opencontainers.image.title="ottla-broker" \
       org.opencontainers.image.description="A Kafka-compatible broker" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY ottla-broker sbom.cdx.json /
-# Limits the number of malloc arenas. If this is unset, the broker re-executes itself to set it.
-ENV MALLOC_ARENA_MAX=2
 # A numeric non-root user: there is no /etc/passwd, and runAsNonRoot can only check a number.
 USER 65532:65532
 # Clients; health and metrics.

@@ -16,6 +16,7 @@
 
 mod audit;
 pub mod boot;
+mod buffers;
 mod config_file;
 mod connection;
 mod connection_rate;

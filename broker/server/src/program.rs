@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 
 use crate::boot::start;
 use crate::options::{self, Options, Serve};
-use crate::threads::{BLOCKING_MAX, workers};
+use crate::threads::{BLOCKING_MAX, processors, workers};
 use crate::{format, logging, settings, volume};
 
 /// How long a broker tries to hand over its partitions when the whole cluster is stopping.
@@ -50,7 +50,7 @@ fn print_error(error: &anyhow::Error) {
     eprintln!("ottla-broker: {error:#}");
 }
 
-/// Limits the number of malloc arenas, so that all threads share a few heaps.
+/// Limits the number of malloc arenas to that of the processors.
 ///
 /// By default glibc gives each thread its own arena, and every arena retains the memory of the largest request ever
 /// handled on it. glibc reads the variable before `main`, so the program re-executes itself, which takes a millisecond.
@@ -62,7 +62,8 @@ fn share_heaps() {
     {
         let mut arguments = std::env::args_os();
         let name = arguments.next().unwrap_or_else(|| program.clone().into());
-        let _failed = Command::new(program).arg0(name).args(arguments).env(HEAPS, "2").exec();
+        let _failed =
+            Command::new(program).arg0(name).args(arguments).env(HEAPS, processors().max(2).to_string()).exec();
     }
 }
 
@@ -83,9 +84,8 @@ fn serve(options: &Serve) -> Result<()> {
     disable_core_dumps()?;
     // The settings may choose the log format, so errors in them are reported before logging starts.
     let levels = logging::start(&options.log, settings::log_format(options)?)?;
-    let processors = std::thread::available_parallelism().map_or(2, |count| count.get());
     let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(workers(processors))
+        .worker_threads(workers(processors()))
         .max_blocking_threads(BLOCKING_MAX)
         .thread_keep_alive(Duration::from_secs(2))
         .enable_all()

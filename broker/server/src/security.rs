@@ -23,7 +23,8 @@ use crate::login::log_in;
 use crate::shell::Shell;
 use crate::socket::Socket;
 use crate::stream::Stream;
-use crate::tls::{ActiveTls, Stores, Tls, distinguished_name, explain, is_departure, node_ids};
+use crate::threads::processors;
+use crate::tls::{ActiveTls, Stores, Tls, Turns, distinguished_name, explain, is_departure, node_ids};
 
 /// The time limit for a TLS handshake. An unfinished handshake counts against the connection limits.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
@@ -32,7 +33,7 @@ const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct Security {
     /// Encrypts connections; `None` for plaintext.
-    tls: Option<Arc<Tls>>,
+    tls: Option<(Arc<Tls>, Turns)>,
     /// Whether clients log in by SASL. Without it, the principal is the subject of the client's certificate, or
     /// `User:ANONYMOUS`.
     has_logins: bool,
@@ -63,7 +64,7 @@ impl Security {
         let in_force = tls.in_force();
         in_force.server.as_ref().with_context(|| format!("listener {name} has no certificate of its own"))?;
         in_force.check_suites(host::is_pod()).with_context(|| format!("listener {name}"))?;
-        Ok(Security { tls: Some(tls), has_logins })
+        Ok(Security { tls: Some((tls, Turns::new(processors()))), has_logins })
     }
 
     /// Authenticates the peer of a new connection. Returns `None` if the peer closes it first.
@@ -106,7 +107,7 @@ impl Security {
         match &self.tls {
             None => Ok(Some((Stream::Plain(stream), Principal::anonymous()))),
             // Boxed, so that connections in plaintext do not reserve memory for a handshake.
-            Some(tls) => Box::pin(shake_hands(stream, &tls.in_force(), self.has_logins)).await,
+            Some((tls, turns)) => Box::pin(shake_hands(stream, &tls.in_force(), turns, self.has_logins)).await,
         }
     }
 }
@@ -120,9 +121,14 @@ fn check_unreserved(shell: &Shell, peer: &Peer) -> Result<(), String> {
     Ok(())
 }
 
-async fn shake_hands(stream: Socket, tls: &ActiveTls, has_logins: bool) -> Result<Option<(Stream, Principal)>, String> {
+async fn shake_hands(
+    stream: Socket,
+    tls: &ActiveTls,
+    turns: &Turns,
+    has_logins: bool,
+) -> Result<Option<(Stream, Principal)>, String> {
     let server = tls.server.clone().ok_or("the listener has no certificate of its own")?;
-    let accepting = TlsAcceptor::from(server).accept(stream);
+    let accepting = turns.run(TlsAcceptor::from(server).accept(stream));
     let stream = match tokio::time::timeout(HANDSHAKE_MAX, accepting).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(error)) if is_departure(&error) => return Ok(None),

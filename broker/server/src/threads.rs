@@ -43,11 +43,15 @@ const QUIET_CHECKS_MAX: u32 = 2;
 /// than half of the time can be replaced without competing for a processor.
 const RETURNS_MIN: u64 = 2;
 
+/// Returns the number of processors that the process may use. A container's CPU limit counts.
+pub(crate) fn processors() -> usize {
+    static PROCESSORS: OnceLock<usize> = OnceLock::new();
+    *PROCESSORS.get_or_init(|| std::thread::available_parallelism().map_or(2, |count| count.get()))
+}
+
 /// Returns the number of workers for this many processors, including the spare ones.
 pub fn workers(processors: usize) -> usize {
-    /// More workers help only with very many requests on very many processors.
-    const PROCESSORS_MAX: usize = 8;
-    processors.min(PROCESSORS_MAX) + RESERVE
+    processors + RESERVE
 }
 
 /// Calls `act` after passing the tasks of this worker to another thread. Other threads just call it.

@@ -129,7 +129,7 @@ fn a_key_without_effect_warns() {
         [
             "log.message.format.version: removed in Kafka 4.0; remove it, the cluster's metadata.version decides",
             "no.such.key: is unknown and has no effect",
-            "num.io.threads: has no effect: requests are served by one thread per core, at most eight",
+            "num.io.threads: has no effect: requests are served by one thread per core",
             "transaction.two.phase.commit.enable: has no effect yet: two-phase commit is not built",
             "zookeeper.connect: there is no ZooKeeper since Kafka 4.0; remove it, the cluster keeps its own metadata",
         ]

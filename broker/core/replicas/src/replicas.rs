@@ -18,11 +18,10 @@ use ottla_controller::metadata_partition;
 use ottla_metadata::Image;
 use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
-use ottla_records::Decompressor;
 use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
 use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Work, all, before, blocking, ranks};
 use ottla_wire::ErrorCode;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::RwLock;
 
 use crate::assign::Assignments;
 use crate::cleaner::Schedule;
@@ -72,7 +71,6 @@ pub struct Replicas<F: Files> {
     pub(crate) other_counts: TrafficCounts,
     pub(crate) refusals: RefusalLog,
     pub(crate) schema_log: SchemaLog,
-    pub(crate) decompressors: Mutex<Vec<Decompressor>>,
     /// The number of waiting produce requests. They are futures, which cannot be enumerated.
     pub(crate) waiting_produces: Arc<AtomicUsize>,
     is_closing: AtomicBool,
@@ -137,7 +135,6 @@ impl<F: Files> Replicas<F> {
             topic_counts: RwLock::default(),
             other_counts: TrafficCounts::default(),
             refusals: RefusalLog::default(),
-            decompressors: Mutex::default(),
             waiting_produces: Arc::default(),
             is_closing: AtomicBool::new(false),
             has_lost: AtomicBool::new(false),

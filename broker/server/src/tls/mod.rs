@@ -14,6 +14,7 @@ mod node_ids;
 mod store_tests;
 #[cfg(test)]
 pub(crate) mod tests;
+mod turns;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,6 +27,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 
+pub(crate) use self::turns::Turns;
 pub(crate) use explain::{explain, is_departure};
 pub(crate) use listener::{ActiveTls, Tls};
 pub(crate) use node_ids::node_ids;

@@ -71,7 +71,7 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(1)
         .high()
         .cluster_wide()
-        .no_effect("requests are served by one thread per core, at most eight")
+        .no_effect("requests are served by one thread per core")
         .doc("The number of threads that process requests, including disk I/O."),
     int("num.partitions", "1")
         .at_least(1)

@@ -62,7 +62,7 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(1)
         .high()
         .cluster_wide()
-        .no_effect("connections are served by one thread per core, at most eight")
+        .no_effect("connections are served by one thread per core")
         .doc("The number of threads per listener that read requests and write responses."),
     long("queued.max.request.bytes", "-1").by("connections").doc(
         "The maximum size of all large requests in flight, for clients and for other nodes separately. Beyond it, \

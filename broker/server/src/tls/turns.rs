@@ -1,0 +1,64 @@
+//! Keeps a storm of TLS handshakes from delaying established connections, heartbeats and replication.
+//!
+//! A handshake computes for a millisecond or more. Thousands of them in the runtime's queues would hold every other task
+//! up for seconds, so they queue here instead. A handshake has a turn only while it computes, never while it waits for
+//! its peer.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
+
+use tokio::sync::Semaphore;
+
+/// The turns of the handshakes on one listener. A storm there does not keep nodes from connecting to another.
+#[derive(Debug)]
+pub(crate) struct Turns(Semaphore);
+
+impl Turns {
+    /// Allows handshakes to use half of this many processors.
+    pub(crate) fn new(processors: usize) -> Turns {
+        Turns(Semaphore::new(processors.div_ceil(2)))
+    }
+
+    /// Runs a handshake, and takes a turn for each of its steps.
+    pub(crate) async fn run<T>(&self, handshake: impl Future<Output = T>) -> T {
+        let mut handshake = pin!(handshake);
+        loop {
+            let mut turn = Some(self.0.acquire().await);
+            // Lets the other ready tasks run first. The handshakes among them find the turn taken.
+            tokio::task::yield_now().await;
+            let step = poll_fn(|task| match turn.take() {
+                Some(_turn) => handshake.as_mut().poll(task).map(Some),
+                None => Poll::Ready(None), // the peer has sent more, which needs another turn
+            });
+            if let Some(result) = step.await {
+                return result;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_heartbeat_overtakes_a_storm_and_silent_peers_hold_no_turn() {
+        let (turns, computed) = (Arc::new(Turns::new(1)), Arc::new(AtomicUsize::new(0)));
+        let mut storm = tokio::task::JoinSet::new();
+        for _ in 0..5000 {
+            let (turns, computed) = (Arc::clone(&turns), Arc::clone(&computed));
+            let silent = async move {
+                computed.fetch_add(1, Ordering::Relaxed);
+                std::future::pending::<()>().await;
+            };
+            storm.spawn(async move { turns.run(silent).await });
+        }
+        let ahead = tokio::spawn(async move { computed.load(Ordering::Relaxed) }).await.unwrap();
+        assert!(ahead < 10, "{ahead} handshakes ran before the heartbeat");
+        turns.run(tokio::task::yield_now()).await;
+    }
+}
