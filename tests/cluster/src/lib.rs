@@ -1,7 +1,7 @@
 //! Clusters of several `ottla-broker` processes, writers that record their acknowledgements, and faults to inject.
 //!
 //! Reading order: [`cluster`], [`certificates`], [`questions`], [`leader`], [`writers`], [`ledger`], [`trouble`]; for transactions,
-//! [`copying`] and [`committed`].
+//! [`copying`] and [`committed`]; for slow and faulty networks, [`link`].
 
 pub mod certificates;
 pub mod cluster;
@@ -9,6 +9,7 @@ pub mod committed;
 pub mod copying;
 pub mod leader;
 pub mod ledger;
+pub mod link;
 pub mod questions;
 pub mod trouble;
 pub mod writers;

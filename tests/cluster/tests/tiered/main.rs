@@ -3,7 +3,6 @@
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests fail by panicking and print their figures")]
 
 mod clouds;
-mod link;
 mod plugin;
 
 use std::path::Path;
@@ -16,13 +15,12 @@ use ottla_harness::s3::{BUCKET, KEY_ID, S3Server, SECRET};
 use ottla_harness::{OttlaBroker, http};
 use ottla_records::{BatchBuilder, BatchOptions, batches};
 use ottla_test_clients::Peer;
+use ottla_test_cluster::link::{Condition, Link};
 use ottla_test_cluster::questions::{self, Acks};
 use ottla_test_cluster::until;
 use ottla_vocabulary::Timestamp;
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::{CreateTopicsRequest, ErrorCode};
-
-use crate::link::{Condition, Link};
 
 const TOPIC: &str = "archive";
 const RECORD_BYTES: usize = 100_000;
@@ -187,7 +185,7 @@ fn records_outlive_every_fault_of_s3() -> Result<()> {
             .to_string()
             .contains("403")
     );
-    let link = Link::to(server.port);
+    let link = Link::to(([127, 0, 0, 1], server.port).into()).unwrap();
     let properties = on_s3(link.port, "storage.s3.api.call.timeout=2000");
     let mut archive = Archive::start(folder.path(), &properties)?;
     archive.write(0)?;
@@ -227,7 +225,7 @@ fn measure_the_rate_of_a_consumer() -> Result<()> {
     const RECORDS: i64 = 6000;
     let folder = tempfile::tempdir()?;
     let server = S3Server::start(&folder.path().join("s3"))?;
-    let link = Link::to(server.port);
+    let link = Link::to(([127, 0, 0, 1], server.port).into()).unwrap();
     let mut archive = Archive::start(folder.path(), &on_s3(link.port, ""))?;
     (0..RECORDS).try_for_each(|offset| archive.write(offset))?;
     archive.wait_until_offloaded()?;

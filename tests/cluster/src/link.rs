@@ -1,13 +1,15 @@
-//! A TCP proxy that plays the network between a broker and its store.
+//! A TCP proxy that plays the network between a broker and its store, or between two brokers.
 
 use std::io::{self, Read, Write};
-use std::net::{Shutdown, TcpListener, TcpStream};
-use std::sync::{Arc, Mutex};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 use std::time::{Duration, Instant};
 
+/// The behavior of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Condition {
+pub enum Condition {
+    /// Forwards everything at once.
     Healthy,
     /// Closes every connection.
     Unreachable,
@@ -21,24 +23,30 @@ pub(crate) enum Condition {
     Slow(Duration, u32),
 }
 
+/// A running proxy, which listens until the process ends.
 #[derive(Clone)]
-pub(crate) struct Link {
-    pub(crate) port: u16,
+pub struct Link {
+    /// The port of 127.0.0.1 that leads to the server.
+    pub port: u16,
     /// The condition, and when the link has carried all earlier responses.
     state: Arc<Mutex<(Condition, Instant)>>,
 }
 
 impl Link {
-    pub(crate) fn to(server: u16) -> Link {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    /// Starts a healthy link to a server.
+    ///
+    /// # Errors
+    /// When no port is free.
+    pub fn to(server: SocketAddr) -> io::Result<Link> {
+        let listener = TcpListener::bind("127.0.0.1:0")?;
         let link = Link {
-            port: listener.local_addr().unwrap().port(),
+            port: listener.local_addr()?.port(),
             state: Arc::new(Mutex::new((Condition::Healthy, Instant::now()))),
         };
         let shared = link.clone();
         thread::spawn(move || {
             for client in listener.incoming().flatten().map(Arc::new) {
-                let Ok(server) = TcpStream::connect(("127.0.0.1", server)).map(Arc::new) else { continue };
+                let Ok(server) = TcpStream::connect(server).map(Arc::new) else { continue };
                 for (from, to, is_request) in [(client.clone(), server.clone(), true), (server, client, false)] {
                     let link = shared.clone();
                     thread::spawn(move || {
@@ -48,11 +56,16 @@ impl Link {
                 }
             }
         });
-        link
+        Ok(link)
     }
 
-    pub(crate) fn set(&self, condition: Condition) {
-        self.state.lock().unwrap().0 = condition;
+    /// Changes the condition, also for open connections.
+    pub fn set(&self, condition: Condition) {
+        self.state().0 = condition;
+    }
+
+    fn state(&self) -> MutexGuard<'_, (Condition, Instant)> {
+        self.state.lock().expect("no thread panics with the lock")
     }
 
     fn forward(&self, mut from: &TcpStream, mut to: &TcpStream, is_request: bool) -> io::Result<()> {
@@ -60,7 +73,7 @@ impl Link {
         to.set_nodelay(true)?;
         while let length @ 1.. = from.read(&mut buffer)? {
             total += length;
-            let condition = self.state.lock().unwrap().0;
+            let condition = self.state().0;
             match condition {
                 Condition::Unreachable => break,
                 Condition::Silent => return io::copy(&mut from, &mut io::sink()).map(drop),
@@ -81,7 +94,7 @@ impl Link {
 
     /// Takes the link for some time, and returns how long it is until the end of that time.
     fn reserve(&self, time: Duration) -> Duration {
-        let (free, now) = (&mut self.state.lock().unwrap().1, Instant::now());
+        let (free, now) = (&mut self.state().1, Instant::now());
         *free = now.max(*free) + time;
         *free - now
     }
