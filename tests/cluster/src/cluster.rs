@@ -3,12 +3,14 @@
 //!
 //! Every node has its own loopback address.
 
+mod distance;
 mod node;
 mod replace;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use ottla_harness::process::Process;
@@ -61,6 +63,15 @@ pub enum Shape {
         /// Apache Kafka instead of ours.
         is_apache: bool,
     },
+    /// Any number of combined nodes with default settings, for benchmarks.
+    Uniform {
+        /// The program of all nodes.
+        program: Program,
+        /// The number of nodes.
+        count: i32,
+        /// Mutual TLS between the nodes instead of plaintext.
+        has_tls: bool,
+    },
 }
 
 /// A cluster. Dropping it kills its processes; after a failed test its folder stays, with the logs of all of them.
@@ -76,7 +87,9 @@ impl Shape {
     fn roles(self) -> Vec<Roles> {
         let many = |count: i32, broker, controller| (0..count).map(move |_| Roles { broker, controller });
         match self {
-            Shape::Combined(count) | Shape::Apache(count) => many(count, true, true).collect(),
+            Shape::Combined(count) | Shape::Apache(count) | Shape::Uniform { count, .. } => {
+                many(count, true, true).collect()
+            }
             Shape::Mixed | Shape::Measured { .. } | Shape::Static { is_combined: true, .. } => {
                 many(3, true, true).collect()
             }
@@ -90,7 +103,8 @@ impl Shape {
     fn protocol(self) -> &'static str {
         match self {
             Shape::Combined(_) | Shape::Apache(_) | Shape::Mixed | Shape::Measured { .. } => "PLAINTEXT",
-            Shape::Separate { .. } | Shape::Static { .. } => "SSL",
+            Shape::Separate { .. } | Shape::Static { .. } | Shape::Uniform { has_tls: true, .. } => "SSL",
+            Shape::Uniform { has_tls: false, .. } => "PLAINTEXT",
         }
     }
 
@@ -99,7 +113,7 @@ impl Shape {
             Shape::Mixed if id == 2 => Program::ApacheKafka,
             Shape::Apache(_) => Program::ApacheKafka,
             Shape::Measured { is_apache: true } => Program::MeasuredApacheKafka,
-            Shape::Static { program, .. } => program,
+            Shape::Static { program, .. } | Shape::Uniform { program, .. } => program,
             _ => Program::Ottla,
         }
     }
@@ -107,7 +121,7 @@ impl Shape {
     /// Returns the settings that override either program's defaults.
     fn settings(self) -> Vec<String> {
         match self {
-            Shape::Measured { .. } | Shape::Static { .. } => Vec::new(),
+            Shape::Measured { .. } | Shape::Static { .. } | Shape::Uniform { .. } => Vec::new(),
             _ => SESSIONS.map(str::to_owned).to_vec(),
         }
     }
@@ -127,6 +141,18 @@ impl Cluster {
     /// # Errors
     /// As [`Cluster::start`].
     pub fn start_with(shape: Shape, more: impl Fn(i32) -> Vec<String>) -> Result<Cluster> {
+        let mut cluster = Cluster::formatted(shape, more)?;
+        for id in cluster.ids() {
+            cluster.start_node(id)?;
+        }
+        Ok(cluster)
+    }
+
+    /// Like [`Cluster::start_with`], but starts no node.
+    ///
+    /// # Errors
+    /// As [`Cluster::start`].
+    pub fn formatted(shape: Shape, more: impl Fn(i32) -> Vec<String>) -> Result<Cluster> {
         let folder = tempfile::tempdir().context("make a folder for the cluster")?;
         let is_static = matches!(shape, Shape::Static { .. });
         let mut cluster = Cluster { id: new_id()?, is_static, folder, nodes: BTreeMap::new() };
@@ -138,9 +164,6 @@ impl Cluster {
             cluster.nodes.insert(id, node);
         }
         cluster.format(shape, more)?;
-        for id in cluster.ids() {
-            cluster.start_node(id)?;
-        }
         Ok(cluster)
     }
 
@@ -223,6 +246,14 @@ impl Cluster {
     /// # Errors
     /// When the binary is missing.
     pub fn start_node(&mut self, id: i32) -> Result<()> {
+        self.start_node_through(id, |command| command)
+    }
+
+    /// Like [`Cluster::start_node`], with the command that `wrap` returns. Its process must become the node.
+    ///
+    /// # Errors
+    /// When the command cannot be started.
+    pub fn start_node_through(&mut self, id: i32, wrap: impl FnOnce(Command) -> Command) -> Result<()> {
         let node = self.node(id)?;
         ensure!(node.process.is_none(), "node {id} runs already");
         let mut command = node.program.command("kafka.Kafka")?;
@@ -234,7 +265,7 @@ impl Cluster {
                 command.arg(node.configuration());
             }
         }
-        node.process = Some(Process::start(&format!("node {id}"), &mut command, &node.folder.join("log"))?);
+        node.process = Some(Process::start(&format!("node {id}"), &mut wrap(command), &node.folder.join("log"))?);
         Ok(())
     }
 
@@ -251,7 +282,15 @@ impl Cluster {
     /// # Errors
     /// When it does not, or takes too long; with the end of its log.
     pub fn end_node(&mut self, id: i32) -> Result<()> {
-        let status = self.take(id)?.terminate(TIMEOUT)?;
+        self.end_node_within(id, TIMEOUT)
+    }
+
+    /// Like [`Cluster::end_node`], with another timeout.
+    ///
+    /// # Errors
+    /// As [`Cluster::end_node`].
+    pub fn end_node_within(&mut self, id: i32, timeout: Duration) -> Result<()> {
+        let status = self.take(id)?.terminate(timeout)?;
         // A JVM exits with 128 plus the signal after its shutdown hooks have run.
         let clean = if self.node(id)?.program == Program::Ottla { 0 } else { 143 };
         ensure!(status.code() == Some(clean), "node {id} ended with {status}");
@@ -360,7 +399,10 @@ impl Cluster {
     }
 
     /// Fails with the end of its log if a node has exited unexpectedly.
-    fn all_run(&mut self) -> Result<()> {
+    ///
+    /// # Errors
+    /// When a node has exited.
+    pub fn all_run(&mut self) -> Result<()> {
         for (id, node) in &mut self.nodes {
             let Some(process) = &mut node.process else { continue };
             if let Some(status) = process.ended()? {

@@ -2,7 +2,7 @@
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -21,6 +21,9 @@ pub enum Condition {
     Interrupting,
     /// Delays each request, and limits the bytes per second of all responses together.
     Slow(Duration, u32),
+    /// Adds this time to each round trip, without limiting the rate. Requests take the whole delay, so that the far larger
+    /// responses need no queue. A connection that has been delayed takes no faults afterwards.
+    Distant(Duration),
 }
 
 /// A running proxy, which listens until the process ends.
@@ -85,11 +88,38 @@ impl Link {
                 }
                 Condition::Slow(latency, _) if is_request => thread::sleep(latency),
                 Condition::Slow(_, rate) => thread::sleep(self.reserve(Duration::from_secs(length as u64) / rate)),
+                Condition::Distant(_) if is_request => return self.delay(from, to, buffer, length),
                 _ => {}
             }
             to.write_all(&buffer[..length])?;
         }
         Ok(())
+    }
+
+    /// Forwards the first `length` bytes of `buffer` and all later ones, each a round trip after it arrived.
+    fn delay(
+        &self,
+        mut from: &TcpStream,
+        mut to: &TcpStream,
+        mut buffer: Vec<u8>,
+        mut length: usize,
+    ) -> io::Result<()> {
+        // Far more reads than a follower's requests cause in one round trip.
+        let (sender, queue) = mpsc::sync_channel::<(Instant, Vec<u8>)>(256);
+        thread::scope(move |scope| {
+            scope.spawn(move || {
+                queue.into_iter().try_for_each(|(due, bytes)| {
+                    thread::sleep(due.saturating_duration_since(Instant::now()));
+                    to.write_all(&bytes)
+                })
+            });
+            while 0 < length {
+                let delay = if let Condition::Distant(delay) = self.state().0 { delay } else { Duration::ZERO };
+                sender.send((Instant::now() + delay, buffer[..length].to_vec())).map_err(io::Error::other)?;
+                length = from.read(&mut buffer)?;
+            }
+            Ok(())
+        })
     }
 
     /// Takes the link for some time, and returns how long it is until the end of that time.
