@@ -1,5 +1,5 @@
 //! `cargo xtask bench`: builds the release binaries and runs `tests/performance`, which measures the broker beside
-//! Apache Kafka and the operator against an API server. It writes docs/performance.md. `OTTLA_BROKER`, `OTTLA_CONNECT`,
+//! Apache Kafka and the operator against an API server. It updates docs/performance.md. `OTTLA_BROKER`, `OTTLA_CONNECT`,
 //! `OTTLA_BRIDGE`, `OTTLA_REGISTRY`, `OTTLA_CONSOLE` and `OTTLA` name binaries to measure instead of building them.
 
 use std::path::Path;
@@ -18,11 +18,15 @@ pub struct Arguments {
     /// Use a tenth of the load and write no page. This only checks that everything runs.
     #[arg(long)]
     brief: bool,
-    /// Run only this scenario (load, idle, waiting, coordinators, queues, stalled, replicated, moving, tls, acls, acl-changes, planner), and
-    /// write no page. May be given several times. These slow ones run only when named: partitions, lag, scrape, recovery, kills,
-    /// restarts, compaction, connect, bridge, registry, console. One round of connect takes about four minutes.
+    /// Run only this scenario (load, compressed, idle, waiting, coordinators, queues, stalled, replicated, moving, tls, acls,
+    /// acl-changes, planner). May be given several times. These slow ones run only when named: at-rest, clean-stop, cold-reads,
+    /// distance, idle-partitions, memory, idempotent, node-tls, partitions, lag, scrape, recovery, kills, restarts, compaction,
+    /// connect, bridge, registry, console. One round of connect takes about four minutes.
     #[arg(long = "scenario")]
     scenarios: Vec<String>,
+    /// Replace the tables of the named scenarios in docs/performance.md. A run without --scenario always does.
+    #[arg(long, conflicts_with = "brief")]
+    write: bool,
     /// How many leaders the scenario `kills` kills. Each takes a few seconds.
     #[arg(long, default_value_t = 200)]
     kills: usize,
@@ -57,6 +61,9 @@ pub struct Arguments {
     /// Instead, how long it takes to replace three nodes of Apache Kafka, and how long partitions have no leader meanwhile.
     #[arg(long, exclusive = true)]
     adoption: bool,
+    /// Further flags of the benchmark, such as sizes, --tuned and --kafka-rounds. docs/performance.md lists them.
+    #[arg(last = true)]
+    flags: Vec<String>,
 }
 
 /// Runs the benchmarks.
@@ -113,9 +120,11 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             bench.arg("--image").arg(format!("{name}={bytes}"));
         }
         bench.arg("--operator").env("OTTLA_OPERATOR", build::release_binary("ottla-operator", "ottla-operator")?);
+    }
+    if is_whole || arguments.write {
         bench.arg("--page").arg(place::checkout().join("docs/performance.md"));
     }
-    let status = bench.status().context("start the bench")?;
+    let status = bench.args(&arguments.flags).status().context("start the bench")?;
     if is_whole {
         kubernetes::control_plane_down()?; // the operator's measurement started it
     }

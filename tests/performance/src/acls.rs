@@ -18,7 +18,7 @@ use ottla_wire::{
 use crate::connection::{Connection, frame};
 use crate::load;
 use crate::report::{Figure, Report};
-use crate::scenario::{Extent, requests_a_second};
+use crate::scenario::{Extent, requests_a_second, warm_requests};
 use crate::server::{Server, Whose};
 use crate::statistics::Samples;
 
@@ -63,7 +63,13 @@ pub fn cost(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) ->
     load::create_topic(&mut admin, "requests", 2)?;
     create(&mut admin, &[rule(CLIENT, "requests", ALL, ALLOW)])?;
     let rules: Vec<_> = (2..10_000).map(filler).chain([rule(CLIENT, PROBE, DESCRIBE, DENY)]).collect();
-    requests_a_second(&server, extent)?; // the warm-up
+    // The warm-up has the many rules, whose code a JVM would otherwise compile during the measurement.
+    rules.chunks(1000).try_for_each(|rules| create(&mut admin, rules))?;
+    wait_for_probe(&mut admin, true)?;
+    let caveat = warm_requests(&server, extent)?;
+    delete(&mut admin, WRITE)?;
+    delete(&mut admin, DESCRIBE)?;
+    wait_for_probe(&mut admin, false)?;
     let rate = || anyhow::Ok(requests_a_second(&server, Extent { seconds: 1, ..extent })?.0);
     let (mut rates, mut shares, mut before) = (Samples::default(), Samples::default(), rate()?);
     for _ in 0..extent.seconds.div_ceil(2) {
@@ -78,8 +84,8 @@ pub fn cost(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) ->
         shares.push(100.0 * with_many / f64::midpoint(before, after));
         before = after;
     }
-    report.push(RATE, whose, rates.median());
-    report.push(SHARE, whose, shares.median());
+    report.push_with(RATE, whose, rates.median(), caveat);
+    report.push_with(SHARE, whose, shares.median(), caveat);
     Ok(())
 }
 

@@ -53,6 +53,14 @@ impl Connection {
         Ok(Connection { socket, tls, answer: Vec::new() })
     }
 
+    /// Opens another plaintext connection to the same server.
+    ///
+    /// # Errors
+    /// When nobody listens.
+    pub fn reopen(&self) -> Result<Connection> {
+        Connection::open(&self.socket.0.get_ref().peer_addr()?.to_string())
+    }
+
     /// Sets the timeout for responses.
     ///
     /// # Errors

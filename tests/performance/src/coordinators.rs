@@ -13,10 +13,10 @@ use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::*;
 
 use crate::connection::{Connection, frame};
-use crate::load;
 use crate::report::{Figure, Report};
 use crate::scenario::Extent;
 use crate::server::{Server, Whose};
+use crate::{load, steady};
 
 const TRANSACTIONS: (Figure, Figure) = (
     Figure { name: "transactions of one record, 8 producers", unit: "/s", goal: "≥ 3 ×" },
@@ -72,12 +72,12 @@ fn repeat(
         }
         anyhow::Ok((count / began.elapsed().as_secs_f64(), count))
     };
-    run(2 * extent.seconds)?;
+    let caveat = steady::warm(&[server.process_id()], extent, || Ok(run(steady::STEP.as_secs())?.1 as usize))?;
     let meter = server.meter(report)?;
     let (rate, count) = run(extent.seconds)?;
     let cpu = meter.stop(cpu_figure, report)?;
-    report.push(rate_figure, whose, rate);
-    report.push(cpu_figure, whose, cpu.as_secs_f64() * 1e6 / count);
+    report.push_with(rate_figure, whose, rate, caveat);
+    report.push_with(cpu_figure, whose, cpu.as_secs_f64() * 1e6 / count, caveat);
     Ok(())
 }
 

@@ -8,12 +8,12 @@ use anyhow::{Context, Result, ensure};
 use ottla_wire::ApiVersionsRequest;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::batch;
 use crate::connection::{Connection, frame};
 use crate::load::{self, Session};
-use crate::report::{Figure, Report};
+use crate::report::{Caveat, Figure, Report};
 use crate::scenario::{Extent, MIB};
 use crate::server::{Server, Whose};
+use crate::{batch, steady};
 
 const IDLE: Figure = Figure { name: "resident with 10,000 idle connections", unit: "MiB", goal: "≤ 100 MiB" };
 const CONNECTIONS: usize = 10_000;
@@ -56,6 +56,16 @@ pub fn idle(whose: Whose, folder: &Path, report: &mut Report) -> Result<()> {
     Ok(())
 }
 
+/// Raises the limit on open files for a server with this many replicas and connections. Kafka keeps every segment open.
+///
+/// # Errors
+/// When the hard limit is too low.
+pub fn allow_files_for(whose: Whose, replicas: u32, connections: u32) -> Result<()> {
+    // Ottla reserves almost half of its descriptors for storage and for other nodes.
+    let count = if whose.is_kafka() { replicas + connections + 1000 } else { 2 * connections };
+    allow_open_files(count.into()).with_context(|| format!("for {whose}"))
+}
+
 /// Raises the limit on open files for this process and the servers that it starts.
 fn allow_open_files(count: u64) -> Result<()> {
     let limit = getrlimit(Resource::Nofile);
@@ -84,15 +94,18 @@ pub fn waiting(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
         let consumers = scope.spawn(|| wait_in_sessions(&server, &over));
         let time = Duration::from_secs((extent.seconds / 2).max(1));
         let measured = (|| {
-            produce_steadily(&server, time)?; // the warm-up, while all sessions begin
+            let caveat = steady::warm(&[server.process_id()], extent, || produce_steadily(&server, steady::STEP))?;
             let meter = server.meter(report)?;
             let count = produce_steadily(&server, time)?;
-            Ok::<_, anyhow::Error>((meter.stop(WAITING, report)?, count))
+            Ok::<_, anyhow::Error>((meter.stop(WAITING, report)?, count, caveat))
         })();
         over.store(true, Ordering::Relaxed);
         consumers.join().expect("the consumers do not panic")?;
-        let (cpu, count) = measured?;
-        report.push(WAITING, whose, cpu.as_secs_f64() * 1e3 * f64::from(PRODUCES_A_SECOND) / count as f64);
+        let (cpu, count, caveat) = measured?;
+        // A server that falls behind answers more fetches for each produce.
+        let is_behind = (count as f64) < 0.9 * f64::from(PRODUCES_A_SECOND) * time.as_secs_f64();
+        let caveat = is_behind.then_some(Caveat::Overloaded).or(caveat);
+        report.push_with(WAITING, whose, cpu.as_secs_f64() * 1e3 * f64::from(PRODUCES_A_SECOND) / count as f64, caveat);
         Ok(())
     })
 }

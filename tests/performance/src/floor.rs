@@ -1,8 +1,10 @@
 //! The floor: the least that any broker must do for a produce, as a yardstick for ours.
 //!
-//! It reads the load generator's requests on one thread per connection, checks each batch's CRC, appends the batch to a
-//! file and answers. It has no offsets, indexes, producer state or authorization. With followers, it passes each request
-//! on and waits for their answers before it gives its own.
+//! It reads the load generator's requests on one thread per connection, checks each batch's CRC, decompresses the batch
+//! if necessary, appends it to a file and answers. It has no offsets, indexes, producer state or authorization. With
+//! followers, it passes each request on and waits for their answers before it gives its own.
+
+mod decompress;
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -22,6 +24,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
+use self::decompress::Decoder;
 use crate::connection::{Connection, REQUEST_HEADER_BYTES, Socket};
 use crate::load::PRODUCE;
 
@@ -117,7 +120,7 @@ fn on_connection(
 
 /// Handles requests until the client closes. All requests that one read completes are answered by one write.
 fn receive(mut stream: impl Read + Write, mut log: impl Write, mut followers: Vec<Connection>) -> Result<()> {
-    let answer = answer()?;
+    let (answer, mut decoder) = (answer()?, Decoder::new()?);
     let (mut buffer, mut filled) = (vec![0; BUFFER_BYTES], 0);
     loop {
         match stream.read(&mut buffer[filled..])? {
@@ -126,7 +129,7 @@ fn receive(mut stream: impl Read + Write, mut log: impl Write, mut followers: Ve
         }
         let (mut handled, mut count) = (0, 0);
         while let Some(frame) = first_frame(&buffer[handled..filled]) {
-            append(frame, &mut log)?;
+            append(frame, &mut decoder, &mut log)?;
             (handled, count) = (handled + frame.len(), count + 1);
         }
         if count == 0 {
@@ -147,12 +150,14 @@ fn first_frame(bytes: &[u8]) -> Option<&[u8]> {
     bytes.get(..4 + u32::from_be_bytes(*bytes.first_chunk()?) as usize)
 }
 
-fn append(frame: &[u8], log: &mut impl Write) -> Result<()> {
+fn append(frame: &[u8], decoder: &mut Decoder, log: &mut impl Write) -> Result<()> {
     let body = frame.get(REQUEST_HEADER_BYTES..).context("a request has no body")?;
     for topic in &ProduceRequest::from_bytes(body, PRODUCE)?.topic_data {
         for partition in &topic.partition_data {
             let Some(Records::Bytes(batch)) = partition.records else { bail!("a produce has no records") };
-            BatchView::parse(batch)?.check_crc()?;
+            let view = BatchView::parse(batch)?;
+            view.check_crc()?;
+            decoder.decompress(view.header().attributes.codec()?, view.records_bytes())?;
             log.write_all(batch)?;
         }
     }

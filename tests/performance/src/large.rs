@@ -14,7 +14,7 @@ use crate::replicated::{FAILING, controller_failover, failover, restart};
 use crate::report::{Figure, Report};
 use crate::scenario::{Extent, settle};
 use crate::server::Whose;
-use crate::statistics::quantile;
+use crate::statistics::{median, quantile};
 
 const CREATED: Figure =
     Figure { name: "10,000 partitions with 3 replicas created and in sync", unit: "s", goal: "≤ 0.10 ×" };
@@ -111,7 +111,7 @@ pub fn kills(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> {
     let mut cluster = Cluster::start(Shape::Measured { is_apache: whose == Whose::Kafka })?;
     cluster.create(FAILING, 1, 3, 2)?;
     let took = sorted((0..extent.kills).map(|_| failover(&mut cluster)))?;
-    report.push(MEDIAN, whose, quantile(&took, 0.5));
+    report.push(MEDIAN, whose, median(&took));
     report.push(TAIL, whose, quantile(&took, 0.99));
     Ok(())
 }
@@ -126,10 +126,10 @@ pub fn restarts(whose: Whose, extent: Extent, report: &mut Report) -> Result<()>
     cluster.create(FAILING, 1, 3, 2)?;
     let turns = extent.kills.min(TURNS_MAX);
     let took = sorted((0..turns).map(|_| restart(&mut cluster)))?;
-    report.push(RESTARTED, whose, quantile(&took, 0.5));
+    report.push(RESTARTED, whose, median(&took));
     report.push(RESTARTED_TAIL, whose, quantile(&took, 1.0));
     let took = sorted((0..turns).map(|turn| controller_failover(&mut cluster, turn)))?;
-    report.push(CONTROLLER, whose, quantile(&took, 0.5));
+    report.push(CONTROLLER, whose, median(&took));
     report.push(CONTROLLER_TAIL, whose, quantile(&took, 1.0));
     Ok(())
 }

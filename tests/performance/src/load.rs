@@ -1,6 +1,5 @@
 //! The requests that the scenarios send.
 
-use std::ops::Range;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -8,7 +7,10 @@ use ottla_wire::create_topics_request::{CreatableTopic, CreateTopicsRequest};
 use ottla_wire::fetch_request::{FetchPartition, FetchRequest, FetchTopic};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use ottla_wire::produce_request::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use ottla_wire::{CreateTopicsResponse, FetchResponse, ListOffsetsResponse, Message, ProduceResponse, Records};
+use ottla_wire::{
+    CreateTopicsResponse, FetchResponse, ListOffsetsResponse, Message, MetadataRequest, MetadataResponse,
+    ProduceResponse, Records,
+};
 
 use crate::connection::{Connection, frame};
 
@@ -17,6 +19,10 @@ pub const PRODUCE: i16 = 12;
 const FETCH: i16 = 12;
 const CREATE_TOPICS: i16 = 7;
 const LIST_OFFSETS: i16 = 7;
+const METADATA: i16 = 9;
+
+/// The most requests that an idempotent producer may have in flight on a connection.
+pub const IN_FLIGHT: usize = 5;
 
 /// How long a fetch waits for records, as consumers ask for it by default.
 pub const FETCH_WAIT: Duration = Duration::from_millis(500);
@@ -43,8 +49,17 @@ pub fn create_topic(connection: &mut Connection, name: &str, partitions: i32) ->
 /// # Errors
 /// When it cannot be encoded.
 pub fn produce(topic: &str, partition: i32, acks: i16, batch: &[u8]) -> Result<Vec<u8>> {
-    let data = PartitionProduceData { index: partition, records: Some(Records::Bytes(batch)) };
-    let topic = TopicProduceData { name: topic.into(), partition_data: vec![data].into(), ..Default::default() };
+    produce_many(topic, acks, [(partition, batch)].into_iter())
+}
+
+/// Returns a produce request frame with one batch for each of several partitions.
+///
+/// # Errors
+/// When it cannot be encoded.
+pub fn produce_many<'a>(topic: &'a str, acks: i16, batches: impl Iterator<Item = (i32, &'a [u8])>) -> Result<Vec<u8>> {
+    let data = batches.map(|(index, batch)| PartitionProduceData { index, records: Some(Records::Bytes(batch)) });
+    let partition_data = data.collect::<Vec<_>>().into();
+    let topic = TopicProduceData { name: topic.into(), partition_data, ..Default::default() };
     let request = ProduceRequest { acks, timeout_ms: 30_000, topic_data: vec![topic].into(), ..Default::default() };
     frame(&request, PRODUCE)
 }
@@ -68,7 +83,6 @@ pub fn produced(connection: &mut Connection) -> Result<()> {
 /// # Errors
 /// When the records are refused.
 pub fn pipeline(connection: &mut Connection, frame: &[u8], count: usize) -> Result<()> {
-    const IN_FLIGHT: usize = 5;
     for sent in 0..count + IN_FLIGHT {
         if sent < count {
             connection.send(frame)?;
@@ -158,6 +172,15 @@ pub fn fetched(connection: &mut Connection) -> Result<(usize, i64)> {
     Ok((at, next))
 }
 
+/// Returns the number of unfenced brokers.
+///
+/// # Errors
+/// When the connection breaks.
+pub fn broker_count(connection: &mut Connection) -> Result<usize> {
+    connection.send(&frame(&MetadataRequest { topics: Some(Vec::new().into()), ..Default::default() }, METADATA)?)?;
+    Ok(MetadataResponse::from_bytes(connection.receive()?, METADATA)?.brokers.iter().count())
+}
+
 /// Returns a partition's end offset.
 ///
 /// # Errors
@@ -169,7 +192,14 @@ pub fn end_offset(connection: &mut Connection, topic: &str, partition: i32) -> R
 }
 
 /// Returns the error code and the end offset of each partition.
-fn end_offsets(connection: &mut Connection, topic: &str, partitions: Range<i32>) -> Result<Vec<(i16, i64)>> {
+///
+/// # Errors
+/// When the connection breaks.
+pub fn end_offsets(
+    connection: &mut Connection,
+    topic: &str,
+    partitions: impl ExactSizeIterator<Item = i32>,
+) -> Result<Vec<(i16, i64)>> {
     let count = partitions.len();
     let of = |partition_index| ListOffsetsPartition { partition_index, timestamp: -1, ..Default::default() };
     let topic = ListOffsetsTopic { name: topic.into(), partitions: partitions.map(of).collect::<Vec<_>>().into() };

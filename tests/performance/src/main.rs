@@ -1,9 +1,9 @@
 //! `cargo xtask bench`: Apache Kafka and Ottla side by side on this machine, alternating, several rounds, and their figures
-//! as the table of `docs/performance.md`.
+//! as the tables of `docs/performance.md`.
 //!
 //! Reading order: [`scenario`] and the modules that it calls are the measurements; [`server`] and [`floor`] are their
-//! subjects; [`load`], [`mod@batch`] and [`connection`] generate the load; [`statistics`], [`profile`] and [`report`]
-//! present the results.
+//! subjects; [`load`], [`mod@batch`], [`spread`] and [`connection`] generate the load; [`steady`] and [`latency`] keep
+//! comparisons fair; [`disk`] slows storage down; [`statistics`], [`profile`], [`report`] and [`page`] present the results.
 
 // A command: printing is its output.
 #![allow(clippy::print_stdout)]
@@ -11,19 +11,28 @@
 
 mod acls;
 mod batch;
+mod cold;
 mod compaction;
+mod compressed;
 mod connect;
 mod connection;
 mod console;
 mod coordinators;
 mod crowd;
+mod dense;
+mod disk;
+mod distance;
 mod floor;
 mod http;
+mod idempotent;
 mod lag;
 mod large;
+mod latency;
+mod lifecycle;
 mod load;
 mod moving;
 mod operator;
+mod page;
 mod planner;
 mod profile;
 mod queues;
@@ -32,15 +41,18 @@ mod report;
 mod scenario;
 mod scrape;
 mod server;
+mod sizes;
+mod spread;
 mod stalled;
 mod statistics;
+mod steady;
 mod tls;
 mod volume;
 
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use clap::Parser;
+use clap::{Parser, ValueEnum, value_parser};
 
 use crate::report::{Figure, Report};
 use crate::scenario::{Extent, Scenario};
@@ -50,15 +62,26 @@ const BROKER_IMAGE: Figure = Figure { name: "image of the broker, as it is pulle
 const OPERATOR_IMAGE: Figure =
     Figure { name: "image of the operator, as it is pulled", unit: "MiB", goal: "≤ 15 MiB" };
 
-/// The hand-written part of the page, which a rerun keeps.
-const NOTES: &str = include_str!("../notes.md");
-
 /// Measures Apache Kafka and Ottla side by side.
 #[derive(Parser)]
 struct Arguments {
     /// The number of rounds for each server.
     #[arg(long, default_value_t = 5)]
     rounds: usize,
+    /// Measure Kafka only in this many of the rounds. Its warm-ups take most of the time.
+    #[arg(long)]
+    kafka_rounds: Option<usize>,
+    /// Also measure a tuned Kafka, in the scenarios distance, idempotent and node-tls.
+    #[arg(long)]
+    tuned: bool,
+    /// The length of a measurement that runs for a fixed time.
+    #[arg(long, default_value_t = 6, value_parser = value_parser!(u64).range(1..=3600))]
+    seconds: u64,
+    /// The data of a measurement of throughput. Some scenarios write a fixed share of it.
+    #[arg(long, default_value_t = 400, value_parser = value_parser!(u32).range(1..))]
+    produced_mib: u32,
+    #[command(flatten)]
+    sizes: sizes::Sizes,
     /// Use a tenth of the load. This only checks that everything runs.
     #[arg(long)]
     brief: bool,
@@ -85,8 +108,8 @@ struct Arguments {
     /// Add a round of Ottla under `perf`, and show where its CPU time goes.
     #[arg(long)]
     profile: bool,
-    /// Write the page to this file. Without it, the table is only printed.
-    #[arg(long)]
+    /// Replace the tables of the measured scenarios in this file. Without it, they are only printed.
+    #[arg(long, conflicts_with = "brief")]
     page: Option<PathBuf>,
     #[command(subcommand)]
     role: Option<Role>,
@@ -110,39 +133,24 @@ fn main() -> Result<()> {
         Some(Role::Planner) => return planner::run(),
         None => {}
     }
-    let extent = if arguments.brief {
-        Extent {
-            produced_bytes: 20 << 20,
-            seconds: 1,
-            partitions: 1000,
-            kills: 3,
-            compacted_bytes: 100 << 20,
-            console: arguments.console.hundredth(),
-        }
-    } else {
-        Extent {
-            produced_bytes: 400 << 20,
-            seconds: 6,
-            partitions: 1000,
-            kills: arguments.kills,
-            compacted_bytes: arguments.compacted_mib << 20,
-            console: arguments.console,
-        }
-    };
     let scenarios = match &arguments.scenarios[..] {
         [] => Scenario::USUAL,
         some => some,
     };
-    let mut report = Report::default();
-    for round in 1..=arguments.rounds {
-        for whose in [Whose::Kafka, Whose::Ottla, Whose::Floor] {
-            let wanted = arguments.only.as_deref().is_none_or(|only| (only == "kafka") == (whose == Whose::Kafka));
-            if wanted {
-                println!("round {round} of {}: {whose}", arguments.rounds);
-                run_round(scenarios, whose, extent, &mut report)?;
+    let mut failed = Vec::new();
+    for &scenario in scenarios {
+        let name = scenario.to_possible_value().expect("every scenario has a name").get_name().to_owned();
+        let mut report = Report::default();
+        match measure(scenario, &name, &arguments, &mut report) {
+            Ok(()) => arguments.publish(&name, &report)?,
+            // The other scenarios do not depend on this one.
+            Err(error) => {
+                println!("{name} failed: {error:#}\n{}", report.table());
+                failed.push(name);
             }
         }
     }
+    let mut report = Report::default();
     for (name, bytes) in &arguments.images {
         let name = if name == "broker" { BROKER_IMAGE } else { OPERATOR_IMAGE };
         report.push(name, Whose::Ottla, *bytes as f64 / scenario::MIB);
@@ -151,44 +159,76 @@ fn main() -> Result<()> {
         println!("the operator");
         operator::measure(&mut report)?;
     }
-    let mut table = report.table();
-    println!("{table}");
+    if report.has_ottla() {
+        arguments.publish("images", &report)?;
+    }
+    anyhow::ensure!(failed.is_empty(), "these scenarios failed: {}", failed.join(", "));
     if arguments.profile {
         println!("profiles of Ottla");
         let mut profiled = Report::with_profiles();
-        run_round(scenarios, Whose::Ottla, extent, &mut profiled)?;
-        let profiles = profile::table(&profiled.profiles.unwrap_or_default());
-        println!("{profiles}");
-        table +=
-            "\nWhere Ottla's CPU time goes, in percent (`--profile`). The first five columns are in the kernel.\n\n";
-        table += &profiles;
-    }
-    if let Some(page) = arguments.page {
-        std::fs::write(&page, render(&table, arguments.rounds)).with_context(|| format!("write {}", page.display()))?;
-        println!("written to {}", page.display());
+        scenarios.iter().try_for_each(|&scenario| run(scenario, Whose::Ottla, arguments.extent(), &mut profiled))?;
+        let table = profile::table(&profiled.profiles.unwrap_or_default());
+        println!("{table}");
+        arguments.page.iter().try_for_each(|file| page::update(file, "profile", &table))?;
     }
     Ok(())
 }
 
-fn run_round(scenarios: &[Scenario], whose: Whose, extent: Extent, report: &mut Report) -> Result<()> {
-    scenarios.iter().try_for_each(|scenario| {
-        let folder = tempfile::tempdir().context("make a folder for the server's data")?;
-        scenario.run(whose, folder.path(), extent, report).with_context(|| format!("measure {whose}: {scenario:?}"))
-    })
+/// Runs all rounds of a scenario. The servers take turns, so that a change in the machine affects all of them.
+fn measure(scenario: Scenario, name: &str, arguments: &Arguments, report: &mut Report) -> Result<()> {
+    for round in 1..=arguments.rounds {
+        report.round = round;
+        for whose in [Whose::Kafka, Whose::TunedKafka, Whose::Ottla, Whose::Floor] {
+            if scenario.applies_to(whose) && arguments.wants(whose, round) {
+                println!("{name}, round {round} of {}: {whose}", arguments.rounds);
+                run(scenario, whose, arguments.extent(), report)?;
+            }
+        }
+    }
+    Ok(())
 }
 
-/// The whole page.
-fn render(table: &str, rounds: usize) -> String {
-    let cores = std::thread::available_parallelism().map_or(0, usize::from);
-    format!(
-        "# Performance\n\n\
-         Written by `cargo xtask bench`. Apache Kafka 4.4.0 and Ottla on the same machine ({cores} cores, shared with the load\n\
-         generator), the same request bytes over loopback, alternating, {rounds} rounds each; Kafka with its default\n\
-         configuration, the JVM settings of its start script and a warm-up before each measurement. Both with one combined node,\n\
-         the same acks (all) and the same flushing (left to the operating system). A value is the median with the smallest and\n\
-         largest round in brackets; the ratio is Ottla's median divided by Kafka's. The floor is a minimal program that\n\
-         receives the same produces, checks their CRCs and writes them to a file; beside it is Ottla's median divided by its own.\n\n{table}\n{NOTES}"
-    )
+fn run(scenario: Scenario, whose: Whose, extent: Extent, report: &mut Report) -> Result<()> {
+    let folder = tempfile::tempdir().context("make a folder for the server's data")?;
+    scenario.run(whose, folder.path(), extent, report).with_context(|| format!("measure {whose}: {scenario:?}"))
+}
+
+impl Arguments {
+    fn wants(&self, whose: Whose, round: usize) -> bool {
+        self.only.as_deref().is_none_or(|only| (only == "kafka") == whose.is_kafka())
+            && (whose != Whose::TunedKafka || self.tuned)
+            && (!whose.is_kafka() || round <= self.kafka_rounds.unwrap_or(self.rounds))
+    }
+
+    fn extent(&self) -> Extent {
+        if self.brief {
+            return Extent {
+                produced_bytes: 20 << 20,
+                seconds: 1,
+                partitions: 1000,
+                kills: 3,
+                compacted_bytes: 100 << 20,
+                console: self.console.hundredth(),
+                sizes: self.sizes.brief(),
+            };
+        }
+        Extent {
+            produced_bytes: (self.produced_mib as usize) << 20,
+            seconds: self.seconds,
+            partitions: 1000,
+            kills: self.kills,
+            compacted_bytes: self.compacted_mib << 20,
+            console: self.console,
+            sizes: self.sizes,
+        }
+    }
+
+    /// Prints a table, and writes it to the page unless it has no figure of Ottla.
+    fn publish(&self, name: &str, report: &Report) -> Result<()> {
+        let table = report.table();
+        println!("\n{table}");
+        self.page.iter().filter(|_| report.has_ottla()).try_for_each(|file| page::update(file, name, &table))
+    }
 }
 
 fn image(text: &str) -> Result<(String, u64)> {

@@ -12,9 +12,10 @@ use ottla_test_cluster::{Cluster, Shape, until};
 use ottla_vocabulary::TopicName;
 
 use crate::connection::Connection;
+use crate::latency::{Probe, at_rate};
 use crate::replicated::leader_address;
 use crate::report::{Figure, Report};
-use crate::scenario::{Extent, settle, tail};
+use crate::scenario::{Extent, settle};
 use crate::server::Whose;
 use crate::{batch, load};
 
@@ -56,12 +57,9 @@ pub fn measure(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> 
     }
     let leader = leader_address(&mut cluster, "tail")?;
     until("the leader serves", || load::end_offset(&mut Connection::open(&leader)?, "tail", 0).map(Some))?;
-    let measure_tail = |seconds| tail(&leader, "tail", 0, seconds);
-    // A warm-up, so that the JVM compiles its hot paths.
-    measure_tail(extent.seconds)?;
-    settle()?;
-    let calm = measure_tail(extent.seconds)?;
-    report.push(CALM, whose, calm);
+    let mut probe = Probe::warm(&leader, "tail", 0, &cluster.process_ids(), extent)?;
+    let calm = probe.tail("calm", extent.seconds)?;
+    report.push_with(at_rate(CALM, extent), whose, calm.p99_ms, calm.caveat);
 
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let addresses: Vec<String> = brokers.into_values().collect();
@@ -71,19 +69,19 @@ pub fn measure(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> 
         runtime.block_on(resize(&mut admin, 1, rate, &is_over))?;
         settle()?;
         let began = Instant::now();
-        let (p99, bytes) = std::thread::scope(|scope| {
+        let (tail, bytes) = std::thread::scope(|scope| {
             let writer = scope.spawn(|| {
                 // At this load, brokers adapt their rate every two seconds. The measurement must cover several turns.
-                let p99 = measure_tail(4 * extent.seconds);
+                let tail = probe.tail(latency.name, 4 * extent.seconds);
                 is_over.store(true, Ordering::Relaxed);
-                p99
+                tail
             });
             let bytes = runtime.block_on(keep_moving(&mut admin, rate, &is_over));
             anyhow::Ok((writer.join().expect("the writer does not panic")?, bytes?))
         })?;
         ensure!(0 < bytes, "nothing was copied during the measurement");
-        report.push(latency, whose, p99);
-        report.push(ratio, whose, p99 / calm);
+        report.push_with(latency, whose, tail.p99_ms, tail.caveat);
+        report.push_with(ratio, whose, tail.p99_ms / calm.p99_ms, tail.caveat.or(calm.caveat));
         report.push(speed, whose, bytes as f64 / 1e6 / began.elapsed().as_secs_f64());
     }
     Ok(())

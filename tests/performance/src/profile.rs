@@ -71,7 +71,11 @@ impl Meter {
     }
 }
 
-fn total(processes: &[u32]) -> Result<Duration> {
+/// Returns the CPU time that the processes have used.
+///
+/// # Errors
+/// When a process has ended.
+pub fn total(processes: &[u32]) -> Result<Duration> {
     processes.iter().copied().map(processor_time).sum()
 }
 

@@ -17,6 +17,7 @@ use crate::coordinators::{coordinator, when_loaded};
 use crate::report::{Figure, Report};
 use crate::scenario::Extent;
 use crate::server::{Server, Whose};
+use crate::steady;
 use crate::{batch, load};
 
 /// A way of fetching, and its figures.
@@ -77,16 +78,14 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
             groups += 1;
             start_group(&server, &format!("workers-{groups}"), style)
         };
-        let mut warm_up = Duration::ZERO;
-        while warm_up < 2 * limit {
-            warm_up += work(&mut new_group()?, backlog, limit)?.1;
-        }
+        let step = || Ok(work(&mut new_group()?, backlog, steady::STEP)?.0 as usize);
+        let caveat = steady::warm(&[server.process_id()], extent, step)?;
         let mut consumers = new_group()?;
         let meter = server.meter(report)?;
         let (count, took) = work(&mut consumers, backlog, limit)?;
         let cpu = meter.stop(style.rate_per_core, report)?;
-        report.push(style.rate, whose, count as f64 / took.as_secs_f64());
-        report.push(style.rate_per_core, whose, count as f64 / cpu.as_secs_f64());
+        report.push_with(style.rate, whose, count as f64 / took.as_secs_f64(), caveat);
+        report.push_with(style.rate_per_core, whose, count as f64 / cpu.as_secs_f64(), caveat);
     }
     Ok(())
 }

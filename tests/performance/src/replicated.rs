@@ -12,19 +12,21 @@ use ottla_test_cluster::questions::{self, Acks};
 use ottla_test_cluster::{Cluster, Shape, until};
 use ottla_wire::ErrorCode;
 
-use crate::batch;
 use crate::connection::Connection;
 use crate::floor::Floor;
 use crate::load;
 use crate::profile::Meter;
 use crate::report::{Figure, Report};
-use crate::scenario::{Extent, MIB, settle, tail};
+use crate::scenario::{Extent, MIB, settle};
 use crate::server::Whose;
+use crate::{batch, latency, spread, steady};
 
-const COST: Figure =
-    Figure { name: "CPU of three servers a MB produced, 1 KiB records, 3 replicas", unit: "ms", goal: "≤ 0.33 ×" };
+const COST: Figure = Figure {
+    name: "CPU of three servers a MB produced, 1 KiB records, 3 replicas",
+    unit: "ms",
+    goal: "≤ 0.33 ×; ≤ 1.3 × the floor",
+};
 const RATE: Figure = Figure { name: "produced, 16 KiB batches, 3 replicas, 1 connection", unit: "MB/s", goal: "" };
-const TAIL: Figure = Figure { name: "p99 of a 1 KiB produce at 500/s, 3 replicas", unit: "ms", goal: "≤ 0.20 ×" };
 const PARTITIONS: Figure = Figure { name: "1,000 partitions with 3 replicas created", unit: "s", goal: "≤ 0.10 ×" };
 const MEMORY: Figure = Figure { name: "resident at most, three servers together", unit: "MiB", goal: "≤ 150 MiB" };
 const FAILOVER: Figure = Figure { name: "leader killed to next acknowledged write", unit: "ms", goal: "≤ 1500 ms" };
@@ -40,12 +42,12 @@ const KILLS: usize = 3;
 /// When a server fails or refuses something.
 pub fn measure(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> {
     let mut cluster = Cluster::start(Shape::Measured { is_apache: whose == Whose::Kafka })?;
-    for topic in ["warm-up", "small", "tail", FAILING] {
-        cluster.create(topic, 1, 3, 2)?;
+    for topic in ["small", latency::TOPIC, FAILING] {
+        spread::create_topic(&mut cluster, topic, 1)?;
     }
-    let leaders = [leader_address(&mut cluster, "warm-up")?, leader_address(&mut cluster, "small")?];
-    produced(whose, leaders.each_ref().map(String::as_str), &cluster.process_ids(), extent, report)?;
-    report.push(TAIL, whose, tail(&leader_address(&mut cluster, "tail")?, "tail", 0, extent.seconds)?);
+    let processes = cluster.process_ids();
+    produced(whose, &leader_address(&mut cluster, "small")?, &processes, extent, report)?;
+    latency::measure(whose, &leader_address(&mut cluster, latency::TOPIC)?, &processes, extent, report)?;
 
     let began = Instant::now();
     cluster.create("many", extent.partitions, 3, 2)?;
@@ -66,9 +68,8 @@ pub fn floor(folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
     let followers = [Floor::start(folder, None, &[])?, Floor::start(folder, None, &[])?];
     let leader = Floor::start(folder, None, &followers)?;
     let processes = [&leader, &followers[0], &followers[1]].map(|floor| floor.process.id());
-    produced(Whose::Floor, [&leader.address; 2].map(String::as_str), &processes, extent, report)?;
-    report.push(TAIL, Whose::Floor, tail(&leader.address, "tail", 0, extent.seconds)?);
-    Ok(())
+    produced(Whose::Floor, &leader.address, &processes, extent, report)?;
+    latency::measure(Whose::Floor, &leader.address, &processes, extent, report)
 }
 
 /// Kills the leader of a partition that is written to without a pause. Returns how long nobody could write.
@@ -154,19 +155,19 @@ pub fn leader_address(cluster: &mut Cluster, topic: &str) -> Result<String> {
     cluster.brokers().remove(&leader).context("the leader is a broker of the cluster")
 }
 
-/// Warms up and then produces, each to the leader of its topic. Reports the rate and the CPU time of all processes.
-fn produced(whose: Whose, leaders: [&str; 2], processes: &[u32], extent: Extent, report: &mut Report) -> Result<()> {
+/// Warms up and then produces to the same leader. Reports the rate and the CPU time of all processes.
+fn produced(whose: Whose, leader: &str, processes: &[u32], extent: Extent, report: &mut Report) -> Result<()> {
     let batch = batch::of(16, 1024)?;
     let count = (extent.produced_bytes / 4).div_ceil(batch.len());
-    let produce =
-        |leader, topic| load::pipeline(&mut Connection::open(leader)?, &load::produce(topic, 0, -1, &batch)?, count);
-    produce(leaders[0], "warm-up")?;
+    let (mut connection, frame) = (Connection::open(leader)?, load::produce("small", 0, -1, &batch)?);
+    let mut produce = |count| load::pipeline(&mut connection, &frame, count).map(|()| count);
+    let caveat = steady::warm(processes, extent, || produce(count / 2))?;
     settle()?;
     let (meter, began) = (Meter::start(processes, report)?, Instant::now());
-    produce(leaders[1], "small")?;
+    produce(count)?;
     let megabytes = (count * batch.len()) as f64 / 1e6;
-    report.push(RATE, whose, megabytes / began.elapsed().as_secs_f64());
+    report.push_with(RATE, whose, megabytes / began.elapsed().as_secs_f64(), caveat);
     let cpu = meter.stop(COST, report)?;
-    report.push(COST, whose, cpu.as_secs_f64() * 1e3 / megabytes);
+    report.push_with(COST, whose, cpu.as_secs_f64() * 1e3 / megabytes, caveat);
     settle()
 }

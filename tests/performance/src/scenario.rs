@@ -9,25 +9,32 @@ use anyhow::{Context, Result, ensure};
 
 use crate::acls;
 use crate::batch;
+use crate::cold;
 use crate::compaction;
+use crate::compressed;
 use crate::connect;
-use crate::connection::Connection;
 use crate::console;
 use crate::coordinators;
 use crate::crowd;
+use crate::dense;
+use crate::distance;
 use crate::http;
+use crate::idempotent;
 use crate::lag;
 use crate::large;
+use crate::latency;
+use crate::lifecycle;
 use crate::load;
 use crate::moving;
 use crate::planner;
 use crate::queues;
 use crate::replicated;
-use crate::report::{Figure, Report};
+use crate::report::{Caveat, Figure, Report};
 use crate::scrape;
 use crate::server::{Server, Whose};
+use crate::sizes::Sizes;
 use crate::stalled;
-use crate::statistics::quantile;
+use crate::steady;
 use crate::tls;
 
 const LISTENING: Figure = Figure { name: "listening, from an empty directory", unit: "ms", goal: "≤ 100 ms" };
@@ -38,9 +45,8 @@ const REQUESTS: (Figure, Figure) = (
     Figure { name: "server CPU a one-record produce", unit: "µs", goal: "" },
     Figure { name: "one-record produces, 8 connections", unit: "/s", goal: "≥ 4 ×" },
 );
-const TAIL: Figure = Figure { name: "p99 of a 1 KiB produce at 500/s", unit: "ms", goal: "≤ 0.33 ×" };
 const SMALL: (Figure, Figure) = (
-    Figure { name: "server CPU a MB produced, 16 KiB batches", unit: "ms", goal: "≤ 0.33 ×; ≤ 2 × the floor" },
+    Figure { name: "server CPU a MB produced, 16 KiB batches", unit: "ms", goal: "≤ 0.33 ×; ≤ 1.3 × the floor" },
     Figure { name: "produced, 16 KiB batches, 2 connections", unit: "MB/s", goal: "" },
 );
 const LARGE: (Figure, Figure) = (
@@ -67,6 +73,8 @@ pub struct Extent {
     pub compacted_bytes: u64,
     /// The cluster that the console shows.
     pub console: console::Sizes,
+    /// The sizes that have flags of their own.
+    pub sizes: Sizes,
 }
 
 pub const MIB: f64 = 1024.0 * 1024.0;
@@ -121,12 +129,31 @@ pub enum Scenario {
     Registry,
     /// The web console, on a very large cluster.
     Console,
+    /// A restart after a kill, with much data at rest.
+    AtRest,
+    /// A clean stop with many written partitions and slow syncs. Needs strace.
+    CleanStop,
+    /// Produce latency beside consumers that read from a slow disk. Needs root.
+    ColdReads,
+    /// One replicated partition with a delay between the brokers.
+    Distance,
+    /// The cost of a produce beside many idle partitions.
+    IdlePartitions,
+    /// Large batches of lz4 and zstd.
+    Compressed,
+    /// Memory with many replicas and busy connections.
+    Memory,
+    /// Idempotent, compressed batches on hundreds of replicated partitions.
+    Idempotent,
+    /// The same with TLS between the nodes.
+    NodeTls,
 }
 
 impl Scenario {
     /// The default scenarios. The others take minutes each.
     pub const USUAL: &[Scenario] = &[
         Scenario::Load,
+        Scenario::Compressed,
         Scenario::Idle,
         Scenario::Waiting,
         Scenario::Coordinators,
@@ -140,6 +167,17 @@ impl Scenario {
         Scenario::Planner,
     ];
 
+    /// Returns whether the scenario can measure this server.
+    pub fn applies_to(self, whose: Whose) -> bool {
+        match whose {
+            Whose::Kafka | Whose::Ottla => true,
+            Whose::TunedKafka => matches!(self, Scenario::Distance | Scenario::Idempotent | Scenario::NodeTls),
+            Whose::Floor => {
+                matches!(self, Scenario::Load | Scenario::Tls | Scenario::Replicated | Scenario::Compressed)
+            }
+        }
+    }
+
     /// Runs it once against one server.
     ///
     /// # Errors
@@ -149,7 +187,6 @@ impl Scenario {
             Scenario::Load if whose == Whose::Floor => floor(folder, extent, report),
             Scenario::Tls if whose == Whose::Floor => tls::floor(folder, extent, report),
             Scenario::Replicated if whose == Whose::Floor => replicated::floor(folder, extent, report),
-            _ if whose == Whose::Floor => Ok(()),
             Scenario::Load => under_load(whose, folder, extent, report),
             Scenario::Idle => crowd::idle(whose, folder, report),
             Scenario::Waiting => crowd::waiting(whose, folder, extent, report),
@@ -172,6 +209,15 @@ impl Scenario {
             Scenario::Bridge => http::bridge(whose, folder, extent, report),
             Scenario::Registry => http::registry(whose, folder, extent, report),
             Scenario::Console => console::measure(whose, folder, extent.console, report),
+            Scenario::AtRest => lifecycle::at_rest(whose, extent, report),
+            Scenario::CleanStop => lifecycle::clean_stop(whose, folder, extent, report),
+            Scenario::ColdReads => cold::measure(whose, folder, extent, report),
+            Scenario::Distance => distance::measure(whose, extent, report),
+            Scenario::IdlePartitions => dense::idle_partitions(whose, extent, report),
+            Scenario::Compressed => compressed::measure(whose, folder, extent, report),
+            Scenario::Memory => dense::memory(whose, extent, report),
+            Scenario::Idempotent => idempotent::measure(whose, false, extent, report),
+            Scenario::NodeTls => idempotent::measure(whose, true, extent, report),
             Scenario::Compaction => compaction::measure(whose, folder, extent, report),
         }
     }
@@ -184,22 +230,15 @@ fn under_load(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) 
     report.push(IDLE, whose, server.resident_bytes()? as f64 / MIB);
 
     let mut connection = server.connect()?;
-    for topic in ["warm-up", "small", "large", "requests", "tail"] {
+    for topic in ["warm-up", "small", "large", "requests", latency::TOPIC] {
         load::create_topic(&mut connection, topic, 2)?;
     }
-    // A warm-up, so that the JVM compiles its hot paths and the page cache is in use.
-    produce_through(&server, "warm-up", &batch::of(16, 1000)?, extent.produced_bytes / 2)?;
-    consume_through(&server, "warm-up")?;
-
-    settle()?;
     produced(whose, &server, "small", &batch::of(16, 1000)?, extent, SMALL, report)?;
-    settle()?;
     produced(whose, &server, "large", &batch::of(256, 1000)?, extent, LARGE, report)?;
-    consumed(whose, &server, "large", CONSUME, report)?;
+    consumed(whose, &server, "large", extent, CONSUME, report)?;
 
-    settle()?;
     requested(whose, &server, extent, report)?;
-    report.push(TAIL, whose, tail(server.bootstrap(), "tail", 0, extent.seconds)?);
+    latency::measure(whose, server.bootstrap(), &[server.process_id()], extent, report)?;
     settle()?;
     let began = Instant::now();
     load::create_topic(&mut connection, "many", extent.partitions)?;
@@ -211,15 +250,11 @@ fn under_load(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) 
 /// Gives the floor the produces of [`under_load`].
 fn floor(folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
     let server = Server::floor(folder, None)?;
-    produce_through(&server, "warm-up", &batch::of(16, 1000)?, extent.produced_bytes / 2)?;
     for (topic, kibibytes, figures) in [("small", 16, SMALL), ("large", 256, LARGE)] {
-        settle()?;
         produced(Whose::Floor, &server, topic, &batch::of(kibibytes, 1000)?, extent, figures, report)?;
     }
-    settle()?;
     requested(Whose::Floor, &server, extent, report)?;
-    report.push(TAIL, Whose::Floor, tail(server.bootstrap(), "tail", 0, extent.seconds)?);
-    Ok(())
+    latency::measure(Whose::Floor, server.bootstrap(), &[server.process_id()], extent, report)
 }
 
 /// Flushes all dirty pages, so that one scenario's writes do not slow down the next.
@@ -238,18 +273,20 @@ pub fn consumed(
     whose: Whose,
     server: &Server,
     topic: &str,
+    extent: Extent,
     (cpu_figure, rate_figure): (Figure, Figure),
     report: &mut Report,
 ) -> Result<()> {
+    let caveat = steady::warm(&[server.process_id()], extent, || consume_through(server, topic))?;
     let (meter, began) = (server.meter(report)?, Instant::now());
     let bytes = consume_through(server, topic)? as f64 / MB;
-    report.push(rate_figure, whose, bytes / began.elapsed().as_secs_f64());
+    report.push_with(rate_figure, whose, bytes / began.elapsed().as_secs_f64(), caveat);
     let cpu = meter.stop(cpu_figure, report)?;
-    report.push(cpu_figure, whose, cpu.as_secs_f64() * 1e3 / bytes);
+    report.push_with(cpu_figure, whose, cpu.as_secs_f64() * 1e3 / bytes, caveat);
     Ok(())
 }
 
-/// Produces to a topic, and reports the cost and the rate.
+/// Warms up on the topic `warm-up`, produces to `topic`, and reports the cost and the rate.
 pub fn produced(
     whose: Whose,
     server: &Server,
@@ -259,16 +296,21 @@ pub fn produced(
     (cpu_figure, rate_figure): (Figure, Figure),
     report: &mut Report,
 ) -> Result<()> {
+    // The first write to a log takes rare branches, for which a warm JVM would discard compiled code.
+    produce_through(server, topic, batch, batch.len())?;
+    let step = || produce_through(server, "warm-up", batch, extent.produced_bytes / 2);
+    let caveat = steady::warm(&[server.process_id()], extent, step)?;
+    settle()?;
     let (meter, began) = (server.meter(report)?, Instant::now());
     let bytes = produce_through(server, topic, batch, extent.produced_bytes)? as f64 / MB;
-    report.push(rate_figure, whose, bytes / began.elapsed().as_secs_f64());
+    report.push_with(rate_figure, whose, bytes / began.elapsed().as_secs_f64(), caveat);
     let cpu = meter.stop(cpu_figure, report)?;
-    report.push(cpu_figure, whose, cpu.as_secs_f64() * 1e3 / bytes);
+    report.push_with(cpu_figure, whose, cpu.as_secs_f64() * 1e3 / bytes, caveat);
     Ok(())
 }
 
 /// Writes at least `bytes` with acks=all over two connections, one per partition. Returns the bytes written.
-pub fn produce_through(server: &Server, topic: &str, batch: &[u8], bytes: usize) -> Result<usize> {
+fn produce_through(server: &Server, topic: &str, batch: &[u8], bytes: usize) -> Result<usize> {
     let count = (bytes / 2).div_ceil(batch.len());
     let write = |partition| load::pipeline(&mut server.connect()?, &load::produce(topic, partition, -1, batch)?, count);
     std::thread::scope(|scope| {
@@ -297,12 +339,20 @@ pub fn consume_through(server: &Server, topic: &str) -> Result<usize> {
 
 /// Sends the smallest produces, and reports their rate and cost.
 fn requested(whose: Whose, server: &Server, extent: Extent, report: &mut Report) -> Result<()> {
+    let caveat = warm_requests(server, extent)?;
+    settle()?;
     let meter = server.meter(report)?;
     let (rate, count) = requests_a_second(server, extent)?;
     let cpu = meter.stop(REQUESTS.0, report)?;
-    report.push(REQUESTS.1, whose, rate);
-    report.push(REQUESTS.0, whose, cpu.as_secs_f64() * 1e6 / count as f64);
+    report.push_with(REQUESTS.1, whose, rate, caveat);
+    report.push_with(REQUESTS.0, whose, cpu.as_secs_f64() * 1e6 / count as f64, caveat);
     Ok(())
+}
+
+/// Warms a server up for [`requests_a_second`].
+pub fn warm_requests(server: &Server, extent: Extent) -> Result<Option<Caveat>> {
+    let step = Extent { seconds: steady::STEP.as_secs(), ..extent };
+    steady::warm(&[server.process_id()], extent, || Ok(requests_a_second(server, step)?.1))
 }
 
 /// Runs eight clients that each send one record and wait for its acknowledgement. One thread drives all of them, so
@@ -329,32 +379,3 @@ pub fn requests_a_second(server: &Server, extent: Extent) -> Result<(f64, usize)
     }
     Ok((count as f64 / began.elapsed().as_secs_f64(), count))
 }
-
-/// Returns the p99 latency of a produce in milliseconds, at a low fixed rate. A request that is delayed by the previous
-/// one counts from when it was due. A request that takes longer than [`TIMEOUT`] ends the measurement with that value.
-pub fn tail(address: &str, topic: &str, partition: i32, seconds: u64) -> Result<f64> {
-    const INTERVAL: Duration = Duration::from_millis(2);
-    let frame = load::produce(topic, partition, -1, &batch::of(0, 1024)?)?;
-    let mut connection = Connection::open(address)?;
-    connection.limit(TIMEOUT)?;
-    let mut took = Vec::new();
-    let began = Instant::now();
-    for number in 0..seconds * 500 {
-        let due = began + INTERVAL * u32::try_from(number).context("a round is short")?;
-        if let Some(early) = due.checked_duration_since(Instant::now()) {
-            std::thread::sleep(early);
-        }
-        connection.send(&frame)?;
-        let answered = load::produced(&mut connection);
-        if answered.is_err() && TIMEOUT <= due.elapsed() {
-            return Ok(due.elapsed().as_secs_f64() * 1e3);
-        }
-        answered?;
-        took.push(due.elapsed().as_secs_f64() * 1e3);
-    }
-    took.sort_by(f64::total_cmp);
-    Ok(quantile(&took, 0.99))
-}
-
-/// The timeout of a produce at a fixed rate.
-const TIMEOUT: Duration = Duration::from_secs(3);

@@ -9,6 +9,7 @@ use anyhow::{Result, bail};
 use ottla_harness::apache_kafka::Setup;
 use ottla_harness::ottla_broker::{peak_resident_bytes, resident_bytes};
 use ottla_harness::{ApacheKafka, OttlaBroker};
+use ottla_test_cluster::Shape;
 use rustls::ClientConfig;
 
 use crate::connection::Connection;
@@ -21,16 +22,45 @@ use crate::report::Report;
 pub enum Whose {
     /// Apache Kafka 4.4.0.
     Kafka,
+    /// The same with [`Whose::tuning`].
+    TunedKafka,
     /// Ours.
     Ottla,
     /// The minimal program of [`crate::floor`].
     Floor,
 }
 
+impl Whose {
+    /// Returns whether this is Apache Kafka, tuned or not.
+    pub fn is_kafka(self) -> bool {
+        matches!(self, Whose::Kafka | Whose::TunedKafka)
+    }
+
+    /// Returns the shape of a cluster of `count` such servers.
+    pub fn shape(self, count: i32, has_tls: bool) -> Shape {
+        use ottla_test_cluster::Program::{MeasuredApacheKafka, Ottla};
+        Shape::Uniform { program: if self.is_kafka() { MeasuredApacheKafka } else { Ottla }, count, has_tls }
+    }
+
+    /// Returns the properties that replace the defaults. Those of the tuned Kafka lift its limits on replication.
+    pub fn tuning(self) -> Vec<String> {
+        const TUNED: [&str; 6] = [
+            "num.replica.fetchers=4",
+            "replica.fetch.max.bytes=8388608",
+            "replica.fetch.response.max.bytes=33554432",
+            "replica.socket.receive.buffer.bytes=-1",
+            "socket.receive.buffer.bytes=-1",
+            "socket.send.buffer.bytes=-1",
+        ];
+        if self == Whose::TunedKafka { TUNED.map(str::to_owned).to_vec() } else { Vec::new() }
+    }
+}
+
 impl std::fmt::Display for Whose {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Whose::Kafka => "Apache Kafka",
+            Whose::TunedKafka => "tuned Kafka",
             Whose::Ottla => "Ottla",
             Whose::Floor => "the floor",
         })
@@ -60,7 +90,7 @@ impl Server {
     /// When it does not come up.
     pub fn start(whose: Whose, folder: &Path, properties: &[String]) -> Result<(Server, Duration)> {
         let (program, took) = match whose {
-            Whose::Kafka => {
+            Whose::Kafka | Whose::TunedKafka => {
                 let setup = Setup { heap: None, measured: true, properties: properties.to_vec(), ..Setup::default() };
                 // Formatting is not part of Kafka's start time.
                 let formatted = ApacheKafka::format(folder, &setup)?;
@@ -111,7 +141,8 @@ impl Server {
         }
     }
 
-    fn process_id(&self) -> u32 {
+    /// Returns the id of the server's process.
+    pub fn process_id(&self) -> u32 {
         match &self.program {
             Program::Kafka(server) => server.process.id(),
             Program::Ottla(server) => server.process.id(),

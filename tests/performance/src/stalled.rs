@@ -8,9 +8,10 @@ use anyhow::{Context, Result, ensure};
 
 use crate::batch;
 use crate::connection::Connection;
+use crate::latency::Probe;
 use crate::load;
 use crate::report::{Figure, Report};
-use crate::scenario::{Extent, settle, tail};
+use crate::scenario::Extent;
 use crate::server::{Server, Whose};
 use crate::volume::Volume;
 
@@ -28,13 +29,7 @@ const PARTITIONS: i32 = 8;
 /// # Errors
 /// When the server fails or refuses something.
 pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
-    let mut volume = match Volume::mount(folder) {
-        Ok(volume) => volume,
-        Err(error) => {
-            report.skip(STALLED, format!("{error:#}"));
-            return Ok(());
-        }
-    };
+    let Some(mut volume) = report.require(STALLED, Volume::mount(folder, 512)) else { return Ok(()) };
     // A subdirectory, because Kafka rejects lost+found in a log directory.
     let (healthy, stalled) = (folder.join("data"), volume.path().join("data"));
     let (server, _) = Server::start(whose, folder, &[format!("log.dirs={},{}", healthy.display(), stalled.display())])?;
@@ -44,9 +39,8 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     let (there, here): (Vec<i32>, Vec<i32>) = (0..PARTITIONS).partition(is_stalled);
     ensure!(!there.is_empty() && !here.is_empty(), "all partitions lie in one directory");
     let seconds = (extent.seconds / 3).max(1);
-    tail(server.bootstrap(), "stalled", here[0], seconds)?;
-    settle()?;
-    let calm = tail(server.bootstrap(), "stalled", here[0], seconds)?;
+    let mut probe = Probe::warm(server.bootstrap(), "stalled", here[0], &[server.process_id()], extent)?;
+    let calm = probe.tail("calm", seconds)?;
 
     let batch = batch::of(0, 1024)?;
     let mut clients = (0..CLIENTS).map(|_| Connection::open(server.bootstrap())).collect::<Result<Vec<_>>>()?;
@@ -55,11 +49,11 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
             client.send(&load::produce("stalled", *partition, -1, &batch)?)?;
         }
         std::thread::sleep(Duration::from_millis(100)); // until all of them are stuck
-        tail(server.bootstrap(), "stalled", here[0], seconds)
+        probe.tail("beside a stalled directory", seconds)
     })?;
     for client in &mut clients {
         load::produced(client).context("a produce goes on with its directory")?;
     }
-    report.push(STALLED, whose, troubled / calm);
+    report.push_with(STALLED, whose, troubled.p99_ms / calm.p99_ms, troubled.caveat.or(calm.caveat));
     Ok(())
 }

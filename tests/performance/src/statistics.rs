@@ -10,12 +10,12 @@ impl Samples {
         self.0.push(value);
     }
 
-    /// The middle value; the lower one of two.
+    /// Returns the middle value, or the mean of the two middle ones.
     ///
     /// # Panics
     /// When no round was measured.
     pub fn median(&self) -> f64 {
-        quantile(&self.sorted(), 0.5)
+        median(&self.sorted())
     }
 
     /// The smallest and the largest value.
@@ -32,6 +32,14 @@ impl Samples {
         sorted.sort_by(f64::total_cmp);
         sorted
     }
+}
+
+/// Returns the median of sorted values.
+///
+/// # Panics
+/// When there are none.
+pub fn median(sorted: &[f64]) -> f64 {
+    f64::midpoint(quantile(sorted, 0.5), sorted[sorted.len() / 2])
 }
 
 /// The value below which this share of the sorted values lies.
@@ -53,6 +61,8 @@ mod tests {
         let mut samples = Samples::default();
         [3.0, 1.0, 2.0].into_iter().for_each(|value| samples.push(value));
         assert_eq!((samples.median(), samples.spread()), (2.0, (1.0, 3.0)));
+        samples.push(9.0);
+        assert_eq!(samples.median(), 2.5);
         assert_eq!(quantile(&[1.0, 2.0, 3.0, 4.0], 0.99), 3.0);
     }
 }

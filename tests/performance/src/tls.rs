@@ -18,9 +18,9 @@ use rustls::{ClientConfig, RootCertStore};
 
 use crate::connection::frame;
 use crate::report::{Figure, Report};
-use crate::scenario::{Extent, consume_through, consumed, produce_through, produced, settle};
+use crate::scenario::{Extent, consumed, produced, settle};
 use crate::server::{Server, Whose};
-use crate::{batch, load};
+use crate::{batch, load, steady};
 
 const PRODUCE: (Figure, Figure) = (
     Figure { name: "server CPU a MB produced over TLS, 16 KiB batches", unit: "ms", goal: "≤ 0.50 ×" },
@@ -48,22 +48,18 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     for topic in ["warm-up", "measured"] {
         load::create_topic(&mut server.connect()?, topic, 2)?;
     }
-    // A JVM uses the processor's AES instructions only in compiled code, so the warm-up is as long as the measurement.
     let batch = batch::of(16, 1000)?;
-    produce_through(&server, "warm-up", &batch, extent.produced_bytes)?;
-    consume_through(&server, "warm-up")?;
-    settle()?;
     produced(whose, &server, "measured", &batch, extent, PRODUCE, report)?;
-    consumed(whose, &server, "measured", CONSUME, report)?;
+    consumed(whose, &server, "measured", extent, CONSUME, report)?;
 
     settle()?;
     let time = Duration::from_secs(extent.seconds);
-    shake_hands(&server, time)?; // the warm-up
+    let caveat = steady::warm(&[server.process_id()], extent, || Ok(shake_hands(&server, steady::STEP)? as usize))?;
     let (meter, began) = (server.meter(report)?, Instant::now());
     let count = f64::from(shake_hands(&server, time / 2)?);
-    report.push(HANDSHAKES.1, whose, count / began.elapsed().as_secs_f64());
+    report.push_with(HANDSHAKES.1, whose, count / began.elapsed().as_secs_f64(), caveat);
     let cpu = meter.stop(HANDSHAKES.0, report)?;
-    report.push(HANDSHAKES.0, whose, cpu.as_secs_f64() * 1e3 / count);
+    report.push_with(HANDSHAKES.0, whose, cpu.as_secs_f64() * 1e3 / count, caveat);
     Ok(())
 }
 
@@ -75,8 +71,6 @@ pub fn floor(folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
     let certificates = Certificates::create(folder)?;
     let server = Server::floor(folder, Some(&certificates.broker))?.with_tls(client(&certificates)?);
     let batch = batch::of(16, 1000)?;
-    produce_through(&server, "warm-up", &batch, extent.produced_bytes)?;
-    settle()?;
     produced(Whose::Floor, &server, "measured", &batch, extent, PRODUCE, report)
 }
 

@@ -6,11 +6,11 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-/// Mounts `$1` at `$2`, then freezes and thaws it on command. It ignores signals and exits when its input closes, so
+/// Mounts `$1`, of size `$3`, at `$2`, then freezes and thaws it on command. It ignores signals and exits when its input closes, so
 /// that the volume is always thawed, unmounted and detached.
 const KEEPER: &str = r#"
 trap '' INT TERM HUP
-truncate --size 512M "$1" && mkfs.ext4 -q "$1" && mount -o loop "$1" "$2" || exit 1
+truncate --size "$3" "$1" && mkfs.ext4 -q -E lazy_itable_init=0 "$1" && mount -o loop "$1" "$2" || exit 1
 echo mounted
 while read -r act; do fsfreeze "--$act" "$2" && echo "$act"; done
 fsfreeze --unfreeze "$2" 2> /dev/null
@@ -30,12 +30,13 @@ impl Volume {
     ///
     /// # Errors
     /// When this is not root, or there are no loop devices.
-    pub fn mount(folder: &Path) -> Result<Volume> {
+    pub fn mount(folder: &Path, mebibytes: u32) -> Result<Volume> {
         let path = folder.join("volume");
         std::fs::create_dir_all(&path).with_context(|| format!("make {}", path.display()))?;
         let mut keeper = Command::new("sh")
             .args(["-c", KEEPER, "sh"])
             .args([&folder.join("volume.img"), &path])
+            .arg(format!("{mebibytes}M"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
