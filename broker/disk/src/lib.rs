@@ -1,17 +1,18 @@
 //! Real files behind the commit log's seam: [`Disk`] implements `commit-log`'s `Files` on the operating system.
 //!
-//! Nothing here knows the content of a file. Calls block on the disk, so callers that must not block use a separate
-//! thread.
+//! Nothing here knows the content of a file. A call that waits for the disk first hands the other tasks of its thread
+//! over ([`ottla_waiting::blocking`]).
 //!
 //! Reading order: [`disk`] (paths and folders), [`handle`] (reading and writing), [`descriptors`] (the budget of open
-//! files), [`lock`] (the directory lock), `reserve` (space for the metadata log) and `fault` (error mapping).
+//! files), [`lock`] (the directory lock), `cached` (calls that never wait), `file_system` (syncing many logs at once),
+//! `reserve` (space for the metadata log) and `fault` (error mapping).
 
-pub mod cached;
-mod descriptors;
+mod cached;
+pub mod descriptors;
 pub mod disk;
 mod fault;
-pub mod file_system;
-mod handle;
+mod file_system;
+pub mod handle;
 pub mod lock;
 mod reserve;
 
