@@ -139,3 +139,18 @@ fn a_flush_that_a_move_overtook_says_nothing_of_the_new_log() {
     log.flush().unwrap();
     assert_eq!(log.recovery_point(), Offset(2));
 }
+
+#[test]
+fn records_are_synced_although_a_full_disk_has_no_room_for_their_epoch() {
+    let (disk, mut log) = unsynced();
+    disk.set_capacity(Some(disk.used()));
+    assert!(log.flush().unwrap_err().may_be_transient());
+    assert_eq!(log.recovery_point(), Offset(0), "recovery must still find the epoch in the batch");
+    for seed in 0..20 {
+        let segment = disk.after_power_loss(seed).facts(&log.folder().join("00000000000000000000.log")).unwrap();
+        assert_eq!(segment.map(|found| found.length), Some(log.bytes()), "seed {seed}");
+    }
+    disk.set_capacity(None);
+    log.flush().unwrap();
+    assert_eq!(log.recovery_point(), Offset(1));
+}

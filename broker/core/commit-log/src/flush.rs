@@ -31,6 +31,8 @@ pub struct FlushWork<F: Files> {
     failure: Arc<Failure>,
     descriptors: Vec<<F::File as LogFile>::Descriptor>,
     folders: Vec<PathBuf>,
+    /// The result of writing the epoch file. On a full disk the records are still synced, but the flush fails.
+    epochs: Result<(), FileError>,
     name_changes: u64,
     up_to: Offset,
     truncations: u64,
@@ -93,7 +95,8 @@ impl<F: Files> FlushWork<F> {
         for descriptor in &self.descriptors {
             descriptor.sync()?;
         }
-        self.folders.iter().try_for_each(|folder| self.files.sync_folder(folder))
+        self.folders.iter().try_for_each(|folder| self.files.sync_folder(folder))?;
+        self.epochs.clone()
     }
 }
 
@@ -185,9 +188,10 @@ impl<F: Files> Log<F> {
 
     fn flush_work(&mut self, up_to: Offset) -> Result<Option<FlushWork<F>>, FileError> {
         self.check_writable()?;
-        if self.are_epochs_unwritten {
-            self.write_epochs()?;
-        }
+        let epochs = match self.are_epochs_unwritten.then(|| self.write_epochs()) {
+            Some(Err(error)) if !error.may_be_transient() => return Err(error),
+            written => written.unwrap_or(Ok(())),
+        };
         if self.is_durable(up_to) {
             return Ok(None);
         }
@@ -224,6 +228,7 @@ impl<F: Files> Log<F> {
             failure: Arc::clone(&self.failure),
             descriptors,
             folders,
+            epochs,
             name_changes: self.name_changes,
             up_to,
             truncations: self.truncations,
