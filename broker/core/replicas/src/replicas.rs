@@ -258,12 +258,14 @@ impl<F: Files> Replicas<F> {
 
     async fn opened_in(&self, place: usize) {
         let partitions = self.of_directory(place);
-        let mut left = partitions.len();
+        let (mut left, mut silences) = (partitions.len(), 0);
         for partition in &partitions {
             while before(self.disks.sleep(SILENCE_MAX), partition.opened()).await.is_none() {
                 // A disk that opened another log meanwhile is slow, not hanging.
                 let opening = partitions.iter().filter(|one| one.status().phase == Phase::Opening).count();
-                if opening == left {
+                silences = if opening == left { silences + 1 } else { 0 };
+                // Logs that are recovered at once share the disk, so the first takes that many times as long.
+                if self.directories[place].recovery.get().map_or(1, |team| team.running().max(1)) <= silences {
                     let directory = self.directories[place].path.display();
                     tracing::error!(%directory, partitions = left, "the disk hangs; starting while requests for these logs wait");
                     return;

@@ -36,6 +36,11 @@ impl Team {
         Arc::new(Team { disks: disks.clone(), disk, size: size.max(1), state: Mutex::default() })
     }
 
+    /// Returns the number of threads that have a job.
+    pub fn running(&self) -> usize {
+        self.state.lock().running
+    }
+
     /// Queues a job, without waiting for it.
     pub fn queue(self: &Arc<Self>, job: Job) {
         let mut state = self.state.lock();
