@@ -107,7 +107,7 @@ impl<F: Files> Log<F> {
     pub fn read(&mut self, offset: Offset, limits: ReadLimits) -> Result<Option<SpanOf<F>>, ReadError> {
         self.check_in_range(offset)?;
         let upper_bound = limits.upper_bound.min(self.log_end);
-        if offset >= upper_bound {
+        if offset >= upper_bound || (limits.bytes_max == 0 && !limits.at_least_one) {
             return Ok(None);
         }
         let Some((index, first, first_end)) = self.find_first(offset)? else { return Ok(None) };

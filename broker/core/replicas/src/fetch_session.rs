@@ -98,6 +98,8 @@ pub struct Progress {
     /// The length of the records in bytes.
     pub bytes: u64,
     spans: usize,
+    /// The limits of the reads that wait for each disk. Disks whose numbers differ by a multiple of 16 share an entry.
+    queued_bytes: [u32; 16],
     /// The response must be sent immediately, regardless of its size.
     pub is_urgent: bool,
     /// A read is running on a disk thread.

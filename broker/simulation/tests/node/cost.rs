@@ -88,3 +88,21 @@ fn readers_of_old_records_wait_for_the_disk_on_threads_of_their_own() {
         assert!(matches!(fetched.take(), Some(Answer::Reply(reply)) if reply.splices.len() == 1));
     }
 }
+
+#[test]
+fn a_fetch_of_many_cold_partitions_loads_little_more_than_fits_its_response() {
+    let world = World::open(SimulatedDisk::new(1));
+    let topics = (0..20).map(|number| {
+        let name = format!("topic-{number}");
+        world.create(&name, &[]).take().unwrap();
+        assert_eq!(produced(&world.produce(&name, &batch(0, &VALUE))), ErrorCode::None);
+        let partition = FetchPartition { partition_max_bytes: 60_000, ..FetchPartition::default() };
+        FetchTopic { topic: name.into(), partitions: vec![partition].into(), ..FetchTopic::default() }
+    });
+    let fetch = FetchRequest { max_bytes: 100_000, session_epoch: -1, topics: topics.collect(), ..Default::default() };
+    world.pass(61_000);
+    world.disk.set_cold(true);
+    let before = world.disk.bytes_read();
+    assert!(matches!(world.send(&fetch, 12).take(), Some(Answer::Reply(reply)) if reply.splices.len() == 1));
+    assert!(world.disk.bytes_read() - before < 200_000, "{} bytes were read", world.disk.bytes_read() - before);
+}

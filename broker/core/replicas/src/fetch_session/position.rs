@@ -11,6 +11,15 @@ use super::{Limits, Position, Progress};
 use crate::partition::{Fetched, Follower, Isolation, Partition, Place, Read, Scope};
 use crate::replicas::Replicas;
 
+/// What a response has left for one partition.
+#[derive(Clone, Copy)]
+struct Room {
+    bytes_max: u32,
+    at_least_one: bool,
+    /// False if the reads that already wait for the partition's disk can fill the response.
+    may_load: bool,
+}
+
 impl<F: Files> Position<F> {
     pub(super) fn unwatch(&mut self) {
         let watches = [self.watch.take(), self.watch_committed.take()];
@@ -58,7 +67,10 @@ impl<F: Files> Position<F> {
         let left = u32::try_from(left).unwrap_or(u32::MAX);
         // The first batch is sent regardless of its size, or a large batch would block its reader forever.
         let at_least_one = progress.bytes == 0 && !must_wait;
-        let Some(fetched) = self.fetch(disks, &partition, limits.scope, left, at_least_one, (inbox, key)) else {
+        let queued = &mut progress.queued_bytes[usize::from(partition.disk().0) % 16];
+        let room = Room { bytes_max: left, at_least_one, may_load: *queued <= left };
+        let Some(fetched) = self.fetch(disks, &partition, limits.scope, room, (inbox, key)) else {
+            *queued = queued.saturating_add(self.reading.as_ref().map_or(0, |_| self.asked.bytes_max));
             progress.is_reading = true;
             return true; // the inbox signals the result
         };
@@ -118,18 +130,17 @@ impl<F: Files> Position<F> {
         disks: &Disks,
         partition: &Arc<Partition<F>>,
         scope: Scope,
-        bytes_max: u32,
-        at_least_one: bool,
+        room: Room,
         notify: (&Arc<Inbox>, u32),
     ) -> Option<Fetched<F>> {
         if !partition.reads_offloaded(&self.asked, scope) {
-            let fetched = self.fetch_local(disks, partition, scope, bytes_max, at_least_one, notify)?;
+            let fetched = self.fetch_local(disks, partition, scope, room, notify)?;
             if fetched.read.code != ErrorCode::OffsetMovedToTieredStorage || scope.isolation == Isolation::Replicate {
                 return Some(fetched);
             }
         }
         self.reading = None;
-        partition.fetch_offloaded(&self.asked, scope.isolation, bytes_max, at_least_one, notify)
+        partition.fetch_offloaded(&self.asked, scope.isolation, room.bytes_max, room.at_least_one, notify)
     }
 
     fn fetch_local(
@@ -137,8 +148,7 @@ impl<F: Files> Position<F> {
         disks: &Disks,
         partition: &Arc<Partition<F>>,
         scope: Scope,
-        bytes_max: u32,
-        at_least_one: bool,
+        Room { bytes_max, at_least_one, may_load }: Room,
         (inbox, key): (&Arc<Inbox>, u32),
     ) -> Option<Fetched<F>> {
         if let Some(reading) = &self.reading {
@@ -146,18 +156,25 @@ impl<F: Files> Position<F> {
             // The limit that it was queued with has ended. Nothing else would make the fetch read again.
             let is_outdated = at_least_one && reading.may_fall_short() && fetched.span.is_none();
             self.reading = None;
-            if !is_outdated {
+            // Other partitions may have used up the response or a throttle meanwhile.
+            if !is_outdated && (at_least_one || fetched.read.length <= bytes_max) {
                 return Some(fetched);
             }
         }
         let asked = &self.asked;
-        let idle = partition.idle(asked, scope);
-        let fetched = idle.or_else(|| partition.fetch_now(disks, asked, scope, bytes_max, at_least_one));
-        if fetched.is_none() {
+        if let Some(idle) = partition.idle(asked, scope) {
+            return Some(idle);
+        }
+        let fetched = partition.now(disks, |one| {
+            one.uncached(asked, bytes_max, at_least_one)
+                .is_none()
+                .then(|| one.fetch(asked, scope, bytes_max, at_least_one))
+        });
+        if fetched.as_ref().is_none_or(|cached| cached.is_none() && may_load) {
             let notify = (Arc::clone(inbox), key);
             self.reading = Some(partition.fetch_later(disks, asked.clone(), scope, bytes_max, at_least_one, notify));
         }
-        fetched
+        fetched?
     }
 
     /// Returns the response for a partition that was not read in time.

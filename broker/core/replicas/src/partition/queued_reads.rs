@@ -53,7 +53,7 @@ impl<F: Files> QueuedRead<F> {
 
     /// Reads now if the records are cached, and otherwise on a thread that no append or cached read waits for.
     fn start(self: Arc<Self>, partition: Arc<Partition<F>>, disks: &Disks) {
-        let Some(prefetch) = partition.uncached(&self.asked, self.bytes_max) else {
+        let Some(prefetch) = partition.uncached(&self.asked, self.bytes_max, self.at_least_one) else {
             return self.run(&partition, disks);
         };
         let (read, later) = (Arc::downgrade(&self), disks.clone());
@@ -78,21 +78,11 @@ impl<F: Files> QueuedRead<F> {
 }
 
 impl<F: Files> Partition<F> {
-    /// Runs [`Partition::fetch`] on this thread, unless it would wait for the disk.
-    pub(crate) fn fetch_now(
-        &self,
-        disks: &Disks,
-        asked: &PartitionRequest,
-        scope: Scope,
-        bytes_max: u32,
-        at_least_one: bool,
-    ) -> Option<Fetched<F>> {
-        let fetch = || self.fetch(asked, scope, bytes_max, at_least_one);
-        self.now(disks, |_| self.uncached(asked, bytes_max).is_none().then(fetch))?
-    }
-
     /// Returns the prefetch for a read whose lookups are not in the page cache.
-    fn uncached(&self, asked: &PartitionRequest, bytes_max: u32) -> Option<Prefetch<F>> {
+    pub(crate) fn uncached(&self, asked: &PartitionRequest, bytes_max: u32, at_least_one: bool) -> Option<Prefetch<F>> {
+        if bytes_max == 0 && !at_least_one {
+            return None;
+        }
         let prefetch = self.with_log(|log| log.prefetch(asked.offset, bytes_max.min(asked.bytes_max)))?;
         prefetch.filter(|prefetch| !prefetch.is_cached())
     }
