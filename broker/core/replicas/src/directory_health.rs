@@ -22,6 +22,8 @@ pub(crate) struct DirectoryHealth {
     failed: Watched<()>,
     /// The batches that are queued for the disk.
     pub(crate) backlog: Arc<Backlog>,
+    /// The same for records from leaders, so that a replica that catches up takes no room from producers.
+    pub(crate) fetched_backlog: Arc<Backlog>,
 }
 
 impl DirectoryHealth {
@@ -31,6 +33,7 @@ impl DirectoryHealth {
             failure: OnceLock::new(),
             failed: Watched::new(ranks::PUBLISHED_STATE, (), Offset::ZERO),
             backlog: Arc::default(),
+            fetched_backlog: Arc::default(),
         }
     }
 

@@ -80,11 +80,11 @@ impl<F: Files> Fetcher<F> {
     fn new(replicas: Arc<Replicas<F>>, lane: Lane, mailbox: Arc<Lock<Mailbox<F>>>, session_id: i32) -> Fetcher<F> {
         Fetcher {
             peers: replicas.peers.another(),
+            size: FetchSize::new(&replicas.fetchers.growth),
             replicas,
             lane,
             mailbox,
             session: Session::replacing(session_id),
-            size: FetchSize::INITIAL,
             wanted: BTreeMap::new(),
             unsettled: BTreeMap::new(),
             taking: BTreeMap::new(),
@@ -110,7 +110,8 @@ impl<F: Files> Fetcher<F> {
             };
             if let Err(error) = self.fetch_once(&address, epoch, due).await {
                 tracing::debug!(leader = self.lane.leader.0, "copy partitions: {error}");
-                (self.session, self.size) = (Session::replacing(self.session.id), FetchSize::INITIAL);
+                self.session = Session::replacing(self.session.id);
+                self.size.reset();
                 self.replicas.disks.sleep(self.backoff()).await;
             }
         }
@@ -159,7 +160,7 @@ impl<F: Files> Fetcher<F> {
                     let wanted = partition.wanted(self.lane.leader).filter(|wanted| wanted.leader_epoch == epoch);
                     let pause = wanted.and_then(|_| self.replicas.throttle_pause(partition, now));
                     if pause.is_some() {
-                        self.size = FetchSize::INITIAL; // larger responses would only make the bursts larger
+                        self.size.reset(); // larger responses would only make the bursts larger
                     }
                     (wanted.filter(|_| pause.is_none()), pause)
                 }

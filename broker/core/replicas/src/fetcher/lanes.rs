@@ -9,6 +9,7 @@ use ottla_records::crc::crc32c;
 use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId};
 use ottla_waiting::{Lock, ranks};
 
+use super::size::Growth;
 use super::{Fetcher, Key};
 use crate::partition::Partition;
 use crate::replicas::Replicas;
@@ -33,9 +34,12 @@ pub(super) enum Traffic {
     CatchUp,
 }
 
-/// The mailboxes of all lanes.
+/// The mailboxes of all lanes, and the memory that they share.
 #[derive(Debug)]
-pub(crate) struct Fetchers<F: Files>(Lock<BTreeMap<Lane, Arc<Lock<Mailbox<F>>>>>);
+pub(crate) struct Fetchers<F: Files> {
+    lanes: Lock<BTreeMap<Lane, Arc<Lock<Mailbox<F>>>>>,
+    pub(super) growth: Arc<Growth>,
+}
 
 /// The state of a lane that outlives its fetcher.
 #[derive(Debug)]
@@ -47,8 +51,8 @@ pub(super) struct Mailbox<F: Files> {
 }
 
 impl<F: Files> Fetchers<F> {
-    pub(crate) const fn new() -> Fetchers<F> {
-        Fetchers(Lock::new(ranks::TABLE, BTreeMap::new()))
+    pub(crate) fn new() -> Fetchers<F> {
+        Fetchers { lanes: Lock::new(ranks::TABLE, BTreeMap::new()), growth: Arc::default() }
     }
 
     /// Sets the lane in which a partition belongs during a leader epoch, or takes it out of all lanes.
@@ -56,7 +60,7 @@ impl<F: Files> Fetchers<F> {
         for lane in partition.seat.assign(lane) {
             let empty =
                 || Arc::new(Lock::new(ranks::TABLE, Mailbox { changed: BTreeMap::new(), ended_session: Some(0) }));
-            let mailbox = self.0.with(|lanes| Arc::clone(lanes.entry(lane).or_insert_with(empty)));
+            let mailbox = self.lanes.with(|lanes| Arc::clone(lanes.entry(lane).or_insert_with(empty)));
             mailbox.with(|mailbox| mailbox.changed.insert((topic, partition.index()), Arc::clone(partition)));
         }
     }
@@ -71,8 +75,12 @@ impl<F: Files> Replicas<F> {
             true => Traffic::InSync,
             false => Traffic::CatchUp,
         };
-        // Lanes beyond the processors would only split the same records over more requests.
-        let count = config.replication.fetchers.unwrap_or((self.disks.runtime().processors() as u32 / 2).clamp(2, 8));
+        let count = config.replication.fetchers.unwrap_or(match traffic {
+            // Disks and throttles limit these replicas, so more lanes would only take more memory.
+            Traffic::CatchUp => 1,
+            // Lanes beyond the processors would only split the same records over more requests.
+            Traffic::InSync | Traffic::Synced => (self.disks.runtime().processors() as u32 / 2).clamp(2, 8),
+        });
         let number = spread((topic, partition.index()), count);
         let leader = role.leader.filter(|_| !role.is_leader);
         self.fetchers.assign(topic, partition, leader.map(|leader| (Lane { leader, traffic, number }, role.epoch)));
@@ -80,7 +88,7 @@ impl<F: Files> Replicas<F> {
 
     /// Starts a fetcher for each lane that has new partitions, unless one is already running.
     pub fn start_fetchers(self: &Arc<Self>) {
-        for (lane, mailbox) in self.fetchers.0.with(|lanes| lanes.clone()) {
+        for (lane, mailbox) in self.fetchers.lanes.with(|lanes| lanes.clone()) {
             if let Some(session) = mailbox.with(|one| one.ended_session.take_if(|_| !one.changed.is_empty())) {
                 self.disks.runtime().spawn(Box::pin(Fetcher::new(Arc::clone(self), lane, mailbox, session).run()));
             }

@@ -61,7 +61,9 @@ impl<F: Files> Replicas<F> {
         let take = |_: &_| partition.take_copies(&self.disks, &asked, copied, now);
         match (!partition.may_sync(&copied)).then(|| partition.now(&self.disks, take)).flatten() {
             Some(is_healthy) => MaybeReady::Now(is_healthy),
-            None => MaybeReady::Later(partition.take_copies_later(&self.disks, asked, copied, now)),
+            None => partition
+                .take_copies_later(&self.disks, asked, copied, now)
+                .map_or(MaybeReady::Now(false), MaybeReady::Later),
         }
     }
 }

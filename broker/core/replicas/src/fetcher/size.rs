@@ -1,6 +1,9 @@
 //! Sizes a lane's fetches for the distance to its leader. A follower cannot fetch ahead, because a fetch acknowledges
 //! everything before its offset. So a partition's rate is at most its fetch size divided by the round trip.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+
 use ottla_config::broker::sections::ReplicationConfig;
 use ottla_vocabulary::Duration;
 
@@ -10,19 +13,36 @@ const FACTOR_MAX: u32 = 16;
 /// A full response that takes longer shows a slow link or disk. Larger ones would only come closer to the timeouts.
 const FULL_TIME_MAX: Duration = Duration::from_secs(1);
 
+/// The growth of all lanes together, which adds at most 128 MiB to their responses.
+const GROWTH_MAX: u32 = 64;
+
+/// The sum by which the factors of a broker's lanes exceed 1.
+#[derive(Debug, Default)]
+pub(super) struct Growth(AtomicU32);
+
 /// The factor by which a lane exceeds `replica.fetch.max.bytes`.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(super) struct FetchSize {
     factor: u32,
     /// The time of the fastest response.
     round_trip: Duration,
+    /// The time spent on responses since one was full, or the factor was lowered.
+    underused: Duration,
+    growth: Arc<Growth>,
 }
 
 impl FetchSize {
-    pub(super) const INITIAL: FetchSize = FetchSize { factor: 1, round_trip: Duration::MAX };
+    pub(super) fn new(growth: &Arc<Growth>) -> FetchSize {
+        FetchSize { factor: 1, round_trip: Duration::MAX, underused: Duration::ZERO, growth: Arc::clone(growth) }
+    }
+
+    /// Goes back to the configured size.
+    pub(super) fn reset(&mut self) {
+        self.resize(1);
+    }
 
     /// Returns the limits for one partition and for the response.
-    pub(super) fn limits(self, config: &ReplicationConfig) -> (u32, u32) {
+    pub(super) fn limits(&self, config: &ReplicationConfig) -> (u32, u32) {
         let (partition, response) = (config.fetch_bytes_max, config.fetch_response_bytes_max);
         let grown = partition.saturating_mul(self.factor);
         if config.fetches_grow { (grown, response.max(grown.saturating_mul(2))) } else { (partition, response) }
@@ -31,12 +51,29 @@ impl FetchSize {
     /// Adapts to a response. The factor stays below the round trip in milliseconds, which suffices for 1 GB/s.
     pub(super) fn on_response(&mut self, elapsed: Duration, is_full: bool) {
         self.round_trip = self.round_trip.min(elapsed);
-        let wanted = match is_full {
-            true if FULL_TIME_MAX < elapsed => self.factor / 2,
-            true if 2 * elapsed < FULL_TIME_MAX => self.factor * 2,
-            _ => self.factor,
+        self.underused = if is_full { Duration::ZERO } else { self.underused + elapsed };
+        let wanted = if FULL_TIME_MAX < elapsed.max(self.underused) {
+            self.underused = Duration::ZERO;
+            self.factor / 2
+        } else if is_full && 2 * elapsed < FULL_TIME_MAX {
+            self.factor * 2
+        } else {
+            self.factor
         };
-        self.factor = u128::from(wanted).min(self.round_trip.as_millis()).clamp(1, FACTOR_MAX.into()) as u32;
+        self.resize(u128::from(wanted).min(self.round_trip.as_millis()).clamp(1, FACTOR_MAX.into()) as u32);
+    }
+
+    fn resize(&mut self, factor: u32) {
+        let grown = |growth: u32| Some(growth + factor - self.factor).filter(|growth| *growth <= GROWTH_MAX);
+        if factor != self.factor && self.growth.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, grown).is_ok() {
+            self.factor = factor;
+        }
+    }
+}
+
+impl Drop for FetchSize {
+    fn drop(&mut self) {
+        self.reset();
     }
 }
 
@@ -46,7 +83,7 @@ mod tests {
 
     /// Returns the factor after full responses of one mebibyte for each unit of the factor.
     fn settled(round_trip_us: u64, mebibyte_us: u64) -> u32 {
-        let mut size = FetchSize::INITIAL;
+        let mut size = FetchSize::new(&Arc::default());
         for _ in 0..20 {
             size.on_response(Duration::from_micros(round_trip_us + u64::from(size.factor) * mebibyte_us), true);
         }
@@ -57,5 +94,21 @@ mod tests {
     fn fetches_grow_with_the_distance_but_not_on_a_slow_link() {
         assert_eq!([100, 2000, 10_000, 80_000].map(|round_trip| settled(round_trip, 500)), [1, 2, 10, 16]);
         assert_eq!(settled(80_000, 900_000), 1);
+    }
+
+    #[test]
+    fn all_lanes_share_one_limit_and_idle_ones_give_their_share_back() {
+        let growth = Arc::default();
+        let mut lanes: Vec<_> = (0..40).map(|_| FetchSize::new(&growth)).collect();
+        let mut factors = |busy: usize| -> Vec<u32> {
+            for turn in 0..4000 {
+                lanes[turn % 40].on_response(Duration::from_millis(100), turn % 40 < busy);
+            }
+            lanes.iter().map(|lane| lane.factor).collect()
+        };
+        assert_eq!(factors(40).iter().sum::<u32>(), 40 + GROWTH_MAX);
+        assert_eq!(factors(2)[..3], [16, 16, 1]);
+        drop(lanes);
+        assert_eq!(growth.0.load(Ordering::Relaxed), 0);
     }
 }

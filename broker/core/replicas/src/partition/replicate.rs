@@ -68,22 +68,24 @@ impl<F: Files> Partition<F> {
     }
 
     /// Runs [`Partition::take_copies`] on a disk thread. The partition is not fetched again until that is done.
+    /// Returns `None` if too many records wait for the disk already.
     pub(crate) fn take_copies_later(
         self: &Arc<Self>,
         disks: &Disks,
         asked: Wanted,
         copied: Copied<'_>,
         now: Now,
-    ) -> BoxFuture<bool> {
+    ) -> Option<BoxFuture<bool>> {
+        let records = self.directory().health.fetched_backlog.hold_request(copied.records)?;
         self.is_taking.store(true, Ordering::Release);
         let (this, later) = (Arc::clone(self), disks.clone());
         let work = if self.may_sync(&copied) { Work::Sync } else { Work::Serve };
-        let (records, copied) = (copied.records.to_vec(), Copied { records: &[], ..copied });
-        disks.later(self.disk(), work, move || {
+        let copied = Copied { records: &[], ..copied };
+        Some(disks.later(self.disk(), work, move || {
             let is_healthy = this.take_copies(&later, &asked, Copied { records: &records, ..copied }, now);
             this.is_taking.store(false, Ordering::Release);
             is_healthy
-        })
+        }))
     }
 
     /// Returns whether applying a response may have to wait for a sync.
