@@ -128,7 +128,10 @@ async fn shake_hands(
     has_logins: bool,
 ) -> Result<Option<(Stream, Principal)>, String> {
     let server = tls.server.clone().ok_or("the listener has no certificate of its own")?;
-    let accepting = turns.run(TlsAcceptor::from(server).accept(stream));
+    let accepting = async {
+        stream.tcp().readable().await?;
+        turns.run(TlsAcceptor::from(server).accept(stream)).await
+    };
     let stream = match tokio::time::timeout(HANDSHAKE_MAX, accepting).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(error)) if is_departure(&error) => return Ok(None),

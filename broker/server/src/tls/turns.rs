@@ -1,8 +1,8 @@
 //! Keeps a storm of TLS handshakes from delaying established connections, heartbeats and replication.
 //!
 //! A handshake computes for a millisecond or more. Thousands of them in the runtime's queues would hold every other task
-//! up for seconds, so they queue here instead. A handshake has a turn only while it computes, never while it waits for
-//! its peer.
+//! up for seconds, so they queue here instead. Only the answer to the client's hello, with its signature, needs a turn. So
+//! a handshake never holds one while it waits for its peer, and one that was signed is not lost in the queue.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -20,21 +20,21 @@ impl Turns {
         Turns(Semaphore::new(processors.div_ceil(2)))
     }
 
-    /// Runs a handshake, and takes a turn for each of its steps.
+    /// Runs a handshake whose hello has arrived, and takes a turn for its first step.
     pub(crate) async fn run<T>(&self, handshake: impl Future<Output = T>) -> T {
-        let mut handshake = pin!(handshake);
-        loop {
-            let mut turn = Some(self.0.acquire().await);
-            // Lets the other ready tasks run first. The handshakes among them find the turn taken.
-            tokio::task::yield_now().await;
-            let step = poll_fn(|task| match turn.take() {
-                Some(_turn) => handshake.as_mut().poll(task).map(Some),
-                None => Poll::Ready(None), // the peer has sent more, which needs another turn
-            });
-            if let Some(result) = step.await {
-                return result;
+        let mut turn = Some(self.0.acquire().await);
+        let (mut handshake, mut has_yielded) = (pin!(handshake), false);
+        poll_fn(|task| {
+            // The other ready tasks run first, and the handshakes among them find the turn taken. Unlike tokio's
+            // `yield_now`, this leaves the task where another worker can steal it.
+            if !std::mem::replace(&mut has_yielded, true) {
+                task.waker().wake_by_ref();
+                return Poll::Pending;
             }
-        }
+            let _turn = turn.take();
+            handshake.as_mut().poll(task)
+        })
+        .await
     }
 }
 
