@@ -13,11 +13,12 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ottla_waiting::Shelves;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, Sleep};
 
-use crate::buffers::Buffers;
+use crate::threads::processors;
 
 /// Frames up to this size are read together with their length. An idle connection keeps a buffer of this size.
 const SMALL_BYTES: usize = 2048;
@@ -36,7 +37,7 @@ const FIRST_SHARE_BYTES: usize = 16 << 10;
 /// connections.
 #[derive(Debug)]
 pub(crate) struct Pool {
-    idle: Buffers,
+    idle: Shelves<Vec<u8>>,
     /// The memory budget of all large frames, in kibibytes.
     budget: Arc<Semaphore>,
     /// Half of the budget, in kibibytes. It is never reserved ahead of the bytes that need it.
@@ -56,12 +57,15 @@ pub(crate) struct Share {
 /// once, they wait instead of exhausting the memory.
 pub(crate) const BUDGET_BYTES: u64 = 256 << 20;
 
+/// A larger buffer goes back to the allocator.
+const POOLED_BYTES_MAX: usize = 1 << 20;
+
 impl Pool {
     /// Creates a pool with this budget for all large frames. One frame at a time may exceed it.
     pub(crate) fn new(budget_bytes: u64) -> Arc<Pool> {
         let permits = usize::try_from(budget_bytes / 1024).unwrap_or(usize::MAX).min(Semaphore::MAX_PERMITS);
         Arc::new(Pool {
-            idle: Buffers::new(),
+            idle: Shelves::new(processors()),
             budget: Arc::new(Semaphore::new(permits)),
             half: permits / 2,
             overdraft: Arc::new(Semaphore::new(1)),
@@ -95,7 +99,16 @@ impl Pool {
     }
 
     fn take(&self, length: usize) -> Vec<u8> {
-        self.idle.take(length.min(FIRST_BYTES_MAX))
+        let mut buffer = self.idle.take();
+        buffer.clear();
+        buffer.reserve_exact(length.min(FIRST_BYTES_MAX));
+        buffer
+    }
+
+    fn give(&self, buffer: Vec<u8>) {
+        if buffer.capacity() <= POOLED_BYTES_MAX {
+            self.idle.give(buffer);
+        }
     }
 
     /// Frees the pooled buffers. Called when the broker is idle.
@@ -203,7 +216,7 @@ impl Frames {
                     self.consumed = 0;
                 }
             }
-            Frame::Large { buffer, .. } => self.pool.idle.give(buffer),
+            Frame::Large { buffer, .. } => self.pool.give(buffer),
         }
     }
 

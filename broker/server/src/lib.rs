@@ -16,7 +16,6 @@
 
 mod audit;
 pub mod boot;
-mod buffers;
 mod config_file;
 mod connection;
 mod connection_rate;

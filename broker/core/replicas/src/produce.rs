@@ -1,6 +1,5 @@
 //! Appends a produced batch to its partition, and waits until it can be acknowledged.
 
-use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
@@ -220,24 +219,22 @@ impl<F: Files> Replicas<F> {
         now: Now,
     ) -> Result<Option<Appended>, NotWritten> {
         options.expansion.check()?;
-        with_decompressor(|decompressor| {
+        self.with_decompressor(|decompressor| {
             let output_before = decompressor.output_bytes();
             let appended = partition.produce(self, batch, options, has_read_schemas, now, decompressor);
             options.expansion.count(batch, decompressor.output_bytes() - output_before);
             appended
         })
     }
-}
 
-/// Calls `act` with the decompressor of this thread.
-fn with_decompressor<T>(act: impl FnOnce(&mut Decompressor) -> T) -> T {
-    /// Enough for zstd's window at the default level, and a batch of 1 MiB. A larger decompressor is dropped after its use.
-    const RETAINED_BYTES_MAX: usize = 8 << 20;
-    thread_local! {
-        static KEPT: Cell<Option<Box<Decompressor>>> = const { Cell::new(None) };
+    fn with_decompressor<T>(&self, act: impl FnOnce(&mut Decompressor) -> T) -> T {
+        // A decompressor that a compression bomb has inflated is dropped.
+        const RETAINED_BYTES_MAX: usize = 1 << 20;
+        let mut decompressor = self.decompressors.take();
+        let done = act(&mut decompressor);
+        if decompressor.kept_bytes() <= RETAINED_BYTES_MAX {
+            self.decompressors.give(decompressor);
+        }
+        done
     }
-    let mut decompressor = KEPT.take().unwrap_or_default();
-    let done = act(&mut decompressor);
-    KEPT.set(Some(decompressor).filter(|kept| kept.kept_bytes() <= RETAINED_BYTES_MAX));
-    done
 }

@@ -18,8 +18,9 @@ use ottla_controller::metadata_partition;
 use ottla_metadata::Image;
 use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
+use ottla_records::Decompressor;
 use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
-use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Work, all, before, blocking, ranks};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Work, all, before, blocking, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::RwLock;
 
@@ -71,6 +72,7 @@ pub struct Replicas<F: Files> {
     pub(crate) other_counts: TrafficCounts,
     pub(crate) refusals: RefusalLog,
     pub(crate) schema_log: SchemaLog,
+    pub(crate) decompressors: Shelves<Decompressor>,
     /// The number of waiting produce requests. They are futures, which cannot be enumerated.
     pub(crate) waiting_produces: Arc<AtomicUsize>,
     is_closing: AtomicBool,
@@ -118,6 +120,7 @@ impl<F: Files> Replicas<F> {
         throttles.configure(&view.config());
         let moves = Moves::new(&view.config(), disks.runtime().now().instant);
         Replicas {
+            decompressors: Shelves::new(disks.runtime().processors()),
             files,
             volumes,
             disks,
