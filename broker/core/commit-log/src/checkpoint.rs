@@ -5,6 +5,7 @@
 //! file is replaced atomically.
 
 use std::collections::BTreeMap;
+use std::fmt::{self, Write};
 use std::path::Path;
 
 use ottla_vocabulary::{Offset, PartitionIndex, TopicName, TopicPartition};
@@ -36,11 +37,10 @@ pub enum CheckpointError {
 }
 
 /// Renders a checkpoint from the lines of its entries.
-pub(crate) fn render(entries: impl ExactSizeIterator<Item = String>) -> String {
+pub(crate) fn render(entries: impl ExactSizeIterator<Item = impl fmt::Display>) -> String {
     let mut text = format!("{VERSION}\n{}\n", entries.len());
     for entry in entries {
-        text.push_str(&entry);
-        text.push('\n');
+        let _infallible = writeln!(text, "{entry}");
     }
     text
 }
@@ -95,8 +95,9 @@ pub fn write_offsets<F: Files>(
     path: &Path,
     offsets: &BTreeMap<TopicPartition, Offset>,
 ) -> Result<(), FileError> {
-    let lines =
-        offsets.iter().map(|(partition, offset)| format!("{} {} {offset}", partition.topic, partition.partition));
+    let lines = offsets.iter().map(|(partition, offset)| {
+        fmt::from_fn(move |f| write!(f, "{} {} {offset}", partition.topic, partition.partition))
+    });
     replace_whole(files, path, render(lines).as_bytes(), Durability::Synced)
 }
 

@@ -42,7 +42,7 @@ pub struct LogPositions {
 pub enum Checkpoint {
     /// All of them.
     All,
-    /// Only the high watermarks.
+    /// Only the high watermarks of the given partitions. All other entries stay, even those of deleted partitions.
     HighWatermarks,
     /// Only the log start offsets.
     LogStarts,
@@ -297,9 +297,12 @@ impl<F: Files> Checkpoints<F> {
         let Written { recovery_points, high_watermarks, log_starts, cleaned, .. } = written;
         if which == Checkpoint::All {
             self.update(RECOVERY_POINTS, recovery_points, given, |log| Some(log.recovery_point))?;
-        }
-        if matches!(which, Checkpoint::All | Checkpoint::HighWatermarks) {
             self.update(HIGH_WATERMARKS, high_watermarks, given, |log| Some(log.high_watermark))?;
+        }
+        if which == Checkpoint::HighWatermarks && !given.is_empty() {
+            let mut updated = high_watermarks.clone();
+            updated.extend(given.iter().map(|(partition, log)| ((*partition).clone(), log.high_watermark)));
+            self.replace(HIGH_WATERMARKS, high_watermarks, updated)?;
         }
         if matches!(which, Checkpoint::All | Checkpoint::LogStarts) {
             // Omit log starts that the first segment's name implies.

@@ -9,6 +9,7 @@ use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, TopicPartition, Uuid};
 use ottla_waiting::{Disk, Lock, Team, ranks};
 
+use crate::agenda::Agenda;
 use crate::directory_health::DirectoryHealth;
 
 /// How long startup waits for a disk that makes no progress. Listing a large directory or recovering one log takes
@@ -40,6 +41,7 @@ pub struct Directory<F: Files> {
     /// The disk whose threads work on it.
     pub disk: Disk,
     pub(crate) health: DirectoryHealth,
+    pub(crate) agenda: Agenda<F>,
     /// `None` if the directory could not be opened, and after the broker has stopped.
     pub(crate) files: Lock<Option<LogDirectory<F>>>,
     pub(crate) recovery_points: Option<RecoveryPoints<F>>,
@@ -63,6 +65,7 @@ impl<F: Files> Directory<F> {
             id: files.as_ref().map(directory_id),
             disk: disk_of(place),
             health,
+            agenda: Agenda::new(),
             recovery: OnceLock::new(),
             has_refused: AtomicBool::new(false),
             recovery_points: files.as_ref().map(LogDirectory::recovery_points),

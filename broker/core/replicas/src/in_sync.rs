@@ -13,6 +13,7 @@ use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, PartitionInde
 use ottla_wire::alter_partition_request::{BrokerState, PartitionData, TopicData};
 use ottla_wire::{AlterPartitionRequest, AlterPartitionResponse, ErrorCode};
 
+use crate::agenda::{Chore, visit};
 use crate::partition::Partition;
 use crate::replicas::Replicas;
 
@@ -25,18 +26,18 @@ impl<F: Files> Replicas<F> {
         loop {
             self.disks.sleep(INTERVAL).await;
             let Some(epoch) = self.view.broker_epoch() else { continue };
-            let (partitions, asked) = self.scan(|| self.proposals());
+            let listed = self.directories.iter().flat_map(|directory| directory.agenda.take(Chore::InSync));
+            let (partitions, asked) = visit(listed.collect(), |listed| self.proposals(listed));
             if !asked.is_empty() {
                 self.propose(&controller, epoch, partitions, asked).await;
             }
         }
     }
 
-    fn proposals(&self) -> (Vec<Arc<Partition<F>>>, Vec<InSync>) {
+    fn proposals(&self, listed: Vec<(TopicId, Arc<Partition<F>>)>) -> (Vec<Arc<Partition<F>>>, Vec<InSync>) {
         let image = self.view.image();
         let lag_max = self.view.config().replication.lag_max;
-        let all = self.by_topic().into_iter();
-        let proposed = all.filter_map(|(topic, partition)| {
+        let proposed = listed.into_iter().filter_map(|(topic, partition)| {
             let is_eligible = |node: NodeId, epoch: Option<BrokerEpoch>| {
                 let broker = image.cluster.broker(node).filter(|broker| broker.is_active());
                 // A replica in a failed directory no longer fetches, but its last fetch may have been at the log end.

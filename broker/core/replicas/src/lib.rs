@@ -12,6 +12,7 @@
 //! - Tiered storage: `tiered`.
 //! - Accounting: [`counts`], [`load`], [`metrics`].
 
+mod agenda;
 mod assign;
 pub mod cleaner;
 pub mod counts;

@@ -10,6 +10,7 @@ use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, Instant, Now};
 use ottla_waiting::{Team, Work, before};
 
+use crate::agenda::Chore;
 use crate::partition::Partition;
 use crate::replicas::Replicas;
 
@@ -144,9 +145,16 @@ impl<F: Files> Replicas<F> {
         }
     }
 
+    /// Takes those [writable](Replicas::writable) partitions that are on the agenda for a chore.
+    fn listed(&self, place: usize, chore: Chore) -> Vec<Arc<Partition<F>>> {
+        let directory = &self.directories[place];
+        let listed = directory.agenda.take(chore).into_iter().map(|(_, partition)| partition);
+        listed.filter(|one| one.directory().place == place && directory.health.failure().is_none()).collect()
+    }
+
     /// Queues syncs for rolled segments, for logs whose `flush.ms` has elapsed, and for busy logs if too much is unsynced.
     fn sync_late(&self, place: usize, now: Instant) {
-        let (mut total, mut busy) = (0, self.writable(place));
+        let (mut total, mut busy) = (0, self.listed(place, Chore::Sync));
         busy.retain(|partition| {
             let unsynced = partition.sync_if_late(&self.disks, now).unwrap_or(0);
             total += unsynced;
@@ -198,7 +206,10 @@ impl<F: Files> Replicas<F> {
         }
         let work = directory.files.with(|files| files.as_ref().map(|files| files.begin_checkpoint(which)));
         let Some(work) = work else { return };
-        let partitions = self.of_directory(place);
+        let partitions = match which {
+            Checkpoint::HighWatermarks => self.listed(place, Chore::HighWatermark),
+            _ => self.of_directory(place),
+        };
         let positions = partitions.iter();
         let positions =
             positions.filter_map(|partition| Some((&partition.name, partition.with_log(|log| log.positions())?)));

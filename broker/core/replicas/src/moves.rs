@@ -10,7 +10,7 @@ mod rate;
 
 use std::num::NonZeroU64;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
@@ -19,6 +19,7 @@ use ottla_waiting::{Lock, ranks};
 
 use self::latency::Latencies;
 use self::rate::{AdaptiveRate, Observation};
+use crate::agenda::visit;
 use crate::replicas::Replicas;
 use crate::throttle::Throttle;
 
@@ -70,6 +71,8 @@ pub(crate) struct Moves {
     pub(crate) sending: Direction,
     pub(crate) receiving: Direction,
     pub(crate) latencies: Latencies,
+    /// The metadata of a local partition has changed since the last census.
+    is_census_stale: AtomicBool,
     state: Lock<State>,
 }
 
@@ -105,10 +108,16 @@ impl Moves {
             sending: Direction::default(),
             receiving: Direction::default(),
             latencies: Latencies::new(),
+            is_census_stale: AtomicBool::new(true),
             state,
         };
         moves.state.with(|state| moves.publish(state));
         moves
+    }
+
+    /// Asks for a new census. Call it after the change.
+    pub(crate) fn on_partition_changed(&self) {
+        self.is_census_stale.store(true, Ordering::Release);
     }
 
     /// Applies the bound of a reassignment immediately.
@@ -133,7 +142,7 @@ impl<F: Files> Replicas<F> {
         for round in 1u64.. {
             self.disks.sleep(INTERVAL).await;
             let (moves, now) = (&self.moves, self.disks.runtime().now().instant);
-            let census = self.scan(|| self.take_census(round.is_multiple_of(LOAD_INTERVALS).then_some(now)));
+            let census = self.take_census(round.is_multiple_of(LOAD_INTERVALS).then_some(now));
             let rate_min = rate_min(&self.view.config());
             moves.state.with(|state| {
                 let observation = Observation {
@@ -153,18 +162,23 @@ impl<F: Files> Replicas<F> {
 
     /// Counts the moves of all local partitions. Also samples their load, if `sample_at` is given.
     fn take_census(&self, sample_at: Option<Instant>) -> Census {
+        if !self.moves.is_census_stale.swap(false, Ordering::AcqRel) && sample_at.is_none() {
+            return self.moves.state.with(|state| state.census);
+        }
         self.moves.state.with(|state| state.census.rate_max = lowest(state.census.rate_max, state.new_rate_max.take()));
         let mut all = Census::default();
-        for partition in self.all() {
-            let one = partition.census();
-            all.incoming += one.incoming;
-            all.outgoing += one.outgoing;
-            all.shrinks += one.shrinks;
-            all.rate_max = lowest(all.rate_max, one.rate_max);
-            if let Some(now) = sample_at {
-                partition.sample_load(now);
+        visit(self.all(), |partitions| {
+            for partition in partitions {
+                let one = partition.census();
+                all.incoming += one.incoming;
+                all.outgoing += one.outgoing;
+                all.shrinks += one.shrinks;
+                all.rate_max = lowest(all.rate_max, one.rate_max);
+                if let Some(now) = sample_at {
+                    partition.sample_load(now);
+                }
             }
-        }
+        });
         all
     }
 

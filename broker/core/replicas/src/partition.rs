@@ -44,6 +44,7 @@ pub(crate) use self::replicate::{Copied, Wanted};
 use self::transactions::Guards;
 pub use self::transactions::{Admission, FirstBatch, Guard as TransactionGuard, Marker};
 pub use self::write::{Acks, Appended, NotWritten, Written};
+use crate::agenda::{Chore, Entries};
 use crate::counts::TrafficCounts;
 use crate::directory::Directory;
 use crate::fetcher::Seat;
@@ -66,6 +67,7 @@ pub struct Partition<F: Files> {
     moving: Moving,
     /// Which fetcher replicates the partition.
     pub(crate) seat: Seat,
+    pub(crate) entries: Entries<F>,
     /// Held while the log is opened, so that closing waits for it. Unlike `log`, nothing else needs this lock.
     opening: Lock<()>,
     /// `None` before the log is opened, and after the partition is deleted or closed. Held during I/O.
@@ -296,6 +298,7 @@ impl<F: Files> Partition<F> {
             remote,
             moving: Moving::new(&followers),
             seat: Seat::default(),
+            entries: Entries::new(),
             opening: Lock::new(ranks::RECOVERY, ()),
             log: Lock::new(ranks::LOG, None),
             status: Watched::new(ranks::PUBLISHED_STATE, status, Offset::ZERO),
@@ -353,6 +356,7 @@ impl<F: Files> Partition<F> {
     /// Changes the phase and wakes all waiters.
     pub(crate) fn enter(&self, phase: Phase) {
         let ((), woken) = self.status.update_and_wake(|status| status.phase = phase);
+        self.schedule(Chore::InSync);
         drop(woken.and(self.appended.update_and_wake(|()| ()).1));
     }
 
@@ -373,6 +377,7 @@ impl<F: Files> Partition<F> {
         });
         drop(woken.and(self.appended.update_and_wake(|()| ()).1));
         if role.is_leader {
+            self.schedule(Chore::InSync);
             // A smaller ISR may raise the high watermark.
             self.refresh_later(disks);
         }
@@ -382,6 +387,7 @@ impl<F: Files> Partition<F> {
     pub(crate) fn set_settings(self: &Arc<Self>, disks: &Disks, settings: TopicSettings) {
         let this = Arc::clone(self);
         self.settings.store(Arc::new(settings));
+        self.schedule_all();
         disks.queue(self.disk(), Work::Serve, move || {
             // Read under the lock, because two changes may get here in either order.
             this.with_log(|log| log.set_settings(Arc::clone(&this.settings.load().log)));
@@ -453,6 +459,7 @@ impl<F: Files> Partition<F> {
         };
         let fails = log.failure().is_some() && !before.has_failed;
         let mut woken = self.status.advance(log.high_watermark(), take);
+        self.schedule_all();
         if fails || before.start_in_sync != start_in_sync {
             woken = woken.and(self.status.update_and_wake(|_| ()).1);
         }

@@ -20,7 +20,7 @@ use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
 use ottla_records::Decompressor;
 use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
-use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Work, all, before, blocking, ranks};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Work, all, before, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::RwLock;
 
@@ -47,9 +47,6 @@ type Partitions<F> = Map<(TopicId, PartitionIndex), Arc<Partition<F>>>;
 
 /// Returns the size and the free space of a directory's volume, in bytes. May block on the disk.
 pub type Volumes = Arc<dyn Fn(&Path) -> Option<(u64, u64)> + Send + Sync>;
-
-/// Visiting this many partitions takes about 0.1 ms.
-const QUICK_SCAN_MAX: usize = 256;
 
 /// All replicas of this node.
 pub struct Replicas<F: Files> {
@@ -224,12 +221,6 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Runs a function that visits all local partitions. If they are many, no request waits for it.
-    pub(crate) fn scan<T>(&self, act: impl FnOnce() -> T) -> T {
-        let count = self.table.read().len();
-        if count <= QUICK_SCAN_MAX { act() } else { blocking(act) }
-    }
-
     /// Returns all local partitions.
     pub(crate) fn all(&self) -> Vec<Arc<Partition<F>>> {
         self.table.read().values().cloned().collect()
@@ -303,6 +294,7 @@ impl<F: Files> Replicas<F> {
     ) -> Option<Arc<Partition<F>>> {
         let partition = self.place(config, image, topic, index, described)?;
         self.route(config, topic.id, &partition);
+        self.moves.on_partition_changed();
         self.check_assigned(image, topic.id, &partition, described);
         if let Some(rate_max) = described.move_rate_max.and_then(|_| partition.census().rate_max) {
             self.moves.limit(rate_max);
@@ -344,6 +336,7 @@ impl<F: Files> Replicas<F> {
         let followers = Followers::new(self.own, described.clone(), self.disks.runtime().now().instant);
         let remote = self.tier.as_ref().map(|tier| Remote::new(tier, topic.id, index));
         let partition = Arc::new(Partition::new(name, directory, settings, counts, followers, remote));
+        partition.join_agenda(topic.id);
         self.table.write().insert((topic.id, index), Arc::clone(&partition));
         match id {
             Some(_) => self.queue_open(&partition, topic.id),
@@ -406,6 +399,7 @@ impl<F: Files> Replicas<F> {
         let Some(partition) = removed else { return };
         partition.enter(Phase::Closed);
         self.fetchers.assign(topic, &partition, None);
+        self.moves.on_partition_changed();
         self.relocations.give_up((topic, index));
         let this = Arc::clone(self);
         self.disks.queue(partition.disk(), Work::Arrange, move || this.delete_files(&partition, topic));

@@ -1,5 +1,6 @@
 //! How a follower spreads and sizes its fetches.
 
+use ottla_simulation::cluster::records::Ledger;
 use ottla_simulation::cluster::{Cluster, Death};
 use ottla_vocabulary::NodeId;
 use ottla_wire::{ApiKey, ErrorCode};
@@ -48,4 +49,15 @@ fn the_number_of_fetchers_changes_without_holding_producers_up() {
         }
     }
     assert!(before < sessions(&moving), "each new lane has its own session");
+}
+
+#[test]
+fn a_follower_of_a_long_idle_partition_gets_the_full_lag_time_and_no_more() {
+    let mut moving = Moving::begin(1);
+    moving.0.pass(100_000).unwrap();
+    moving.0.hang_directory(2, 0, true);
+    moving.0.hang_directory(2, 1, true);
+    assert!(!Ledger::default().produce(&mut moving.0, 0, 0, 1000).unwrap());
+    assert!(!moving.0.until(25_000, |cluster| !is_in_sync(cluster)).unwrap());
+    assert!(moving.0.until(10_000, |cluster| !is_in_sync(cluster)).unwrap());
 }

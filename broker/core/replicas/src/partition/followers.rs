@@ -43,6 +43,8 @@ pub(crate) struct Followers {
     /// The leader epoch since which this node has led without interruption.
     led_since: LeaderEpoch,
     progress: BTreeMap<NodeId, Progress>,
+    /// The log end at which all replicas came to rest. They stay caught up until the next check, however late that is.
+    rested_at: Option<Offset>,
     accounts: BTreeMap<NodeId, Account>,
     /// The number of lagging replicas in the last partition record, and how often it has risen.
     lagging: usize,
@@ -77,6 +79,7 @@ impl Followers {
             joining: BTreeSet::new(),
             committed: Offset::ZERO,
             progress: BTreeMap::new(),
+            rested_at: None,
             accounts: BTreeMap::new(),
         }
     }
@@ -91,6 +94,7 @@ impl Followers {
             self.joining.clear();
             self.accounts.clear();
             self.committed = Offset::ZERO;
+            self.rested_at = None;
             // If two changes arrive together, the first may have made another broker the leader.
             let goes_on = self.described.leader == Some(self.own)
                 && described.leader == Some(self.own)
@@ -189,7 +193,8 @@ impl Followers {
         if self.is_waiting || self.described.leader != Some(self.own) {
             return None;
         }
-        for progress in self.progress.values_mut().filter(|progress| log_end <= progress.end) {
+        let caught_up = self.rested_at.take().map_or(log_end, |end| end.min(log_end));
+        for progress in self.progress.values_mut().filter(|progress| caught_up <= progress.end) {
             progress.caught_up_at = now;
         }
         // Checked again here, because a follower at the end of the log may have fetched before it was unfenced, or before the start
@@ -227,6 +232,16 @@ impl Followers {
             isr: members,
             recovery: LeaderRecovery::Recovered,
         })
+    }
+
+    /// Returns whether all replicas are in sync and at the log end, so that time alone cannot change the ISR.
+    pub(crate) fn rest(&mut self, log_end: Offset) -> bool {
+        let Described { replicas, isr, .. } = &self.described;
+        let has_all =
+            |node: &NodeId| *node == self.own || self.progress.get(node).is_some_and(|one| log_end <= one.end);
+        let is_at_rest = self.asked.is_none() && replicas.iter().all(|node| isr.contains(node) && has_all(node));
+        self.rested_at = is_at_rest.then_some(log_end);
+        is_at_rest
     }
 
     /// Handles the controller's response. The requested replicas stay in the maximal ISR until the outcome is known.

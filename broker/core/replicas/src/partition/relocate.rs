@@ -128,6 +128,7 @@ impl<F: Files> Partition<F> {
             }
             let replaced = copy.replace(&mut state.log, unique, now)?;
             self.directory.store(Arc::clone(to));
+            self.entries.forget();
             (state.unsynced_since, state.rolled) = (None, false);
             Ok((replaced, self.show(state).1))
         })?;

@@ -11,6 +11,7 @@ use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, 
 use ottla_waiting::{BoxFuture, Disks, Seen, Work};
 
 use super::{Follower, Partition, PartitionRequest, Phase};
+use crate::agenda::Chore;
 
 /// A follower's fetch position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,13 +124,13 @@ impl<F: Files> Partition<F> {
                 state.rolled |= log.append_replicated(copied.records, now)?;
                 if !copied.records.is_empty() {
                     self.load.on_appended(copied.records.len());
+                    state.unsynced_since.get_or_insert(now.instant);
                 }
                 log.advance_high_watermark(copied.high_watermark);
                 if log.partition_start() < copied.log_start {
                     log.advance_log_start(copied.log_start.min(log.log_end()))?;
                 }
                 needs_write_back = log.needs_write_back();
-                state.unsynced_since.get_or_insert(now.instant);
             }
             let (is_due, woken) = self.show(state);
             if !copied.is_cut() {
@@ -174,6 +175,7 @@ impl<F: Files> Partition<F> {
             let committed = followers.committed(status.accepted, self.settings.load().in_sync_min);
             (committed, followers.start_in_sync(status.log_start))
         });
+        self.schedule(Chore::InSync);
         let is_new = committed.is_some_and(|committed| seen.mark < committed) || status.start_in_sync < start;
         if is_new && self.now(disks, Partition::refresh).is_none() {
             self.refresh_later(disks);
@@ -209,10 +211,17 @@ impl<F: Files> Partition<F> {
             return None;
         }
         let (place, ends) = ((topic, self.index()), (status.led_from(), status.log_end));
-        let (proposed, committed) = self.followers.with(|followers| {
+        let (proposed, is_at_rest, committed) = self.followers.with(|followers| {
             let proposed = followers.propose(place, ends, lag_max, now, is_eligible);
-            (proposed, followers.committed(status.accepted, self.settings.load().in_sync_min))
+            (
+                proposed,
+                followers.rest(status.log_end),
+                followers.committed(status.accepted, self.settings.load().in_sync_min),
+            )
         });
+        if !is_at_rest {
+            self.schedule(Chore::InSync);
+        }
         // A replica that no longer joins may have held back the high watermark.
         if committed.is_some_and(|committed| seen.mark < committed) {
             self.refresh_later(disks);

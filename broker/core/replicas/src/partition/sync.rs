@@ -9,6 +9,7 @@ use ottla_waiting::{Disks, Woken, Work};
 use ottla_wire::ErrorCode;
 
 use super::{Partition, PartitionStatus, Phase};
+use crate::agenda::Chore;
 
 impl<F: Files> Partition<F> {
     /// Returns whether so many records are unsynced that the next acknowledgement must wait for a sync.
@@ -45,6 +46,9 @@ impl<F: Files> Partition<F> {
         let allowed = || Duration::from_millis(u64::try_from(self.settings.load().flush_ms).unwrap_or(u64::MAX));
         let unsynced = self.log.with(|slot| {
             let Some(state) = slot.as_ref().filter(|state| state.log.failure().is_none()) else { return Some(0) };
+            if state.unsynced_since.is_some() {
+                self.schedule(Chore::Sync);
+            }
             let is_late = state.unsynced_since.is_some_and(|since| allowed() <= now.since(since));
             // This also retries a sync that failed for lack of a file descriptor.
             (!is_late && !state.rolled && !self.is_sync_due(&state.log)).then(|| state.log.unflushed_bytes())

@@ -1,0 +1,92 @@
+//! Lists the partitions that periodic work must visit, so that idle partitions cost nothing.
+//!
+//! A partition puts itself on its directory's agenda when it changes. A task takes its list, and puts those partitions
+//! back that it must see again.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
+
+use ottla_commit_log::Files;
+use ottla_vocabulary::TopicId;
+use ottla_waiting::blocking;
+use parking_lot::Mutex;
+
+use crate::partition::Partition;
+
+/// A kind of periodic work.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Chore {
+    /// Checking which followers are in sync.
+    InSync,
+    /// Checking whether the log needs a sync.
+    Sync,
+    /// Checkpointing the high watermark.
+    HighWatermark,
+}
+
+const CHORES: [Chore; 3] = [Chore::InSync, Chore::Sync, Chore::HighWatermark];
+
+/// Visiting this many partitions takes about 0.1 ms.
+const QUICK_VISIT_MAX: usize = 256;
+
+type Entry<F> = (TopicId, Weak<Partition<F>>);
+
+/// The lists of one log directory.
+#[derive(Debug)]
+pub(crate) struct Agenda<F: Files>([Mutex<Vec<Entry<F>>>; CHORES.len()]);
+
+/// A partition's entries in the agenda.
+#[derive(Debug)]
+pub(crate) struct Entries<F: Files> {
+    partition: OnceLock<Entry<F>>,
+    is_listed: [AtomicBool; CHORES.len()],
+}
+
+impl<F: Files> Agenda<F> {
+    pub(crate) fn new() -> Agenda<F> {
+        Agenda(Default::default())
+    }
+
+    /// Takes the partitions of a chore. One that changes from now on is listed again.
+    pub(crate) fn take(&self, chore: Chore) -> Vec<(TopicId, Arc<Partition<F>>)> {
+        let listed = std::mem::take(&mut *self.0[chore as usize].lock());
+        let partitions = listed.iter().filter_map(|(topic, partition)| Some((*topic, partition.upgrade()?)));
+        partitions.inspect(|(_, one)| one.entries.is_listed[chore as usize].store(false, Ordering::SeqCst)).collect()
+    }
+}
+
+impl<F: Files> Entries<F> {
+    pub(crate) fn new() -> Entries<F> {
+        Entries { partition: OnceLock::new(), is_listed: Default::default() }
+    }
+
+    /// Forgets the entries after the partition has moved, because its former directory may never take them.
+    pub(crate) fn forget(&self) {
+        self.is_listed.iter().for_each(|is_listed| is_listed.store(false, Ordering::SeqCst));
+    }
+}
+
+impl<F: Files> Partition<F> {
+    /// Lets a new partition list itself.
+    pub(crate) fn join_agenda(self: &Arc<Self>, topic: TopicId) {
+        self.entries.partition.get_or_init(|| (topic, Arc::downgrade(self)));
+    }
+
+    /// Lists the partition for a chore. Call it after the change that the chore must see.
+    pub(crate) fn schedule(&self, chore: Chore) {
+        let is_listed = &self.entries.is_listed[chore as usize];
+        if !is_listed.load(Ordering::SeqCst) && !is_listed.swap(true, Ordering::SeqCst) {
+            self.directory().agenda.0[chore as usize].lock().extend(self.entries.partition.get().cloned());
+        }
+    }
+
+    /// Lists the partition for every chore.
+    pub(crate) fn schedule_all(&self) {
+        CHORES.into_iter().for_each(|chore| self.schedule(chore));
+    }
+}
+
+/// Calls a function that visits partitions. If they are many, no request waits for it.
+pub(crate) fn visit<P, T>(partitions: Vec<P>, act: impl FnOnce(Vec<P>) -> T) -> T {
+    if partitions.len() <= QUICK_VISIT_MAX { act(partitions) } else { blocking(|| act(partitions)) }
+}
