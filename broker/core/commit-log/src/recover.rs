@@ -169,6 +169,10 @@ impl<F: Files> Log<F> {
         }
         if clean_end.is_some() && !had_snapshots {
             self.producers = ProducerState::starting_at(self.log_end); // like Kafka, assume that there are no producers
+        } else if clean_end.is_none() && self.offloaded.is_none() && self.producers.end() == self.log_end {
+            // The scan has just replayed every batch.
+            self.expire_producers(now.wall);
+            self.producers.on_high_watermark(self.high_watermark);
         } else {
             self.reload_producers(now)?;
         }

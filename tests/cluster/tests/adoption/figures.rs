@@ -87,6 +87,24 @@ fn fill(leader: &mut Leader, bytes: usize) {
 }
 
 #[test]
+fn apache_kafka_removes_the_resume_points_of_a_killed_node() {
+    let often = |_| vec!["log.flush.offset.checkpoint.interval.ms=1000".to_owned()];
+    let mut cluster = Cluster::start_with(Shape::Combined(1), often).unwrap();
+    cluster.create("large", 1, 1, 1).unwrap();
+    let (mut leader, folder) =
+        (Leader::of(cluster.brokers(), "large", 0), cluster.folder().join("node-1/data/large-0"));
+    let has_point = || folder.read_dir().unwrap().any(|one| one.unwrap().path().to_string_lossy().contains(".resume"));
+    fill(&mut leader, 2 * MIB);
+    until("there is a resume point", || Ok(has_point().then_some(()))).unwrap();
+    let written = cluster.files_of(1, "large", 0).unwrap();
+    cluster.kill_node(1).unwrap();
+    cluster.start_as(1, Program::ApacheKafka).unwrap();
+    fill(&mut leader, MIB / 2);
+    assert!(!has_point());
+    assert!(cluster.files_of(1, "large", 0).unwrap().starts_with(&written));
+}
+
+#[test]
 #[ignore = "cargo xtask long adoption"]
 fn long_logs_are_not_read_after_a_clean_stop_of_the_other_program() {
     // Each program writes two full segments and most of a third.
