@@ -13,7 +13,7 @@ use crate::check::{check_lookups, contents};
 use crate::script::{Machine, now, partition};
 
 /// The size of the 100 batches between two points, roughly.
-const STRETCH_BYTES: u64 = 1_100_000;
+const STRETCH_BYTES: u64 = 1_000_000;
 
 fn path(offset: i64, suffix: &str) -> PathBuf {
     segment_path(Path::new("/data/flights-0"), Offset(offset), suffix)
