@@ -20,7 +20,7 @@ const FOUND_WITHIN: u64 = 50;
 fn seed(mutant: Mutant) -> Option<u64> {
     match mutant {
         Mutant::VotesUnsynced | Mutant::BrokerEpochsIgnored | Mutant::StaleEndsTold => None,
-        Mutant::UncleanStopsForgiven => Some(1),
+        Mutant::UncleanStopsForgiven => Some(70),
         Mutant::MetadataUnsynced => Some(21),
         Mutant::CutToHighWatermark | Mutant::InSyncMinIgnored => Some(2),
         Mutant::FollowersNotAwaited | Mutant::LogsNotCompared => Some(0),
