@@ -24,7 +24,7 @@ pub(super) struct Growth(AtomicU32);
 #[derive(Debug)]
 pub(super) struct FetchSize {
     factor: u32,
-    /// The time of the fastest response.
+    /// The time of the fastest recent response. It falls at once and rises slowly, because a route can become longer.
     round_trip: Duration,
     /// The time spent on responses since one was full, or the factor was lowered.
     underused: Duration,
@@ -50,7 +50,7 @@ impl FetchSize {
 
     /// Adapts to a response. The factor stays below the round trip in milliseconds, which suffices for 1 GB/s.
     pub(super) fn on_response(&mut self, elapsed: Duration, is_full: bool) {
-        self.round_trip = self.round_trip.min(elapsed);
+        self.round_trip = elapsed.min(self.round_trip.saturating_add(elapsed / 16));
         self.underused = if is_full { Duration::ZERO } else { self.underused + elapsed };
         let wanted = if FULL_TIME_MAX < elapsed.max(self.underused) {
             self.underused = Duration::ZERO;
@@ -84,7 +84,8 @@ mod tests {
     /// Returns the factor after full responses of one mebibyte for each unit of the factor.
     fn settled(round_trip_us: u64, mebibyte_us: u64) -> u32 {
         let mut size = FetchSize::new(&Arc::default());
-        for _ in 0..20 {
+        size.on_response(Duration::from_micros(50), false); // the leader was near at first
+        for _ in 0..100 {
             size.on_response(Duration::from_micros(round_trip_us + u64::from(size.factor) * mebibyte_us), true);
         }
         size.factor
@@ -92,7 +93,7 @@ mod tests {
 
     #[test]
     fn fetches_grow_with_the_distance_but_not_on_a_slow_link() {
-        assert_eq!([100, 2000, 10_000, 80_000].map(|round_trip| settled(round_trip, 500)), [1, 2, 10, 16]);
+        assert_eq!([100, 2000, 10_000, 80_000].map(|round_trip| settled(round_trip, 500)), [1, 3, 16, 16]);
         assert_eq!(settled(80_000, 900_000), 1);
     }
 
