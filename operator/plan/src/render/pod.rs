@@ -24,6 +24,10 @@ use crate::recovery::record;
 use crate::relabel;
 use crate::settings::Settings;
 
+/// The time that a node has to hand over its partitions and sync its logs. A slow disk may need minutes for the dirty
+/// pages of a large broker, and a kill would make it register as one that may have lost records.
+const TERMINATION_SECONDS: i64 = 300;
+
 /// Where the pool's configuration is mounted.
 const CONFIG_PATH: &str = "/etc/ottla";
 /// The volume of the certificates.
@@ -86,6 +90,7 @@ fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
         service_account_name: Some(names::component(&cluster.name)),
         // Nodes never call the API server.
         automount_service_account_token: Some(false),
+        termination_grace_period_seconds: laid.termination_grace_period_seconds.or(Some(TERMINATION_SECONDS)),
         ..parts::pod_spec(laid, settings)
     };
     rack::place(cluster, pool, &mut spec);
