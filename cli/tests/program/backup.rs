@@ -194,7 +194,7 @@ fn backups_survive_interruptions_overlaps_truncation_and_expiry() {
 
     // The new log is longer than the old one, so only the leader epoch reveals the loss.
     drop(broker);
-    shell.run("rm data/truncated-0/0* data/truncated-0/leader-epoch-checkpoint");
+    shell.run("rm -f data/truncated-0/0* data/truncated-0/leader-epoch-checkpoint");
     let broker = OttlaBroker::start_configured(shell.folder.path(), &[]).unwrap();
     shell.bootstrap.clone_from(&broker.bootstrap);
     shell.run("echo 1 | ottla produce truncated && echo 2 | ottla produce truncated");
