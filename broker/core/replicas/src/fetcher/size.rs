@@ -42,10 +42,10 @@ impl FetchSize {
     }
 
     /// Returns the limits for one partition and for the response.
-    pub(super) fn limits(&self, config: &ReplicationConfig) -> (u32, u32) {
-        let (partition, response) = (config.fetch_bytes_max, config.fetch_response_bytes_max);
+    pub(super) fn limits(&self, replication: &ReplicationConfig) -> (u32, u32) {
+        let (partition, response) = (replication.fetch_bytes_max, replication.fetch_response_bytes_max);
         let grown = partition.saturating_mul(self.factor);
-        if config.fetches_grow { (grown, response.max(grown.saturating_mul(2))) } else { (partition, response) }
+        if replication.fetches_grow { (grown, response.max(grown.saturating_mul(2))) } else { (partition, response) }
     }
 
     /// Adapts to a response. The factor stays below the round trip in milliseconds, which suffices for 1 GB/s.
