@@ -24,9 +24,9 @@ use crate::recovery::record;
 use crate::relabel;
 use crate::settings::Settings;
 
-/// The time that a node has to hand over its partitions and sync its logs. A slow disk may need minutes for the dirty
-/// pages of a large broker, and a kill would make it register as one that may have lost records.
-const TERMINATION_SECONDS: i64 = 300;
+/// The time that a node has to stop: ten seconds to hand over its partitions, and the rest to write its dirty pages to a
+/// slow disk. A kill would make it register as one that may have lost records. A pod whose disk hangs takes all of it.
+const TERMINATION_SECONDS: i64 = 60;
 
 /// Where the pool's configuration is mounted.
 const CONFIG_PATH: &str = "/etc/ottla";
