@@ -68,7 +68,7 @@ pub struct Log<F: Files> {
     pub(crate) to_delete: VecDeque<DeletedFile>,
     /// Bytes appended since the last flush began.
     pub(crate) unflushed_bytes: u64,
-    /// Whether the log was found cleanly closed, and no append was attempted since.
+    /// True from a clean start until the first attempt to append.
     pub(crate) is_as_closed: bool,
     /// Counts truncations. A truncation invalidates any running flush.
     pub(crate) truncations: u64,

@@ -11,7 +11,7 @@ use super::{Limits, Position, Progress};
 use crate::partition::{Fetched, Follower, Isolation, Partition, Place, Read, Scope};
 use crate::replicas::Replicas;
 
-/// What a response has left for one partition.
+/// The space that remains in a response for one partition.
 #[derive(Clone, Copy)]
 struct Room {
     bytes_max: u32,

@@ -96,7 +96,7 @@ impl TopicCreation {
 pub struct ReplicationConfig {
     /// `num.replica.fetchers`, if it is set.
     pub fetchers: Option<u32>,
-    /// Whether fetches may exceed their two default limits, because neither is set.
+    /// True if neither fetch size is configured, so that fetches may grow.
     pub fetches_grow: bool,
     /// `replica.fetch.min.bytes`.
     pub fetch_bytes_min: u32,
