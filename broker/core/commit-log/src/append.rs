@@ -203,6 +203,7 @@ impl<F: Files> Log<F> {
         self.unflushed_bytes += bytes;
         for (header, marker) in found {
             self.producers.replay(header, *marker);
+            self.producers.on_arrived(header.producer_id, now.wall);
         }
         Ok(rolled)
     }

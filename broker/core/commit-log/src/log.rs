@@ -197,12 +197,13 @@ impl<F: Files> Log<F> {
 
     /// Removes producers that have been idle for `producer.id.expiration.ms`, and returns how many.
     pub fn expire_producers(&mut self, wall: Timestamp) -> usize {
-        self.producers.expire(wall, self.settings.producer_expiration_ms)
+        self.expire_producers_early(wall, self.settings.producer_expiration_ms)
     }
 
     /// Like [`Log::expire_producers`], with a shorter timeout to save memory.
     pub fn expire_producers_early(&mut self, wall: Timestamp, expiration_ms: i64) -> usize {
-        self.producers.expire(wall, expiration_ms)
+        let segments = &self.segments;
+        self.producers.expire(wall, expiration_ms, |offset| segments[segment_of(segments, offset)].written())
     }
 
     /// Closes files that were not used since the last call. Call it periodically, so that idle partitions hold no
@@ -241,7 +242,7 @@ impl<F: Files> Log<F> {
 
     /// Returns the index of the segment that contains an offset, or 0 if the offset precedes all segments.
     pub(crate) fn segment_of(&self, offset: Offset) -> usize {
-        self.segments.partition_point(|segment| segment.base() <= offset).saturating_sub(1)
+        segment_of(&self.segments, offset)
     }
 
     /// Returns an error if the log has failed.
@@ -295,4 +296,8 @@ impl<F: Files> Log<F> {
     pub(crate) fn snapshot_path(&self, offset: Offset) -> PathBuf {
         segment_path(&self.folder, offset, PRODUCER_SNAPSHOT)
     }
+}
+
+fn segment_of<F: Files>(segments: &[Segment<F>], offset: Offset) -> usize {
+    segments.partition_point(|segment| segment.base() <= offset).saturating_sub(1)
 }

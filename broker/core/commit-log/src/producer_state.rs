@@ -65,6 +65,8 @@ pub struct ProducerEntry {
     pub coordinator_epoch: i32,
     /// The timestamp of its last batch or marker.
     pub last_timestamp: Timestamp,
+    /// The latest time at which its last batch can have arrived, by this broker's clock. No file stores it.
+    pub(crate) arrived: Option<Timestamp>,
     /// The first offset of its open transaction.
     pub transaction_start: Option<Offset>,
     /// Its last batches in this epoch, the oldest first; at most [`BATCHES_REMEMBERED`].
@@ -154,6 +156,7 @@ impl ProducerEntry {
             epoch: ProducerEpoch::NONE,
             coordinator_epoch: -1,
             last_timestamp: Timestamp::NONE,
+            arrived: None,
             transaction_start: None,
             batches: Vec::new(),
         }
@@ -168,7 +171,7 @@ impl ProducerEntry {
         last_batch: Option<RememberedBatch>,
     ) -> ProducerEntry {
         let batches = last_batch.into_iter().collect();
-        ProducerEntry { epoch, coordinator_epoch, last_timestamp, transaction_start, batches }
+        ProducerEntry { epoch, coordinator_epoch, last_timestamp, arrived: None, transaction_start, batches }
     }
 
     /// Returns the last batch in the current epoch.
@@ -294,7 +297,7 @@ impl ProducerState {
             offset_delta: header.last_offset_delta,
             timestamp: header.max_timestamp,
         });
-        entry.last_timestamp = header.max_timestamp;
+        (entry.last_timestamp, entry.arrived) = (header.max_timestamp, None);
         if header.attributes.is_transactional() && entry.transaction_start.is_none() {
             entry.transaction_start = Some(header.base_offset);
             self.open.insert(header.base_offset, header.producer_id);
@@ -350,11 +353,24 @@ impl ProducerState {
         }
     }
 
-    /// Removes expired producers that have no open transaction, and returns how many.
-    pub fn expire(&mut self, now: Timestamp, expiration_ms: i64) -> usize {
+    /// Records when a producer's last batch was appended.
+    pub(crate) fn on_arrived(&mut self, producer: ProducerId, now: Timestamp) {
+        if let Some(entry) = self.producers.get_mut(&producer) {
+            entry.arrived = Some(now);
+        }
+    }
+
+    /// Removes idle producers that have no open transaction, and returns how many. For a batch from before the state was
+    /// loaded, `arrival_of` returns the latest time at which its offset can have been written.
+    ///
+    /// Kafka goes by the records' timestamps alone. It thus forgets an active producer that sends old records, such as
+    /// a mirror, and appends its retries a second time.
+    pub fn expire(&mut self, now: Timestamp, expiration_ms: i64, arrival_of: impl Fn(Offset) -> Timestamp) -> usize {
         let before = self.producers.len();
         self.producers.retain(|_, entry| {
-            entry.transaction_start.is_some() || now.0.saturating_sub(entry.last_timestamp.0) < expiration_ms
+            entry.arrived = entry.arrived.or_else(|| entry.last_batch().map(|batch| arrival_of(batch.last_offset)));
+            let active = entry.last_timestamp.max(entry.arrived.unwrap_or(Timestamp::NONE));
+            entry.transaction_start.is_some() || now.0.saturating_sub(active.0) < expiration_ms
         });
         before - self.producers.len()
     }

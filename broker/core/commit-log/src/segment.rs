@@ -181,6 +181,11 @@ impl<F: Files> Segment<F> {
         Ok(())
     }
 
+    /// Returns the time of the last append.
+    pub(crate) fn written(&self) -> Timestamp {
+        self.written
+    }
+
     /// Records the time of an append.
     pub(crate) fn on_written(&mut self, now: Timestamp) {
         self.written = now;

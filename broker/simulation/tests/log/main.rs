@@ -11,6 +11,7 @@ mod compaction;
 mod import;
 mod model;
 mod offload;
+mod producers;
 mod resume;
 mod retention;
 mod script;

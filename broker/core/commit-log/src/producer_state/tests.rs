@@ -150,7 +150,7 @@ fn within_a_transaction_all_is_transactional() {
 #[test]
 fn idle_producers_expire_unless_a_transaction_is_open() {
     let mut state = state_after(&[batch(10, 1, 0, 0, 1), transactional(batch(11, 2, 0, 0, 1)), batch(99, 3, 0, 0, 1)]);
-    assert_eq!(state.expire(Timestamp(100), 50), 1);
+    assert_eq!(state.expire(Timestamp(100), 50, |_| Timestamp(0)), 1);
     let left: Vec<i64> = state.producers().map(|(producer, _)| producer.0).collect();
     assert_eq!(left, [2, 3]);
 }

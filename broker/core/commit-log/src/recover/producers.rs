@@ -19,7 +19,6 @@ impl<F: Files> Log<F> {
         if let Some(point) = self.latest_resume_point(self.producers.end(), end) {
             self.producers = point.producers;
         }
-        self.producers.expire(now.wall, self.settings.producer_expiration_ms);
         let first = self.segment_of(self.producers.end());
         for index in first..self.segments.len() {
             if self.producers.end() >= end {
@@ -28,6 +27,7 @@ impl<F: Files> Log<F> {
             self.replay_segment(index, end)?;
         }
         self.producers.skip_to(end);
+        self.expire_producers(now.wall);
         self.producers.on_high_watermark(self.high_watermark);
         Ok(())
     }

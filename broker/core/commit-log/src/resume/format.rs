@@ -65,6 +65,7 @@ fn producer(numbers: &mut Numbers<'_>) -> Option<(ProducerId, ProducerEntry)> {
         epoch: ProducerEpoch(epoch as i16),
         coordinator_epoch: coordinator_epoch as i32,
         last_timestamp: Timestamp(timestamp),
+        arrived: None,
         transaction_start: (0 <= start).then_some(Offset(start)),
         batches: numbers.list(batch).filter(|batches| batches.len() <= BATCHES_REMEMBERED)?,
     };
