@@ -8,23 +8,21 @@
 //! from a [`Pool`], together with the length of the next. This way record bytes are not copied, and idle connections use
 //! little memory.
 
+mod pool;
+
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_waiting::Shelves;
 use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, Sleep};
 
-use crate::threads::processors;
+use self::pool::Share;
+pub(crate) use self::pool::{BUDGET_BYTES, Pool};
 
 /// Frames up to this size are read together with their length. An idle connection keeps a buffer of this size.
 const SMALL_BYTES: usize = 2048;
-/// The maximum initial capacity of a large buffer. It grows only with the bytes received, so a false length costs no
-/// more memory.
-const FIRST_BYTES_MAX: usize = 1 << 20;
 /// The time limit from the first byte of a frame to its last. Otherwise a trickling peer could hold a buffer
 /// indefinitely.
 const FRAME_TIME_MAX: Duration = Duration::from_secs(30);
@@ -32,90 +30,6 @@ const FRAME_TIME_MAX: Duration = Duration::from_secs(30);
 /// The budget that a large frame reserves up front when memory is scarce. Each further reservation matches the bytes
 /// received so far, so a peer that announces a length and sends nothing holds only this much.
 const FIRST_SHARE_BYTES: usize = 16 << 10;
-
-/// Large buffers shared by all connections, so that memory scales with the frames in flight rather than with open
-/// connections.
-#[derive(Debug)]
-pub(crate) struct Pool {
-    idle: Shelves<Vec<u8>>,
-    /// The memory budget of all large frames, in kibibytes.
-    budget: Arc<Semaphore>,
-    /// Half of the budget, in kibibytes. It is never reserved ahead of the bytes that need it.
-    half: usize,
-    /// Allows one frame to exceed the budget. Without it, partly received frames could exhaust the budget and deadlock.
-    overdraft: Arc<Semaphore>,
-}
-
-/// A large frame's share of the memory budget.
-#[derive(Debug, Default)]
-pub(crate) struct Share {
-    paid: Option<OwnedSemaphorePermit>,
-    overdraft: Option<OwnedSemaphorePermit>,
-}
-
-/// The budget of all large frames if `queued.max.request.bytes` is not set. When many clients send large frames at
-/// once, they wait instead of exhausting the memory.
-pub(crate) const BUDGET_BYTES: u64 = 256 << 20;
-
-/// A larger buffer goes back to the allocator.
-const POOLED_BYTES_MAX: usize = 1 << 20;
-
-impl Pool {
-    /// Creates a pool with this budget for all large frames. One frame at a time may exceed it.
-    pub(crate) fn new(budget_bytes: u64) -> Arc<Pool> {
-        let permits = usize::try_from(budget_bytes / 1024).unwrap_or(usize::MAX).min(Semaphore::MAX_PERMITS);
-        Arc::new(Pool {
-            idle: Shelves::new(processors()),
-            budget: Arc::new(Semaphore::new(permits)),
-            half: permits / 2,
-            overdraft: Arc::new(Semaphore::new(1)),
-        })
-    }
-
-    /// Reserves a whole frame if memory is plentiful, so that one system call can read it.
-    fn admit_whole(&self, length: usize) -> Option<Share> {
-        let kibibytes = length.div_ceil(1024);
-        if FIRST_BYTES_MAX < length || self.budget.available_permits() < self.half + kibibytes {
-            return None;
-        }
-        let paid = Arc::clone(&self.budget).try_acquire_many_owned(kibibytes as u32).ok()?;
-        Some(Share { paid: Some(paid), overdraft: None })
-    }
-
-    /// Waits until `bytes` more can be reserved, or until this frame gets the overdraft.
-    async fn admit(&self, share: &mut Share, bytes: usize) {
-        if share.overdraft.is_some() {
-            return;
-        }
-        let kibibytes = u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX);
-        tokio::select! {
-            biased;
-            paid = Arc::clone(&self.budget).acquire_many_owned(kibibytes) => match (&mut share.paid, paid) {
-                (Some(paid), Ok(more)) => paid.merge(more),
-                (paid, more) => *paid = more.ok(),
-            },
-            overdraft = Arc::clone(&self.overdraft).acquire_owned() => share.overdraft = overdraft.ok(),
-        }
-    }
-
-    fn take(&self, length: usize) -> Vec<u8> {
-        let mut buffer = self.idle.take();
-        buffer.clear();
-        buffer.reserve_exact(length.min(FIRST_BYTES_MAX));
-        buffer
-    }
-
-    fn give(&self, buffer: Vec<u8>) {
-        if buffer.capacity() <= POOLED_BYTES_MAX {
-            self.idle.give(buffer);
-        }
-    }
-
-    /// Frees the pooled buffers. Called when the broker is idle.
-    pub(crate) fn shrink(&self) {
-        self.idle.clear();
-    }
-}
 
 /// A complete frame without its length prefix. Release it with [`Frames::done`].
 #[derive(Debug)]

@@ -100,7 +100,6 @@ impl BrokerState {
             reports: apis.hooks.reports.as_deref(),
             cluster_id: &identity.cluster_id,
             node_id: identity.node_id,
-            controller: apis.node.controller.leader(),
         }
     }
 }

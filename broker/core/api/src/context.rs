@@ -41,8 +41,6 @@ pub(crate) struct View<'a> {
     pub(crate) cluster_id: &'a str,
     /// This node.
     pub(crate) node_id: NodeId,
-    /// The leader of the metadata log, if there is one.
-    pub(crate) controller: Option<NodeId>,
 }
 
 /// The context of one request.

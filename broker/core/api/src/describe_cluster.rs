@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 
+use ottla_vocabulary::NodeId;
 use ottla_wire::describe_cluster_response::DescribeClusterBroker;
 use ottla_wire::{DescribeClusterRequest, DescribeClusterResponse, ErrorCode};
 
@@ -19,7 +20,11 @@ use crate::topics;
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
-pub(crate) fn handle<'a>(context: &Context<'a>, request: &DescribeClusterRequest) -> Result<Encoded, Failure> {
+pub(crate) fn handle<'a>(
+    context: &Context<'a>,
+    request: &DescribeClusterRequest,
+    leader: Option<NodeId>,
+) -> Result<Encoded, Failure> {
     let here = if context.is_at_controller() { CONTROLLERS } else { BROKERS };
     let refuse = |code: ErrorCode, message: String| DescribeClusterResponse {
         throttle_time_ms: context.head.throttle(),
@@ -45,12 +50,16 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &DescribeClusterRequest
             other => refuse(ErrorCode::UnsupportedEndpointType, format!("Unsupported endpoint type {other}")),
         }
     } else {
-        describe(context, request)
+        describe(context, request, leader)
     };
     context.head.encode(&answer)
 }
 
-fn describe<'a>(context: &Context<'a>, request: &DescribeClusterRequest) -> DescribeClusterResponse<'a> {
+fn describe<'a>(
+    context: &Context<'a>,
+    request: &DescribeClusterRequest,
+    leader: Option<NodeId>,
+) -> DescribeClusterResponse<'a> {
     let cluster = &context.view.image.cluster;
     let brokers: Vec<DescribeClusterBroker<'a>> = if context.is_at_controller() {
         let controllers = cluster.controllers.values();
@@ -78,11 +87,7 @@ fn describe<'a>(context: &Context<'a>, request: &DescribeClusterRequest) -> Desc
         });
         described.collect()
     };
-    let controller = if context.is_at_controller() {
-        context.view.controller.unwrap_or(ottla_vocabulary::NodeId::NONE)
-    } else {
-        any_live_broker(context)
-    };
+    let controller = if context.is_at_controller() { leader.unwrap_or(NodeId::NONE) } else { any_live_broker(context) };
     DescribeClusterResponse {
         throttle_time_ms: context.head.throttle(),
         error_code: ErrorCode::None.code(),

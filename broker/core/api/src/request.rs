@@ -111,7 +111,9 @@ pub(crate) fn answer<'a, F: Files>(
         ApiKey::ApiVersions => {
             api_versions::handle(context, &read(context, reader)?, apis.node.controller.kraft_version())
         }
-        ApiKey::DescribeCluster => describe_cluster::handle(context, &read(context, reader)?),
+        ApiKey::DescribeCluster => {
+            describe_cluster::handle(context, &read(context, reader)?, apis.node.controller.leader())
+        }
         ApiKey::DescribeTopicPartitions => describe_topic_partitions::handle(context, &read(context, reader)?, budget),
         ApiKey::DescribeAcls => acls::describe::handle(context, &read(context, reader)?),
         ApiKey::DescribeConfigs => configs::describe::handle(context, &read(context, reader)?, budget),

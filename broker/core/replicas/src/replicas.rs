@@ -6,6 +6,7 @@
 
 mod close;
 mod folders;
+mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -24,6 +25,7 @@ use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Work, 
 use ottla_wire::ErrorCode;
 use parking_lot::RwLock;
 
+use self::table::Table;
 use crate::assign::Assignments;
 use crate::cleaner::Schedule;
 use crate::counts::TrafficCounts;
@@ -43,8 +45,6 @@ use crate::wall_clock::WallClock;
 /// The directories in which each partition was found at startup, with the topic id if the folder records one.
 type FoundFolders = BTreeMap<TopicPartition, Vec<(usize, Option<TopicId>)>>;
 
-type Partitions<F> = Map<(TopicId, PartitionIndex), Arc<Partition<F>>>;
-
 /// Returns the size and the free space of a directory's volume, in bytes. May block on the disk.
 pub type Volumes = Arc<dyn Fn(&Path) -> Option<(u64, u64)> + Send + Sync>;
 
@@ -61,7 +61,7 @@ pub struct Replicas<F: Files> {
     pub(crate) assignments: Assignments,
     pub(crate) entropy: Arc<Entropy>,
     pub(crate) directories: Vec<Arc<Directory<F>>>,
-    table: RwLock<Partitions<F>>,
+    table: Table<F>,
     /// Set until all partitions that existed before startup have been placed.
     found: Lock<Option<FoundFolders>>,
     topic_counts: RwLock<Map<TopicName, Arc<TrafficCounts>>>,
@@ -130,7 +130,7 @@ impl<F: Files> Replicas<F> {
             assignments: Assignments::new(),
             entropy,
             directories: directories.collect(),
-            table: RwLock::default(),
+            table: Table::new(),
             found: Lock::new(ranks::TABLE, Some(found)),
             topic_counts: RwLock::default(),
             other_counts: TrafficCounts::default(),
@@ -186,7 +186,7 @@ impl<F: Files> Replicas<F> {
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER if it has no replica here.
     pub fn get(&self, topic: TopicId, index: PartitionIndex) -> Result<Arc<Partition<F>>, ErrorCode> {
-        self.table.read().get(&(topic, index)).cloned().ok_or(ErrorCode::NotLeaderOrFollower)
+        self.table.get((topic, index)).ok_or(ErrorCode::NotLeaderOrFollower)
     }
 
     /// Runs a function on a partition, inline if its log is open and this thread may block on its disk.
@@ -223,17 +223,17 @@ impl<F: Files> Replicas<F> {
 
     /// Returns all local partitions.
     pub(crate) fn all(&self) -> Vec<Arc<Partition<F>>> {
-        self.table.read().values().cloned().collect()
+        self.table.select(|_, partition| Some(Arc::clone(partition)))
     }
 
     /// Returns all local partitions with their topic ids.
     pub(crate) fn by_topic(&self) -> Vec<(TopicId, Arc<Partition<F>>)> {
-        self.table.read().iter().map(|((topic, _), partition)| (*topic, Arc::clone(partition))).collect()
+        self.table.select(|topic, partition| Some((topic, Arc::clone(partition))))
     }
 
     /// Returns the partitions in one directory.
     pub(crate) fn of_directory(&self, place: usize) -> Vec<Arc<Partition<F>>> {
-        self.table.read().values().filter(|partition| partition.directory().place == place).cloned().collect()
+        self.table.select(|_, partition| (partition.directory().place == place).then(|| Arc::clone(partition)))
     }
 
     /// Returns the indexes of the directories that could be opened at startup.
@@ -337,7 +337,7 @@ impl<F: Files> Replicas<F> {
         let remote = self.tier.as_ref().map(|tier| Remote::new(tier, topic.id, index));
         let partition = Arc::new(Partition::new(name, directory, settings, counts, followers, remote));
         partition.join_agenda(topic.id);
-        self.table.write().insert((topic.id, index), Arc::clone(&partition));
+        self.table.insert((topic.id, index), Arc::clone(&partition));
         match id {
             Some(_) => self.queue_open(&partition, topic.id),
             None => partition.enter(Phase::Refused),
@@ -364,7 +364,10 @@ impl<F: Files> Replicas<F> {
         let preferred = self.preferred.with(|preferred| preferred.remove(name));
         here.or_else(wanted).or(preferred).or_else(unopened).unwrap_or_else(|| {
             let mut logs = vec![0usize; self.directories.len()];
-            self.table.read().values().for_each(|partition| logs[partition.directory().place] += 1);
+            self.table
+                .select(|_, partition| Some(partition.directory().place))
+                .into_iter()
+                .for_each(|place| logs[place] += 1);
             let load = |place: &usize| {
                 let directory = &self.directories[*place];
                 (directory.health.failure().is_some(), directory.is_cordoned(config), logs[*place])
@@ -395,8 +398,7 @@ impl<F: Files> Replicas<F> {
 
     /// Removes a deleted or reassigned partition and wakes its waiters. Its files are deleted later.
     pub fn delete(self: &Arc<Self>, topic: TopicId, index: PartitionIndex) {
-        let removed = self.table.write().remove(&(topic, index));
-        let Some(partition) = removed else { return };
+        let Some(partition) = self.table.remove((topic, index)) else { return };
         partition.enter(Phase::Closed);
         self.fetchers.assign(topic, &partition, None);
         self.moves.on_partition_changed();
@@ -432,12 +434,8 @@ impl<F: Files> Replicas<F> {
         if !self.directories[place].has_refused.swap(false, Ordering::AcqRel) {
             return;
         }
-        let all = self.table.read();
-        let refused = all.iter().filter(|(_, partition)| partition.directory().place == place);
-        let refused: Vec<_> = refused.map(|((topic, _), partition)| (*topic, Arc::clone(partition))).collect();
-        drop(all);
-        for (topic, partition) in refused {
-            if partition.status().phase == Phase::Refused {
+        for (topic, partition) in self.by_topic() {
+            if partition.directory().place == place && partition.status().phase == Phase::Refused {
                 self.queue_open(&partition, topic);
             }
         }

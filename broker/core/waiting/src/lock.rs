@@ -6,7 +6,7 @@
 //! The simulator can run other tasks just before a lock is taken. This exposes races between two critical sections of
 //! one function, which an executor that switches tasks only at an `await` would miss.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 
 use ottla_vocabulary::Duration;
 use parking_lot::{Mutex, MutexGuard};
@@ -25,6 +25,8 @@ thread_local! {
     /// The highest rank that this thread holds; 0 for none.
     static HELD: Cell<u8> = const { Cell::new(0) };
     static PREEMPTION: Cell<Option<fn()>> = const { Cell::new(None) };
+    /// The addresses of the locks that this thread has taken, while [`locks_taken`] runs.
+    static TAKEN: RefCell<Option<Vec<usize>>> = const { RefCell::new(None) };
 }
 
 /// A value behind a mutex.
@@ -66,6 +68,11 @@ impl<T> Lock<T> {
         {
             preempt(); // never while a lock is held, which the other tasks may need
         }
+        if cfg!(debug_assertions) {
+            TAKEN.with_borrow_mut(|taken| {
+                taken.iter_mut().for_each(|taken| taken.push(std::ptr::from_ref(self).addr()))
+            });
+        }
         let _held = Held::begin(self.rank);
         act(&mut self.acquire())
     }
@@ -76,6 +83,13 @@ impl<T> Lock<T> {
         }
         self.value.try_lock_for(PATIENCE).unwrap_or_else(|| blocking(|| self.value.lock()))
     }
+}
+
+/// Returns the address of each lock that `act` takes on this thread, once for each time. Only debug builds record them.
+pub fn locks_taken(act: impl FnOnce()) -> Vec<usize> {
+    TAKEN.set(Some(Vec::new()));
+    act();
+    TAKEN.take().unwrap_or_default()
 }
 
 /// Sets the function that this thread calls before it takes an outermost lock, and returns the previous one.

@@ -109,7 +109,7 @@ async fn lengths_that_are_claimed_and_not_sent_keep_nobody_waiting() {
         assert!(matches!(frame, Ok(Ok(_))), "{frame:?}");
     };
     tokio::join!(silent, honest);
-    assert_eq!(pool.budget.available_permits(), 4 << 10, "all is given back");
+    assert_eq!(pool.available(), 4 << 10, "all is given back");
 }
 
 #[tokio::test(start_paused = true)]
@@ -132,7 +132,7 @@ async fn partly_received_frames_do_not_deadlock() {
         }
     };
     tokio::join!(whole(0), whole(1), whole(2));
-    assert_eq!((pool.budget.available_permits(), pool.overdraft.available_permits()), (4 << 10, 1));
+    assert_eq!((pool.available(), pool.overdraft.available_permits()), (4 << 10, 1));
 }
 
 #[tokio::test(start_paused = true)]
@@ -158,9 +158,9 @@ async fn every_large_frame_counts_while_it_is_in_work() {
     let (bytes, _) = encode(&[100_000, 3]);
     let (mut frames, mut input) = (frames_of(&pool), bytes.as_slice());
     let frame = frames.next(&mut input).await.unwrap();
-    assert_eq!(pool.budget.available_permits(), (4 << 10) - 98);
+    assert_eq!(pool.available(), (4 << 10) - 98);
     frames.done(frame);
-    assert_eq!(pool.budget.available_permits(), 4 << 10);
+    assert_eq!(pool.available(), 4 << 10);
 }
 
 #[tokio::test(start_paused = true)]
@@ -185,7 +185,7 @@ async fn a_cancelled_read_continues_its_frame() {
 fn claimed_lengths_reserve_at_most_half_of_the_budget() {
     let pool = Pool::new(4 << 20);
     let shares: Vec<Share> = std::iter::from_fn(|| pool.admit_whole(1 << 20)).collect();
-    assert_eq!((shares.len(), pool.budget.available_permits()), (2, 2 << 10));
+    assert_eq!((shares.len(), pool.available()), (2, 2 << 10));
 }
 
 #[tokio::test]
@@ -196,7 +196,7 @@ async fn an_early_frame_takes_no_scarce_memory() {
     let first = frames.read(&mut input, true).await.unwrap().unwrap();
     frames.done(first);
     assert!(frames.read(&mut input, true).await.unwrap().is_none());
-    assert_eq!((pool.budget.available_permits(), pool.overdraft.available_permits()), (4 << 10, 1));
+    assert_eq!((pool.available(), pool.overdraft.available_permits()), (4 << 10, 1));
     let second = frames.next(&mut input).await.unwrap();
     assert!(frames.bytes(&second) == bodies[1]);
 }

@@ -1,11 +1,12 @@
 //! One node on a simulated disk, for faults that need an exact order of events, which random seeds rarely produce.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests fail by panicking and print their figures")]
 
 mod cleaner;
 mod cost;
 mod descriptors;
 mod power;
 mod room;
+mod sharing;
 mod start;
 mod world;

@@ -49,7 +49,6 @@ fn with_context<T>(api: ApiKey, version: i16, authorizer: &dyn Authorizer, act: 
         reports: None,
         cluster_id: "c",
         node_id: NodeId(1),
-        controller: None,
     };
     let listener = Arc::new(Listener { name: "PLAINTEXT".to_owned(), role: ListenerRole::Broker });
     let peer = Peer::new(Principal::anonymous(), ([127, 0, 0, 1], 40_000).into(), listener);

@@ -1,0 +1,53 @@
+//! The table of local partitions. Every request looks partitions up, so it is split into shards that share no lock.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_vocabulary::{Map, PartitionIndex, TopicId};
+use parking_lot::RwLock;
+
+use crate::partition::Partition;
+
+/// Enough that 64 threads seldom meet in one shard.
+const SHARDS: usize = 256;
+
+type Key = (TopicId, PartitionIndex);
+
+/// The partitions by topic id and index.
+pub(super) struct Table<F: Files>(Vec<Shard<F>>);
+
+/// Aligned, so that two shards never share a cache line.
+#[repr(align(128))]
+struct Shard<F: Files>(RwLock<Map<Key, Arc<Partition<F>>>>);
+
+impl<F: Files> Table<F> {
+    pub(super) fn new() -> Table<F> {
+        Table((0..SHARDS).map(|_| Shard(RwLock::default())).collect())
+    }
+
+    pub(super) fn get(&self, key: Key) -> Option<Arc<Partition<F>>> {
+        self.shard(key).read().get(&key).cloned()
+    }
+
+    pub(super) fn insert(&self, key: Key, partition: Arc<Partition<F>>) {
+        self.shard(key).write().insert(key, partition);
+    }
+
+    pub(super) fn remove(&self, key: Key) -> Option<Arc<Partition<F>>> {
+        self.shard(key).write().remove(&key)
+    }
+
+    /// Returns what `select` makes of each partition. It must not use the table.
+    pub(super) fn select<T>(&self, mut select: impl FnMut(TopicId, &Arc<Partition<F>>) -> Option<T>) -> Vec<T> {
+        let mut selected = Vec::new();
+        for shard in &self.0 {
+            selected.extend(shard.0.read().iter().filter_map(|((topic, _), partition)| select(*topic, partition)));
+        }
+        selected
+    }
+
+    /// Topic ids are random, and the partitions of one topic take consecutive shards.
+    fn shard(&self, (topic, index): Key) -> &RwLock<Map<Key, Arc<Partition<F>>>> {
+        &self.0[usize::from(topic.0.0[15]).wrapping_add(index.0 as usize) % SHARDS].0
+    }
+}
