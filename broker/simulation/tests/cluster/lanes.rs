@@ -1,9 +1,12 @@
 //! How a follower spreads and sizes its fetches.
 
+use ottla_records::{BatchBuilder, BatchOptions};
 use ottla_simulation::cluster::records::Ledger;
 use ottla_simulation::cluster::{Cluster, Death};
-use ottla_vocabulary::NodeId;
-use ottla_wire::{ApiKey, ErrorCode};
+use ottla_vocabulary::{NodeId, Timestamp, Uuid};
+use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig};
+use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
+use ottla_wire::{ApiKey, CreateTopicsRequest, ErrorCode, ProduceRequest, Records};
 
 use crate::configs::{BROKER, set};
 use crate::directories::partition;
@@ -60,4 +63,52 @@ fn a_follower_of_a_long_idle_partition_gets_the_full_lag_time_and_no_more() {
     assert!(!Ledger::default().produce(&mut moving.0, 0, 0, 1000).unwrap());
     assert!(!moving.0.until(25_000, |cluster| !is_in_sync(cluster)).unwrap());
     assert!(moving.0.until(10_000, |cluster| !is_in_sync(cluster)).unwrap());
+}
+
+/// Creates a topic whose partitions broker 1 leads, with broker 2 as its follower.
+fn create(cluster: &mut Cluster, partitions: i32, configs: Vec<CreatableTopicConfig<'static>>) -> Uuid {
+    let assignment = |partition_index| CreatableReplicaAssignment { partition_index, broker_ids: vec![1, 2].into() };
+    let (assignments, configs) = ((0..partitions).map(assignment).collect(), configs.into());
+    let topic =
+        CreatableTopic { name: "wide".into(), num_partitions: -1, replication_factor: -1, assignments, configs };
+    let request = CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 5000, validate_only: false };
+    cluster.ask(0, &request, 7, 6000).unwrap().unwrap();
+    cluster.pass(3000).unwrap();
+    cluster.image(0).unwrap().topics.by_text("wide").unwrap().id.0
+}
+
+/// Writes a record to each partition in one request. Returns the milliseconds until the response, if it came in time.
+fn produce_to_all(cluster: &mut Cluster, topic_id: Uuid, partitions: i32, millis_max: u64) -> Option<u128> {
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    builder.push(Timestamp(1_700_000_000_000), None, Some(b"a"), &[]);
+    let (batch, began) = (builder.finish().unwrap(), cluster.now().instant);
+    let data = |index| PartitionProduceData { index, records: Some(Records::Bytes(&batch)) };
+    let topic =
+        TopicProduceData { topic_id, partition_data: (0..partitions).map(data).collect(), ..Default::default() };
+    let request = ProduceRequest { acks: -1, timeout_ms: 9000, topic_data: vec![topic].into(), ..Default::default() };
+    cluster.ask(0, &request, 13, millis_max).unwrap().map(|_| cluster.now().instant.since(began).as_millis())
+}
+
+#[test]
+fn one_response_to_a_follower_has_the_records_of_hundreds_of_partitions() {
+    let Moving(mut cluster) = Moving::begin(0);
+    assert_eq!(set(&mut cluster, 0, &[(BROKER, "", "num.replica.fetchers", "1")]), [ErrorCode::None]);
+    let topic = create(&mut cluster, 800, Vec::new());
+    cluster.hold(ApiKey::Fetch, 400);
+    // The fetch in flight ends at the first record. The next brings the others, and the third acknowledges them.
+    let latency = produce_to_all(&mut cluster, topic, 800, 9000).unwrap();
+    assert!(latency < 4 * 400, "{latency} ms");
+}
+
+#[test]
+fn a_topic_whose_followers_wait_for_syncs_holds_no_other_up() {
+    let mut moving = Moving::begin(1);
+    assert_eq!(set(&mut moving.0, 0, &[(BROKER, "", "num.replica.fetchers", "1")]), [ErrorCode::None]);
+    let syncs = CreatableTopicConfig { name: "flush.messages".into(), value: Some("1".into()) };
+    let topic = create(&mut moving.0, 4, vec![syncs]);
+    let calm = moving.produce(0, 100);
+    moving.0.hang_syncs(1, true);
+    assert_eq!(produce_to_all(&mut moving.0, topic, 4, calm), None);
+    let latency = moving.produce(0, 100);
+    assert!(latency <= calm + 10, "{latency} ms instead of {calm} ms");
 }

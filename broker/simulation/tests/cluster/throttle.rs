@@ -33,6 +33,7 @@ fn a_throttled_follower_takes_its_time() {
     let in_sync = move |cluster: &Cluster| partition(&cluster.image(asked).unwrap(), 0).isr.contains(&NodeId(back + 1));
     assert!(cluster.until(20_000, |cluster| !in_sync(cluster)).unwrap());
     (0..8).for_each(|_| write_much(&mut cluster));
+    cluster.pass(2000).unwrap(); // a follower rejoins at the high watermark, so the records must be committed
     let replicas = format!("0:{},1:{}", back + 1, back + 1);
     let rate = |rate| (BROKER, "", "follower.replication.throttled.rate", rate);
     let throttle = [(TOPIC, "flights", "follower.replication.throttled.replicas", replicas.as_str()), rate("100000")];
