@@ -21,6 +21,10 @@ use crate::response::{Encoded, Head};
 /// The largest request of a client that the controller decides. Decoding and authorizing it delays votes and heartbeats.
 pub(crate) const CLIENT_BYTES_MAX: usize = 16 << 20;
 
+/// The least time that a decision gets to take effect. Some clients send a timeout of zero, and would get an error for
+/// every change that they make.
+const TIMEOUT_MIN: Duration = Duration::from_secs(1);
+
 /// The result of handling a request on the controller thread.
 pub(crate) enum Decided<F: Files> {
     /// A reply that can be sent immediately: a refusal, or state that only the controller has.
@@ -102,7 +106,7 @@ impl<F: Files> Apis<F> {
 
     async fn conclude(&self, head: Head, depending: ConditionalReply) -> Answer<DescriptorOf<F>> {
         let ConditionalReply { commit_point, timeout, reply, otherwise } = depending;
-        match self.node.wait_until_visible(commit_point, timeout).await {
+        match self.node.wait_until_visible(commit_point, timeout.max(TIMEOUT_MIN)).await {
             Ok(()) => reply.into(),
             Err(code) => otherwise(code).map_or_else(|failure| Answer::Close(failure.close(head)), Answer::from),
         }

@@ -40,10 +40,6 @@ const RECORD_ERRORS_MAX: usize = 1000;
 /// A larger request does not overlap with the next one, so that the responses that a connection holds stay small.
 const OVERLAPPING_BATCHES_MAX: usize = 1000;
 
-/// The minimum timeout with acks=1. Kafka applies a request's timeout only to replication, so such a client may
-/// send zero. A much higher value would keep batches in memory for a hanging disk after their clients have given up.
-const LOCAL_TIMEOUT_MS_MIN: i32 = 5000;
-
 /// The result of appending a batch.
 type Outcome = Result<Written, NotWritten>;
 
@@ -88,14 +84,10 @@ pub(crate) fn handle<'a, F: Files>(
     };
     let topics = batches(context, request, refusal, budget)?;
     context.ensure_decided()?;
-    let timeout = match acks {
-        Some(Acks::None | Acks::Leader) => millis(request.timeout_ms.max(LOCAL_TIMEOUT_MS_MIN)),
-        Some(Acks::All) | None => millis(request.timeout_ms),
-    };
     let options = ProduceOptions {
         version: context.version(),
         acks: acks.unwrap_or(Acks::All),
-        timeout,
+        timeout: millis(request.timeout_ms),
         admission: Admission::Unchecked,
         expansion: Expansion::new(is_compressed),
     };

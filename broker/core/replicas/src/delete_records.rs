@@ -8,6 +8,7 @@ use ottla_waiting::{MaybeReady, Work, before};
 use ottla_wire::ErrorCode;
 
 use crate::partition::Partition;
+use crate::produce::OWN_WORK_MIN;
 use crate::replicas::Replicas;
 
 /// How often a checkpoint is attempted. One is skipped when another log of the directory is truncated or created at that moment.
@@ -32,17 +33,15 @@ impl<F: Files> Replicas<F> {
         if let MaybeReady::Now(Err(code)) = deleted {
             return MaybeReady::Now(Err(code));
         }
-        let (this, deadline) = (Arc::clone(self), self.disks.sleep(timeout));
+        let (this, own_deadline) = (Arc::clone(self), self.disks.sleep(timeout.max(OWN_WORK_MIN)));
+        let deadline = self.disks.sleep(timeout);
         MaybeReady::Later(Box::pin(async move {
             let start = deleted.get().await?;
-            let lasts = async {
-                let (disks, of) = (this.disks.clone(), Arc::clone(&partition));
-                disks
-                    .run_cancellable(partition.disk(), Work::Upkeep, move || this.checkpoint_start(&of, start))
-                    .await?;
-                partition.is_deleted(start).await
-            };
-            before(deadline, lasts).await.unwrap_or(Err(ErrorCode::RequestTimedOut)).map(|()| start)
+            let (disks, of) = (this.disks.clone(), Arc::clone(&partition));
+            let stored =
+                disks.run_cancellable(partition.disk(), Work::Upkeep, move || this.checkpoint_start(&of, start));
+            before(own_deadline, stored).await.ok_or(ErrorCode::RequestTimedOut)??;
+            before(deadline, partition.is_deleted(start)).await.ok_or(ErrorCode::RequestTimedOut)?.map(|()| start)
         }))
     }
 

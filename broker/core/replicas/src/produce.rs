@@ -13,6 +13,10 @@ use ottla_wire::ErrorCode;
 use crate::partition::{Acks, Admission, Appended, NotWritten, Partition, Written};
 use crate::replicas::Replicas;
 
+/// The least time that a request gets for its work on this broker. In Kafka a request's timeout bounds only the wait for
+/// other replicas, so clients may send zero. Much more would keep batches in memory for a hanging disk.
+pub(crate) const OWN_WORK_MIN: Duration = Duration::from_secs(5);
+
 /// The options of a produce request.
 #[derive(Clone, Debug)]
 pub struct ProduceOptions {
@@ -133,30 +137,38 @@ impl<F: Files> Replicas<F> {
         };
         let is_appended = appended.is_ok();
         let (this, options) = (Arc::clone(self), options.clone());
-        let deadline = self.disks.runtime().sleep_until(now.instant + options.timeout);
         let outcome = MaybeReady::Later(Box::pin(async move {
-            let written = async {
+            let within = |timeout: Duration| this.disks.runtime().sleep_until(now.instant + timeout);
+            let accepted = async {
                 let appended = match appended {
                     Ok(appended) => appended?,
                     // Boxed, so that batches that only wait for their commit stay small.
                     Err(waiting) => Box::pin(this.append_later(&partition, waiting, &options, needs_schemas)).await?,
                 };
-                let (last, since) = (appended.last_offset, appended.led_since);
-                match options.acks {
-                    Acks::None => {}
-                    Acks::Leader => partition.accepted(last, since).await?,
-                    Acks::All => partition.committed(last, since).await?,
+                if options.acks == Acks::Leader
+                    || (options.acks == Acks::All && !partition.is_accepted(appended.last_offset))
+                {
+                    partition.accepted(appended.last_offset, appended.led_since).await?;
+                }
+                Ok::<_, NotWritten>(appended)
+            };
+            let written = async {
+                let appended = match options.acks {
+                    // A timeout would close the connection and lose the batches behind this one. As in Kafka, the
+                    // producer is held back instead, for as long as its connection may be idle.
+                    Acks::None => accepted.await?,
+                    Acks::Leader | Acks::All => {
+                        let deadline = async { within(options.timeout.max(OWN_WORK_MIN)).await };
+                        before(deadline, accepted).await.ok_or(ErrorCode::RequestTimedOut)??
+                    }
+                };
+                if options.acks == Acks::All {
+                    let committed = partition.committed(appended.last_offset, appended.led_since);
+                    before(within(options.timeout), committed).await.ok_or(ErrorCode::RequestTimedOut)??;
                 }
                 Ok(appended.written)
             };
-            let written = match options.acks {
-                // A timeout would close the connection and lose the batches behind this one. As in Kafka, the producer
-                // is held back instead, for as long as its connection may be idle.
-                Acks::None => written.await,
-                Acks::Leader | Acks::All => {
-                    before(deadline, written).await.unwrap_or_else(|| Err(ErrorCode::RequestTimedOut.into()))
-                }
-            };
+            let written = written.await;
             this.record_latency(now);
             written
         }));

@@ -9,4 +9,5 @@ mod power;
 mod room;
 mod sharing;
 mod start;
+mod timeouts;
 mod world;

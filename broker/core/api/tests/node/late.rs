@@ -57,8 +57,8 @@ fn a_batch_that_timed_out_is_not_written_when_its_disk_recovers() {
     world.runtime.hang(Disk(1), Work::Serve, true);
     for attempt in 0..20 {
         let token = later(&world.send_batch("orders", &batch(&["the same"], None), -1));
-        world.pass(1001);
-        let answer = world.late(token).expect("a client waits for no longer than it said");
+        world.pass(5001);
+        let answer = world.late(token).expect("a disk gets five seconds");
         assert_eq!(produced(&answer), (ErrorCode::RequestTimedOut, -1), "attempt {attempt}");
     }
     world.runtime.hang(Disk(1), Work::Serve, false);
