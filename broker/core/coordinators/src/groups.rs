@@ -204,6 +204,13 @@ impl<F: Files> Hosted<F> for GroupShard {
     }
 
     fn tick(&mut self, journal: &Journal<'_, F, Self>) {
+        // A coordinator starts just before the image that elects it is published.
+        let (coordinator, view) = (journal.coordinator, &journal.coordinator.context.view);
+        let image = view.image();
+        let described =
+            image.topics.by_text(OFFSETS_TOPIC).and_then(|topic| topic.partition(coordinator.partition.index()));
+        let is_elected = described.is_some_and(|described| coordinator.partition.led_since() <= described.leader_epoch);
+        self.set_image_current(is_elected && view.is_registered(&image));
         observe(self, journal);
         self.set_wall_trusted(journal.coordinator.context.wall_clock.is_trusted(journal.now));
         let actions = self.on_time(journal.now);

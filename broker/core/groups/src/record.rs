@@ -15,7 +15,7 @@ use crate::streams;
 const GROUP_METADATA: i16 = 3;
 /// The version of a committed offset with a leader epoch and without a topic id.
 const OFFSET_COMMIT: i16 = 3;
-/// The only version with an explicit expiry time.
+/// The only version in which Kafka has an explicit expiry time.
 const OFFSET_COMMIT_EXPIRING: i16 = 1;
 /// The first version with a topic id.
 const OFFSET_COMMIT_WITH_ID: i16 = 4;
@@ -202,7 +202,7 @@ fn read_offset(key: &OffsetCommitKey<'_>, value: Option<&[u8]>) -> Result<Record
             leader_epoch: LeaderEpoch(value.leader_epoch),
             metadata: value.metadata.into_owned(),
             at: Timestamp(value.commit_timestamp),
-            expires: (value.expire_timestamp >= 0).then_some(Timestamp(value.expire_timestamp)),
+            expires: [value.expire_timestamp, value.expires_at].into_iter().find(|time| 0 <= *time).map(Timestamp),
             topic_id: TopicId(value.topic_id),
         }),
         other => Err(RecordError::Mismatch { key: KIND, value: other.kind() }),
@@ -217,17 +217,19 @@ fn read_offset(key: &OffsetCommitKey<'_>, value: Option<&[u8]>) -> Result<Record
 
 fn offset_value(committed: &Committed) -> Result<Vec<u8>, WireError> {
     let version = match committed {
-        Committed { expires: Some(_), .. } => OFFSET_COMMIT_EXPIRING,
         Committed { topic_id, .. } if !topic_id.0.is_zero() => OFFSET_COMMIT_WITH_ID,
+        Committed { expires: Some(_), .. } => OFFSET_COMMIT_EXPIRING,
         _ => OFFSET_COMMIT,
     };
+    let expires = committed.expires.map_or(-1, |time| time.0);
     let value = OffsetCommitValue {
         offset: committed.offset.0,
         leader_epoch: committed.leader_epoch.0,
         metadata: committed.metadata.as_str().into(),
         commit_timestamp: committed.at.0,
-        expire_timestamp: committed.expires.map_or(-1, |time| time.0),
+        expire_timestamp: expires,
         topic_id: committed.topic_id.0,
+        expires_at: expires,
     };
     GroupRecordValue::from(value).to_bytes(version)
 }
@@ -309,6 +311,7 @@ mod tests {
             committed(None, Uuid::ZERO, 7),
             committed(None, Uuid::ONE, 7),
             committed(Some(Timestamp(5)), Uuid::ZERO, -1),
+            committed(Some(Timestamp(5)), Uuid::ONE, 7),
         ] {
             assert_eq!(round(&record), record);
         }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use ottla_metadata::Image;
 use ottla_replicated::Machine;
-use ottla_vocabulary::{GroupId, Instant, Now, Offset, PartitionIndex, TopicName};
+use ottla_vocabulary::{Duration, GroupId, Instant, Now, Offset, PartitionIndex, TopicName};
 use ottla_wire::ErrorCode;
 
 use crate::classic::StaticRejoin;
@@ -109,6 +109,8 @@ pub struct Shard<To> {
     pub(crate) reporter: Reporter,
     pub(crate) actions: Vec<Action<To>>,
     is_wall_trusted: bool,
+    /// Whether the image is at least as new as the loaded records.
+    is_image_current: bool,
 }
 
 impl<To> Shard<To> {
@@ -127,6 +129,7 @@ impl<To> Shard<To> {
             reporter: Reporter::default(),
             actions: Vec::new(),
             is_wall_trusted: true,
+            is_image_current: true,
         }
     }
 
@@ -139,6 +142,9 @@ impl<To> Shard<To> {
         self.start_share_sessions(now);
         self.start_streams_sessions(now);
         self.count_groups();
+        if self.offsets.values().flat_map(|offsets| offsets.values()).any(|one| one.topic_id.0.is_zero()) {
+            self.timers.at(now.instant, Timer::BindOffsets);
+        }
         self.timers.at(now.instant + self.settings.offsets_retention_check_interval, Timer::ExpireOffsets);
     }
 
@@ -162,6 +168,11 @@ impl<To> Shard<To> {
     /// Sets whether the wall clock can be trusted. While it cannot, no offsets expire.
     pub fn set_wall_trusted(&mut self, is_trusted: bool) {
         self.is_wall_trusted = is_trusted;
+    }
+
+    /// Sets whether the observed image shows the election of this coordinator, and so all topics of its loaded offsets.
+    pub fn set_image_current(&mut self, is_current: bool) {
+        self.is_image_current = is_current;
     }
 
     /// Updates the cluster's metadata and the broker's dynamic configuration. Groups react at their next heartbeat.
@@ -338,6 +349,8 @@ impl<To> Shard<To> {
                 }
                 Timer::Join(group) => self.with_group(now, &group, Group::join_is_due),
                 Timer::Sync(group) => self.with_group(now, &group, Group::sync_is_due),
+                Timer::BindOffsets if self.is_image_current => self.bind_offsets(),
+                Timer::BindOffsets => _ = self.timers.at(now.instant + Duration::from_secs(1), Timer::BindOffsets),
                 Timer::ExpireOffsets => {
                     if self.is_wall_trusted {
                         self.expire_offsets(now);

@@ -24,6 +24,8 @@ pub(crate) enum Timer {
     Streams(GroupId, MemberId),
     /// The periodic check for expired offsets.
     ExpireOffsets,
+    /// Offsets without a topic id were loaded.
+    BindOffsets,
 }
 
 impl Timer {

@@ -50,11 +50,7 @@ pub(crate) fn handle<F: Files>(
         read.add(context, &topic.name, TopicId(topic.topic_id), commits, budget)?;
     }
     context.ensure_decided()?;
-    let (topics, mut offsets) = read.finish();
-    if context.version() < BY_ID {
-        // Kafka 4.3 stores the id of a topic that is given by name for OffsetCommit, but not in a transaction.
-        offsets.iter_mut().for_each(|(partition, _)| partition.topic_id = TopicId::default());
-    }
+    let (topics, offsets) = read.finish();
     if offsets.is_empty() {
         return answer(context, topics, Ok(Reply::OffsetCommit(Vec::new()))).map(now::<F>);
     }

@@ -25,17 +25,24 @@ fn world(folder: &Path, partitions: i32, more: &str) -> World {
 
 /// Commits the offset 5 for a partition of `flights`.
 fn commit(world: &mut World, group: &str, partition_index: i32) {
+    commit_as(world, &request(group, partition_index), 9);
+}
+
+fn request(group: &str, partition_index: i32) -> OffsetCommitRequest<'static> {
     let partition = OffsetCommitRequestPartition { partition_index, committed_offset: 5, ..Default::default() };
     let topic =
         OffsetCommitRequestTopic { name: "flights".into(), partitions: vec![partition].into(), ..Default::default() };
-    let request = OffsetCommitRequest {
+    OffsetCommitRequest {
         group_id: group.to_owned().into(),
         generation_id_or_member_epoch: -1,
         topics: vec![topic].into(),
         ..Default::default()
-    };
-    let bytes = world.ask(&request, 9);
-    let topic = read::<OffsetCommitResponse<'_>>(&bytes, 9).topics.iter().next().unwrap();
+    }
+}
+
+fn commit_as(world: &mut World, request: &OffsetCommitRequest<'static>, version: i16) {
+    let bytes = world.ask(request, version);
+    let topic = read::<OffsetCommitResponse<'_>>(&bytes, version).topics.iter().next().unwrap();
     assert_eq!(topic.partitions.iter().next().unwrap().error_code, 0);
 }
 
@@ -81,23 +88,30 @@ fn offsets_whose_tombstones_exceed_one_batch_can_be_deleted() {
     assert_eq!(world.node.replicas.get(topic, PartitionIndex(0)).unwrap().log_end(), Offset(8 + 7));
 }
 
-#[test]
-fn the_offsets_of_a_deleted_topic_do_not_apply_to_its_successor() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut world = world(folder.path(), 1, "");
-    commit(&mut world, "readers", 0);
-    // The coordinator dies before it has written the tombstones, and the next one never hears of the deletion.
+/// Deletes and creates a topic. The coordinator dies before it has written the tombstones, and the next one never hears of
+/// the deletion.
+pub(crate) fn recreate_unnoticed(mut world: World, folder: &Path, topic: &'static str) -> World {
     world.runtime.hang(Disk(1), Work::Serve, true);
-    let topic_names = vec!["flights".into()].into();
+    let topic_names = vec![topic.into()].into();
     world.ask(&DeleteTopicsRequest { topic_names, timeout_ms: 1000, ..Default::default() }, 5);
     drop(world);
+    let mut world = World::new(folder, "");
+    assert_eq!(world.create(topic, 1), 0);
+    world
+}
 
-    let mut world = World::new(folder.path(), "");
-    assert_eq!(world.create("flights", 1), 0);
-    assert_eq!(committed(&mut world, "readers", Some(0)), [-1]);
-    assert!(committed(&mut world, "readers", None).is_empty());
-    commit(&mut world, "readers", 0);
-    assert_eq!(committed(&mut world, "readers", Some(0)), [5]);
+#[test]
+fn the_offsets_of_a_deleted_topic_do_not_apply_to_its_successor() {
+    for (version, retention_time_ms) in [(9, -1), (4, 3_600_000)] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut world = world(folder.path(), 1, "");
+        commit_as(&mut world, &OffsetCommitRequest { retention_time_ms, ..request("readers", 0) }, version);
+        let mut world = recreate_unnoticed(world, folder.path(), "flights");
+        assert_eq!(committed(&mut world, "readers", Some(0)), [-1], "version {version}");
+        assert!(committed(&mut world, "readers", None).is_empty());
+        commit(&mut world, "readers", 0);
+        assert_eq!(committed(&mut world, "readers", Some(0)), [5]);
+    }
 }
 
 #[test]

@@ -71,6 +71,16 @@ fn records_and_offsets_take_effect_together_also_across_a_crash() {
 }
 
 #[test]
+fn offsets_of_a_transaction_do_not_apply_to_the_successor_of_their_topic() {
+    in_both_protocols(|mut world, mut producer, folder| {
+        write(&mut world, &mut producer, "a", 1);
+        assert_eq!((producer.end(&mut world, true), stable_offset(&mut world)), (OK, Ok(1)));
+        let mut world = crate::offsets::recreate_unnoticed(world, folder, TOPIC);
+        assert_eq!(stable_offset(&mut world), Ok(-1));
+    });
+}
+
+#[test]
 fn a_new_producer_fences_the_old_one_on_every_path() {
     in_both_protocols(|mut world, mut zombie, _| {
         write(&mut world, &mut zombie, "old", 1);

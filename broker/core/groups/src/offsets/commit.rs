@@ -1,7 +1,7 @@
 //! OffsetCommit: accepted from a member of the current generation, or from anyone if the group has no members.
 
 use ottla_replicated::Decision;
-use ottla_vocabulary::{Duration, LeaderEpoch, Now, Timestamp, TopicId};
+use ottla_vocabulary::{Duration, LeaderEpoch, Now, Timestamp};
 use ottla_wire::ErrorCode;
 
 use crate::group::{Group, State};
@@ -99,13 +99,10 @@ fn committed(now: Now, retention: Option<Duration>, partition: &Partition, commi
     let expiry = |retention: Duration| {
         Timestamp(now.wall.0.saturating_add(i64::try_from(retention.as_millis()).unwrap_or(i64::MAX)))
     };
-    // The only record version with an expiry time has no leader epoch or topic id.
-    let (leader_epoch, topic_id) = match retention {
-        Some(_) => (LeaderEpoch::NONE, TopicId::default()),
-        None => (commit.leader_epoch, partition.topic_id),
-    };
-    let expires = retention.map(expiry);
-    Committed { offset: commit.offset, leader_epoch, metadata: commit.metadata, at: now.wall, expires, topic_id }
+    let (Commit { offset, leader_epoch, metadata }, topic_id) = (commit, partition.topic_id);
+    // No request version has both a retention and a leader epoch.
+    let leader_epoch = retention.map_or(leader_epoch, |_| LeaderEpoch::NONE);
+    Committed { offset, leader_epoch, metadata, at: now.wall, expires: retention.map(expiry), topic_id }
 }
 
 /// Builds the reply for a failed append, in which none of the offsets were stored.

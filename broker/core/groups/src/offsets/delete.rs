@@ -13,8 +13,8 @@ use crate::request::{Partition, Reply};
 use crate::shard::{Action, Continuation, Purpose, Shard};
 use crate::streams::StreamsGroup;
 
-/// An upper bound of a tombstone's size in a batch, excluding its key.
-const TOMBSTONE_OVERHEAD_BYTES: usize = 20;
+/// An upper bound of a record's size in a batch, excluding its key and value.
+const RECORD_OVERHEAD_BYTES: usize = 20;
 
 /// A request whose tombstones are appended in several batches. If one fails, the request can be repeated.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ impl<To> Shard<To> {
         match self.plan_deletion(group, partitions) {
             Err(error) => self.out(now).reply(to, Reply::OffsetDelete(Err(error))),
             Ok((records, answers)) => {
-                let (rest, reply) = (self.split_tombstones(records).into(), Reply::OffsetDelete(Ok(answers)));
+                let (rest, reply) = (self.split_records(records).into(), Reply::OffsetDelete(Ok(answers)));
                 let failed = |error| Reply::OffsetDelete(Err(error));
                 self.continue_deletion(now, Deletion { rest, to, reply, failed });
             }
@@ -98,7 +98,7 @@ impl<To> Shard<To> {
             return self.out(now).reply(to, Reply::Delete(error));
         }
         // The group itself goes last, so that a deletion that fails halfway can be repeated.
-        let mut batches = self.split_tombstones(self.forget_offsets(id, |_| true));
+        let mut batches = self.split_records(self.forget_offsets(id, |_| true));
         let mut last = batches.pop().unwrap_or_default();
         last.extend(self.group_tombstones(id));
         batches.push(last);
@@ -124,27 +124,28 @@ impl<To> Shard<To> {
             let is_obsolete = |place: &Place| topics.contains(&place.0) && !self.is_of_existing_topic(id, place);
             records.extend(self.forget_offsets(id, is_obsolete));
         }
-        self.tombstone_batches(records, || Purpose::Keep).into_iter().chain(self.forget_share_topics(topics)).collect()
+        self.background_batches(records, || Purpose::Keep).into_iter().chain(self.forget_share_topics(topics)).collect()
     }
 
-    /// Returns the appends for tombstones that no request waits for.
-    pub(super) fn tombstone_batches(&self, tombstones: Vec<Record>, purpose: fn() -> Purpose<To>) -> Vec<Action<To>> {
-        let batches = self.split_tombstones(tombstones);
+    /// Returns the appends for records that no request waits for.
+    pub(super) fn background_batches(&self, records: Vec<Record>, purpose: fn() -> Purpose<To>) -> Vec<Action<To>> {
+        let batches = self.split_records(records);
         batches.into_iter().map(|records| Action::Append { records, then: Continuation(purpose()) }).collect()
     }
 
-    /// Splits tombstones into batches of half of `max.message.bytes`.
+    /// Splits records into batches of half of `max.message.bytes`.
     ///
     /// The limit is in bytes because each key repeats a group id of up to 32 KiB. A batch that is too large would fail
-    /// at every attempt, together with the tombstones of the other groups in it.
-    fn split_tombstones(&self, tombstones: Vec<Record>) -> Vec<Vec<Record>> {
+    /// at every attempt, together with the records of the other groups in it.
+    fn split_records(&self, records: Vec<Record>) -> Vec<Vec<Record>> {
         let (mut batches, mut room) = (Vec::<Vec<Record>>::new(), 0);
-        for tombstone in tombstones {
-            let bytes = TOMBSTONE_OVERHEAD_BYTES + tombstone.to_bytes().map_or(0, |(key, _)| key.len());
+        for record in records {
+            let length = |(key, value): (Vec<u8>, Option<Vec<u8>>)| key.len() + value.map_or(0, |value| value.len());
+            let bytes = RECORD_OVERHEAD_BYTES + record.to_bytes().map_or(0, length);
             match batches.last_mut() {
-                Some(batch) if bytes <= room => batch.push(tombstone),
+                Some(batch) if bytes <= room => batch.push(record),
                 _ => {
-                    batches.push(vec![tombstone]);
+                    batches.push(vec![record]);
                     room = self.settings.record_bytes_max / 2;
                 }
             }

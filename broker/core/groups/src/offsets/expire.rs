@@ -18,7 +18,7 @@ impl<To> Shard<To> {
         let typed = self.groups.keys().chain(self.consumers.keys()).chain(self.streams.keys());
         ids.extend(typed.filter(|id| !self.offsets.contains_key(*id)).cloned());
         let records: Vec<Record> = ids.iter().flat_map(|id| self.expired(now.wall, id)).collect();
-        let appends = self.tombstone_batches(records, || Purpose::Expiry);
+        let appends = self.background_batches(records, || Purpose::Expiry);
         self.actions.extend(appends);
     }
 

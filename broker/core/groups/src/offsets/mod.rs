@@ -1,5 +1,6 @@
 //! Committed offsets: committing, fetching, deleting and expiring them.
 
+mod bind;
 mod commit;
 mod delete;
 mod expire;

@@ -21,6 +21,8 @@ pub struct OffsetCommitValue<'a> {
     pub expire_timestamp: i64,
     /// Versions 4+, tag 0 in 4+, ignorable.
     pub topic_id: Uuid,
+    /// Versions 4+, tag 10000 in 4+, default -1, ignorable.
+    pub expires_at: i64,
 }
 
 impl Default for OffsetCommitValue<'_> {
@@ -32,6 +34,7 @@ impl Default for OffsetCommitValue<'_> {
             commit_timestamp: 0,
             expire_timestamp: -1,
             topic_id: Uuid::ZERO,
+            expires_at: -1,
         }
     }
 }
@@ -45,11 +48,13 @@ impl<'a> Element<'a> for OffsetCommitValue<'a> {
             commit_timestamp: reader.int64()?,
             expire_timestamp: if (1..=1).contains(&form.version) { reader.int64()? } else { -1 },
             topic_id: Uuid::ZERO,
+            expires_at: -1,
         };
         if form.flexible {
             reader.tags(|tag, reader| {
                 match tag {
                     0 => value.topic_id = reader.uuid()?,
+                    10000 => value.expires_at = reader.int64()?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -73,6 +78,12 @@ impl<'a> Element<'a> for OffsetCommitValue<'a> {
             if !self.topic_id.is_zero() {
                 tags.field(0, |writer| {
                     writer.uuid(self.topic_id);
+                    Ok(())
+                })?;
+            }
+            if self.expires_at != -1 {
+                tags.field(10000, |writer| {
+                    writer.int64(self.expires_at);
                     Ok(())
                 })?;
             }
