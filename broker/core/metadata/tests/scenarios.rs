@@ -158,32 +158,63 @@ fn a_last_known_leader_that_is_no_longer_a_replica_is_not_elected() {
     assert!(after.elr.is_empty() && after.leader.is_none(), "{after:?}");
 }
 
+/// Returns a controller whose partition t-0 has lost broker 2, then 3, and then its leader 1.
+fn after_outage(features: &str, settings: &str) -> Controller {
+    let mut controller = Controller::new();
+    controller.perform(&format!("activate features={features}"));
+    for command in ["register", "heartbeat"] {
+        (1..=3).for_each(|broker| drop(controller.perform(&format!("{command} {broker}"))));
+    }
+    controller.perform(&format!("create-topic t assign=1+2+3 configs={settings}"));
+    for command in ["heartbeat 2 want-fence", "heartbeat 3 want-fence", "heartbeat 1 want-fence", "after 9001ms"] {
+        controller.perform(command);
+    }
+    controller
+}
+
+const WITH_ELR: &str = "eligible.leader.replicas.version:1";
+const WITHOUT_ELR: &str = "eligible.leader.replicas.version:0";
+const WITHOUT_DIRECTORIES: &str = "metadata.version:14";
+
 #[test]
-fn a_last_known_leader_with_an_empty_disk_gives_way_to_a_replica_that_has_its_log() {
-    // The minimum ISR, the order in which the brokers return, those with a new disk, and the leader.
-    for (minimum, order, emptied, leader) in [
-        (1, [1, 2, 3], &[][..], 1),
-        (1, [1, 2, 3], &[1], 2),
-        (1, [3, 2, 1], &[1], 2),
-        (2, [1, 2, 3], &[1], 3),
-        (1, [1, 2, 3], &[1, 2], 3),
-        (1, [1, 2, 3], &[1, 2, 3], 1),
-    ] {
-        let create = format!("create-topic t assign=1+2+3 configs=min.insync.replicas:{minimum}");
-        let mut controller = after_commands(&[
-            &create,
-            "heartbeat 2 want-fence",
-            "heartbeat 3 want-fence",
-            "heartbeat 1 want-fence",
-            "after 9001ms",
-        ]);
-        for broker in order {
-            let directory = broker + if emptied.contains(&broker) { 200 } else { 100 };
-            controller.perform(&format!("register {broker} life=2 dirs={directory}"));
-            controller.perform(&format!("assign {broker} partition=t-0 dir={directory}"));
-            controller.perform(&format!("heartbeat {broker}"));
+fn a_last_leader_with_an_empty_disk_gives_way_to_the_replica_that_was_in_sync_last() {
+    // Apache Kafka's brokers reveal a new disk only by its directory id.
+    let kinds = [(WITH_ELR, true), (WITH_ELR, false), (WITHOUT_ELR, true), (WITHOUT_ELR, false)];
+    for (features, lists_logs) in kinds.into_iter().chain([(WITHOUT_DIRECTORIES, true)]) {
+        // The minimum ISR, the order in which the brokers return, those with a new disk, and the leader.
+        for (minimum, order, emptied, leader) in [
+            (1, [1, 2, 3], &[][..], 1),
+            (1, [1, 2, 3], &[1], 3),
+            (1, [3, 2, 1], &[1], 3),
+            (2, [1, 2, 3], &[1], 3),
+            (1, [1, 2, 3], &[1, 3], 2),
+            (1, [3, 1, 2], &[1, 3], 2),
+            (1, [1, 2, 3], &[1, 2, 3], 1),
+        ] {
+            let mut controller = after_outage(features, &format!("min.insync.replicas:{minimum}"));
+            for broker in order {
+                let (directory, held) = if emptied.contains(&broker) { (200, "none") } else { (100, "t") };
+                let (directory, held) = (directory + broker, lists_logs.then(|| format!("holds={held}")));
+                controller.perform(&format!("register {broker} life=2 dirs={directory} {}", held.unwrap_or_default()));
+                controller.perform(&format!("assign {broker} partition=t-0 dir={directory}"));
+                controller.perform(&format!("heartbeat {broker}"));
+            }
+            let case = format!("{features} {lists_logs} {minimum} {order:?} {emptied:?}");
+            assert_eq!(controller.partition("t").leader_id().0, leader, "{case}");
         }
-        assert_eq!(controller.partition("t").leader_id().0, leader, "{minimum} {order:?} {emptied:?}");
+    }
+}
+
+#[test]
+fn only_a_person_elects_an_emptied_replica_while_another_may_have_records() {
+    for features in [WITH_ELR, WITHOUT_ELR] {
+        let mut controller = after_outage(features, "unclean.leader.election.enable:true");
+        controller.perform("register 1 life=2 holds=none");
+        controller.perform("heartbeat 1");
+        assert_eq!(controller.partition("t").leader, None, "{features}");
+        controller.perform("elect t-0 unclean");
+        let partition = controller.partition("t");
+        assert_eq!((partition.leader_id().0, partition.emptied.len()), (1, 0), "{features}");
     }
 }
 

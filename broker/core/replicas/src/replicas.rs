@@ -6,6 +6,7 @@
 
 mod close;
 mod folders;
+mod held;
 mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,6 +65,8 @@ pub struct Replicas<F: Files> {
     table: Table<F>,
     /// Set until all partitions that existed before startup have been placed.
     found: Lock<Option<FoundFolders>>,
+    /// See [`Replicas::held`].
+    held: Lock<Option<BTreeSet<TopicPartition>>>,
     topic_counts: RwLock<Map<TopicName, Arc<TrafficCounts>>>,
     /// Traffic that belongs to no existing topic: deleted topics, and requests for unknown ones.
     pub(crate) other_counts: TrafficCounts,
@@ -111,6 +114,8 @@ impl<F: Files> Replicas<F> {
                 found.entry(one.partition.clone()).or_default().push((place, one.topic));
             }
         }
+        let is_known = directories.iter().all(|directory| directory.opened.is_ok());
+        let held = Lock::new(ranks::TABLE, is_known.then(|| found.keys().cloned().collect()));
         let directories =
             directories.into_iter().enumerate().map(|(place, found)| Arc::new(Directory::new(place, found)));
         let throttles = Throttles::default();
@@ -132,6 +137,7 @@ impl<F: Files> Replicas<F> {
             directories: directories.collect(),
             table: Table::new(),
             found: Lock::new(ranks::TABLE, Some(found)),
+            held,
             topic_counts: RwLock::default(),
             other_counts: TrafficCounts::default(),
             refusals: RefusalLog::default(),

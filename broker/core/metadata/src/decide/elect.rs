@@ -108,6 +108,6 @@ fn elected(
     election: Election,
 ) -> Option<Record> {
     let mut change = PartitionChange::new(context, topic, index, partition);
-    change.election = election;
+    (change.election, change.is_forced) = (election, election == Election::Unclean);
     change.record()
 }

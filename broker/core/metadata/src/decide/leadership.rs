@@ -11,7 +11,7 @@ use ottla_wire::PartitionChangeRecord;
 
 use super::effective::effective_topic_value;
 use super::{Context, Record};
-use crate::image::partition::{NO_RECOVERY_CHANGE, directory, ids};
+use crate::image::partition::{NO_RECOVERY_CHANGE, ids};
 use crate::image::{LeaderRecovery, Partition, Topic};
 
 /// The topic and broker key that allows unclean elections.
@@ -47,6 +47,8 @@ pub struct PartitionChange<'a> {
     partition: &'a Partition,
     /// The kind of election.
     pub election: Election,
+    /// Whether an unclean election may choose an emptied replica, although another may still have records.
+    pub is_forced: bool,
     /// The target ISR.
     pub isr: Vec<NodeId>,
     /// A pending change of a broker, which overrides its state in the image.
@@ -58,7 +60,8 @@ pub struct PartitionChange<'a> {
     /// The leader's recovery state after an unclean election.
     pub recovery: LeaderRecovery,
     elr: Vec<NodeId>,
-    last_known: Vec<NodeId>,
+    /// The replica that this change finds to have lost its log.
+    emptied: Option<NodeId>,
 }
 
 /// The replicas of a partition, and those that a reassignment removes and adds. No replica is in both lists.
@@ -89,6 +92,7 @@ impl<'a> PartitionChange<'a> {
             index,
             partition,
             election,
+            is_forced: false,
             isr: partition.isr.clone(),
             broker: None,
             directories: Vec::new(),
@@ -100,7 +104,7 @@ impl<'a> PartitionChange<'a> {
             },
             recovery: partition.recovery,
             elr: partition.elr.clone(),
-            last_known: partition.last_known_elr.clone(),
+            emptied: None,
         }
     }
 
@@ -111,7 +115,6 @@ impl<'a> PartitionChange<'a> {
             PartitionChangeRecord { partition_id: self.index.0, topic_id: self.topic.id.0, ..none.clone() };
         self.complete_reassignment();
         self.fill_elr();
-        self.replace_emptied_last_leader();
         self.elect(&mut record);
         self.bump_epoch_when_replicas_leave(&mut record);
         self.write_elr(&mut record);
@@ -122,6 +125,7 @@ impl<'a> PartitionChange<'a> {
         self.bump_epoch_when_isr_shrinks(&mut record);
         self.write_last_known_leader(&mut record);
         self.write_assignment(&mut record);
+        record.emptied_replica = self.emptied.unwrap_or(NodeId::NONE).0;
         if record.leader_recovery_state == NO_RECOVERY_CHANGE && self.recovery != self.partition.recovery {
             record.leader_recovery_state = self.recovery.code();
         }
@@ -148,7 +152,7 @@ impl<'a> PartitionChange<'a> {
     /// Returns whether a replica may lead and has all committed data.
     fn is_clean_leader(&self, replica: NodeId) -> bool {
         let has_all = self.isr.contains(&replica) || (self.isr.is_empty() && self.elr.contains(&replica));
-        has_all && self.may_lead(replica)
+        has_all && self.may_lead(replica) && (!self.is_emptied(replica) || self.most_complete() == Some(replica))
     }
 
     /// Returns the new leader, and whether it may lack committed data.
@@ -161,45 +165,53 @@ impl<'a> PartitionChange<'a> {
         {
             return Some(preferred);
         }
-        let last_known = || self.last_known_leader().map(|replica| (replica, true));
+        stays().or_else(first_clean).or_else(|| self.choose_unclean_leader().map(|replica| (replica, true)))
+    }
+
+    /// Returns a leader for a partition in which no replica that may lead is known to have all committed data.
+    fn choose_unclean_leader(&self) -> Option<NodeId> {
+        // In Kafka an emptied replica leads all the same, and the others then truncate their whole logs.
+        let heir = |last| if self.is_emptied(last) { self.most_complete() } else { Some(last) };
         let anyone = || {
-            let alive = self.assignment.replicas.iter().find(|replica| self.may_lead(**replica));
-            alive.filter(|_| self.election == Election::Unclean).map(|replica| (*replica, true))
+            let has_no_rival = self.most_complete().is_none_or(|best| self.is_emptied(best));
+            let is_acceptable = |replica| !self.is_emptied(replica) || self.is_forced || has_no_rival;
+            self.candidates().find(|replica| self.may_lead(*replica) && is_acceptable(*replica))
         };
-        stays().or_else(first_clean).or_else(last_known).or_else(anyone)
+        let heir = self.last_resort().and_then(heir).filter(|replica| self.may_lead(*replica));
+        heir.or_else(|| (self.election == Election::Unclean).then(anyone).flatten())
     }
 
-    /// Returns the last known leader if both the ISR and the ELR are empty. It is likely to have lost the least.
-    fn last_known_leader(&self) -> Option<NodeId> {
-        let everyone_is_lost = self.elr_enabled() && self.elr.is_empty() && self.isr.is_empty();
-        match self.last_known[..] {
-            // A reassignment may have removed it since it led.
-            [last] if everyone_is_lost && self.assignment.replicas.contains(&last) && self.may_lead(last) => Some(last),
-            _ => None,
-        }
+    /// Returns the replica that Kafka waits for once no other is eligible. It is likely to have lost the least.
+    fn last_resort(&self) -> Option<NodeId> {
+        let last = match self.elr_enabled() {
+            true if self.elr.is_empty() && self.isr.is_empty() => &self.partition.last_known_elr,
+            true => return None,
+            // The last member stays in the ISR when it leaves.
+            false if self.isr.is_empty() => &self.partition.isr,
+            false => &self.isr,
+        };
+        // A reassignment may have removed it since it led.
+        <[NodeId; 1]>::try_from(&last[..])
+            .ok()
+            .map(|[last]| last)
+            .filter(|last| self.assignment.replicas.contains(last))
     }
 
-    /// Replaces a last known leader whose directory is gone, and whose replica starts empty in another one. If it were
-    /// elected, as in Kafka, the other replicas would truncate their whole logs.
-    fn replace_emptied_last_leader(&mut self) {
-        let [last] = self.last_known[..] else { return };
-        if self.taken_directory(last).is_none() || self.elr.contains(&last) || self.may_have_log(last) {
-            return;
-        }
-        // The search starts after this replica, so that several emptied replicas do not name each other.
-        let mut others = self.partition.original_replicas();
-        let place = others.iter().position(|replica| *replica == last).unwrap_or(0);
-        others.rotate_left(place);
-        if let Some(successor) = self.elr.iter().chain(&others).find(|replica| self.may_have_log(**replica)) {
-            self.last_known = vec![*successor];
-        }
+    fn is_emptied(&self, replica: NodeId) -> bool {
+        self.emptied == Some(replica) || self.partition.emptied.contains(&replica)
     }
 
-    /// Returns whether a replica's broker still has the directory that is on record, or that directory is unknown.
-    fn may_have_log(&self, replica: NodeId) -> bool {
-        let recorded = self.partition.directory_of(replica).filter(|id| !directory::is_reserved(*id));
-        let broker = self.context.image.cluster.broker(replica);
-        broker.is_some_and(|broker| recorded.is_none_or(|id| broker.has_online_directory(id)))
+    /// Returns the replicas whose brokers are registered, those with the most committed records first.
+    fn candidates(&self) -> impl Iterator<Item = NodeId> {
+        let mut replicas = self.partition.by_completeness();
+        replicas.sort_by_key(|replica| self.emptied == Some(*replica));
+        replicas.into_iter().filter(|replica| {
+            self.assignment.replicas.contains(replica) && self.context.image.cluster.broker(*replica).is_some()
+        })
+    }
+
+    fn most_complete(&self) -> Option<NodeId> {
+        self.candidates().next()
     }
 
     fn elect(&mut self, record: &mut PartitionChangeRecord<'static>) {
@@ -291,8 +303,6 @@ impl<'a> PartitionChange<'a> {
             record.last_known_elr = Some(vec![self.partition.leader_id().0].into());
         } else if 0 <= record.leader && known {
             record.last_known_elr = Some(vec![].into());
-        } else if self.last_known != self.partition.last_known_elr {
-            record.last_known_elr = Some(ids(&self.last_known));
         }
     }
 
@@ -350,6 +360,15 @@ impl<'a> PartitionChange<'a> {
 /// Returns the partition changes that follow from a broker's change: for the partitions with that broker in their ISR
 /// or, if it returns, for the leaderless ones.
 pub(super) fn on_broker_change(context: Context<'_>, change: BrokerChange) -> Vec<Record> {
+    on_restart(context, change, |_, _, _| None)
+}
+
+/// Like [`on_broker_change`], for a broker that may have lost logs. `emptied` returns the broker for each of those.
+pub(super) fn on_restart(
+    context: Context<'_>,
+    change: BrokerChange,
+    emptied: impl Fn(&Topic, PartitionIndex, &Partition) -> Option<NodeId>,
+) -> Vec<Record> {
     let concerned = |partition: &Partition| match change {
         BrokerChange::Leaves(id) => partition.isr.contains(&id),
         BrokerChange::StoppedUncleanly(id) => partition.isr.contains(&id) || partition.elr.contains(&id),
@@ -357,9 +376,13 @@ pub(super) fn on_broker_change(context: Context<'_>, change: BrokerChange) -> Ve
     };
     let mut records = Vec::new();
     for topic in context.image.topics.sorted() {
-        for (index, partition) in topic.partitions.iter().filter(|(_, partition)| concerned(partition)) {
+        for (index, partition) in &topic.partitions {
+            let emptied = emptied(topic, *index, partition);
+            if emptied.is_none() && !concerned(partition) {
+                continue;
+            }
             let mut made = PartitionChange::new(context, topic, *index, partition);
-            made.broker = Some(change);
+            (made.broker, made.emptied) = (Some(emptied.map_or(change, BrokerChange::StoppedUncleanly)), emptied);
             if let BrokerChange::Leaves(id) | BrokerChange::StoppedUncleanly(id) = change {
                 made.isr.retain(|replica| *replica != id);
             }

@@ -3,19 +3,19 @@
 //!
 //! A broker starts fenced, and its epoch is the log end offset at the time of its registration.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_vocabulary::{BrokerEpoch, Instant, NodeId, Offset, Uuid};
+use ottla_vocabulary::{BrokerEpoch, Instant, NodeId, Offset, PartitionIndex, Uuid};
 use ottla_wire::register_broker_record::{BrokerEndpoint, BrokerFeature};
 use ottla_wire::register_controller_record::{ControllerEndpoint, ControllerFeature};
 use ottla_wire::{
     BrokerRegistrationRequest, ControllerRegistrationRequest, ErrorCode, RegisterBrokerRecord, RegisterControllerRecord,
 };
 
-use super::leadership::{BrokerChange, on_broker_change};
+use super::leadership::{BrokerChange, on_restart};
 use super::{Context, Outcome, Record, Refusal, outcome};
 use crate::image::features::{KRAFT_VERSION, METADATA_VERSION};
-use crate::image::{LevelRange, directory};
+use crate::image::{Broker, LevelRange, Topic, directory};
 use crate::sessions::Sessions;
 
 /// Registers a broker, and replies with its epoch. `end` is the offset of the next record in the log.
@@ -80,13 +80,35 @@ fn register_broker(
                 true => BrokerChange::Leaves(id),
                 false => BrokerChange::StoppedUncleanly(id),
             };
-            records = on_broker_change(context, change);
+            let has_lost = lost_logs(request, existing.map(AsRef::as_ref));
+            records = on_restart(context, change, |topic, index, partition| {
+                partition.directory_of(id).is_some_and(|directory| has_lost(topic, index, directory)).then_some(id)
+            });
             record.broker_epoch = end.0;
         }
     }
     let epoch = BrokerEpoch(record.broker_epoch);
     records.push(record.into());
     Ok((records, epoch))
+}
+
+/// Returns a test for whether a restarted broker has lost its log of a partition, given the directory on record.
+///
+/// Apache Kafka's brokers do not list their logs. For them, a directory counts as lost once a new one takes its place.
+/// Until then it may only have failed.
+fn lost_logs(
+    request: &BrokerRegistrationRequest<'_>,
+    existing: Option<&Broker>,
+) -> impl Fn(&Topic, PartitionIndex, Uuid) -> bool {
+    let held: Option<BTreeMap<String, BTreeSet<i32>>> = request.held_topics.as_ref().map(|topics| {
+        topics.iter().map(|topic| (topic.name.into_owned(), topic.partitions.iter().collect())).collect()
+    });
+    let present: Vec<Uuid> = request.log_dirs.iter().collect();
+    let has_new = present.iter().any(|id| existing.is_none_or(|broker| !broker.directories.contains(id)));
+    move |topic, index, recorded| match &held {
+        Some(held) => held.get(topic.name.as_str()).is_none_or(|indexes| !indexes.contains(&index.0)),
+        None => has_new && !directory::is_reserved(recorded) && !present.contains(&recorded),
+    }
 }
 
 /// Returns the record of a fenced broker, without its epoch and its directories.

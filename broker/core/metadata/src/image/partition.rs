@@ -63,6 +63,10 @@ pub struct Partition {
     pub elr: Vec<NodeId>,
     /// The last known leader, while the partition has none.
     pub last_known_elr: Vec<NodeId>,
+    /// The replicas that have left the ISR, the latest first. Each has all the committed records of those after it.
+    pub former_isr: Vec<NodeId>,
+    /// The replicas that have lost their logs and have not been in sync since, the earliest first.
+    pub emptied: Vec<NodeId>,
 }
 
 /// Reserved directory ids (KIP-858).
@@ -119,6 +123,17 @@ impl Partition {
         self.replicas.iter().copied().filter(|replica| !self.adding.contains(replica)).collect()
     }
 
+    /// Returns all replicas, those with the most committed records first, as far as the history of the ISR tells.
+    pub fn by_completeness(&self) -> Vec<NodeId> {
+        let place = |nodes: &[NodeId], replica: &NodeId| nodes.iter().position(|node| node == replica);
+        let mut replicas = self.replicas.clone();
+        replicas.sort_by_key(|replica| {
+            let left = place(&self.former_isr, replica).unwrap_or(usize::MAX);
+            (place(&self.emptied, replica), !self.isr.contains(replica), left, self.adding.contains(replica))
+        });
+        replicas
+    }
+
     /// Returns the directory of a replica.
     pub fn directory_of(&self, replica: NodeId) -> Option<Uuid> {
         let place = self.replicas.iter().position(|own| *own == replica)?;
@@ -140,6 +155,8 @@ impl Partition {
             partition_epoch: record.partition_epoch,
             elr: record.eligible_leader_replicas.as_ref().map(nodes).unwrap_or_default(),
             last_known_elr: record.last_known_elr.as_ref().map(nodes).unwrap_or_default(),
+            former_isr: nodes(&record.former_isr),
+            emptied: nodes(&record.emptied_replicas),
         })
     }
 
@@ -165,6 +182,8 @@ impl Partition {
             eligible_leader_replicas: eligible(&self.elr),
             last_known_elr: eligible(&self.last_known_elr),
             move_rate_max: rate_code(self.move_rate_max),
+            former_isr: ids(&self.former_isr),
+            emptied_replicas: ids(&self.emptied),
         }
     }
 
@@ -201,7 +220,21 @@ impl Partition {
             changed.recovery = LeaderRecovery::from_code(record.leader_recovery_state)?;
         }
         changed.partition_epoch = self.partition_epoch.checked_add(1)?;
+        changed.update_history(&self.isr, leader(record.emptied_replica));
         Some(changed)
+    }
+
+    /// Updates the former ISR and the emptied replicas after a change. The former ISR needs no field in the record, so it
+    /// also follows the decisions of Apache Kafka's controllers.
+    fn update_history(&mut self, isr_before: &[NodeId], emptied: Option<NodeId>) {
+        let (replicas, isr, leader) = (&self.replicas, &self.isr, self.leader);
+        // Without eligible leader replicas, the last member stays in the ISR even after it has lost its log.
+        let is_complete = |node: &NodeId| leader == Some(*node) || (isr.contains(node) && !isr_before.contains(node));
+        let all_emptied = self.emptied.iter().copied().filter(|node| Some(*node) != emptied).chain(emptied);
+        self.emptied = all_emptied.filter(|node| replicas.contains(node) && !is_complete(node)).collect();
+        let earlier = self.former_isr.iter().filter(|node| !isr_before.contains(node));
+        let has_left = |node: &NodeId| replicas.contains(node) && !isr.contains(node) && !self.emptied.contains(node);
+        self.former_isr = isr_before.iter().chain(earlier).copied().filter(has_left).collect();
     }
 }
 
@@ -290,6 +323,8 @@ mod tests {
             directories: vec![Uuid([1; 16])],
             recovery: LeaderRecovery::Recovering,
             elr: vec![NodeId(3)],
+            former_isr: vec![NodeId(3)],
+            emptied: vec![NodeId(4)],
             ..Partition::default()
         };
         let mut features = Features { metadata_version: Some(MetadataVersion::LATEST), ..Features::default() };

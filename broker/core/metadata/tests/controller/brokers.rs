@@ -3,7 +3,7 @@
 use ottla_metadata::decide::{assign_directories, fence, heartbeat, producer_ids, register, unregister};
 use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Uuid};
 use ottla_wire::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
-use ottla_wire::broker_registration_request::{Feature, Listener};
+use ottla_wire::broker_registration_request::{Feature, HeldTopic, Listener};
 use ottla_wire::{AssignReplicasToDirsRequest, BrokerHeartbeatRequest, BrokerRegistrationRequest, ErrorCode};
 
 use super::{Command, Controller, id};
@@ -55,6 +55,10 @@ impl Controller {
             is_migrating_zk_broker: false,
             log_dirs: directories.into(),
             previous_broker_epoch: command.number("previous", -1),
+            // `holds=t` lists partition 0 of that topic.
+            held_topics: command
+                .option("holds")
+                .map(|name| vec![HeldTopic { name: name.to_owned().into(), partitions: vec![0].into() }].into()),
         };
         let (end, now) = (self.harness.end(), self.now);
         self.act(

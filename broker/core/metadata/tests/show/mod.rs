@@ -82,6 +82,9 @@ fn partition_change(change: &PartitionChangeRecord<'_>) -> String {
             text += &format!(" {name}={list:?}");
         }
     }
+    if change.emptied_replica != -1 {
+        text += &format!(" emptied={}", change.emptied_replica);
+    }
     if change.leader_recovery_state != -1 {
         text += &format!(" recovery={}", change.leader_recovery_state);
     }

@@ -8,9 +8,9 @@ use ottla_controller::{Controller, OWN_TIMEOUT};
 use ottla_metadata::decide::heartbeat::HeartbeatReply;
 use ottla_metadata::image::{Image, directory};
 use ottla_peers::{PeerAnswer, PeerError, accepted};
-use ottla_vocabulary::{BrokerEpoch, Duration, Instant, Offset, Uuid};
+use ottla_vocabulary::{BrokerEpoch, Duration, Instant, Offset, TopicPartition, Uuid};
 use ottla_waiting::before;
-use ottla_wire::broker_registration_request::{Feature, Listener};
+use ottla_wire::broker_registration_request::{Feature, HeldTopic, Listener};
 use ottla_wire::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse, ErrorCode,
 };
@@ -33,6 +33,7 @@ impl<F: Files> Broker<F> {
                 Ok(epoch) => {
                     logged = None;
                     tracing::info!(epoch = epoch.0, "registered with the controller");
+                    self.replicas.on_registered();
                     self.view.set_broker_epoch(Some(epoch));
                     self.send_heartbeats(epoch).await;
                     self.view.set_broker_epoch(None);
@@ -177,6 +178,7 @@ impl<F: Files> Broker<F> {
             is_migrating_zk_broker: false,
             log_dirs: directories.into(),
             previous_broker_epoch: self.former_epoch().map_or(-1, |epoch| epoch.0),
+            held_topics: self.replicas.held().map(|held| held_topics(held).into()),
         }
     }
 
@@ -243,6 +245,15 @@ impl<F: Files> Broker<F> {
     fn now(&self) -> Instant {
         self.disks.runtime().now().instant
     }
+}
+
+fn held_topics(held: BTreeSet<TopicPartition>) -> Vec<HeldTopic<'static>> {
+    let held: Vec<TopicPartition> = held.into_iter().collect();
+    let topics = held.chunk_by(|one, next| one.topic == next.topic).map(|same| HeldTopic {
+        name: same[0].topic.as_str().to_owned().into(),
+        partitions: same.iter().map(|one| one.partition.0).collect(),
+    });
+    topics.collect()
 }
 
 fn read_heartbeat(answer: &PeerAnswer) -> Result<Result<HeartbeatReply, ErrorCode>, PeerError> {

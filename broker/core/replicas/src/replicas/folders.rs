@@ -51,6 +51,9 @@ impl<F: Files> Replicas<F> {
             let (log, recovery) = log.open(settings, self.disks.runtime().now())?;
             if recovery.lost_synced {
                 self.note_loss(&partition.name);
+                if log.log_start() == log.log_end() {
+                    self.note_emptied(&partition.name);
+                }
             }
             if 0 < recovery.bytes_cut {
                 let bytes = recovery.bytes_cut;

@@ -35,6 +35,8 @@ pub struct PartitionChangeRecord<'a> {
     pub last_known_elr: Option<Array<'a, i32>>,
     /// Versions 0+, tag 10000 in 0+, default -1.
     pub move_rate_max: i64,
+    /// Versions 0+, tag 10001 in 0+, default -1; a brokerId.
+    pub emptied_replica: i32,
 }
 
 impl Default for PartitionChangeRecord<'_> {
@@ -52,6 +54,7 @@ impl Default for PartitionChangeRecord<'_> {
             eligible_leader_replicas: None,
             last_known_elr: None,
             move_rate_max: -1,
+            emptied_replica: -1,
         }
     }
 }
@@ -71,6 +74,7 @@ impl<'a> Element<'a> for PartitionChangeRecord<'a> {
             eligible_leader_replicas: None,
             last_known_elr: None,
             move_rate_max: -1,
+            emptied_replica: -1,
         };
         reader.tags(|tag, reader| {
             match tag {
@@ -84,6 +88,7 @@ impl<'a> Element<'a> for PartitionChangeRecord<'a> {
                 6 if form.version >= 2 => value.eligible_leader_replicas = reader.nullable_array(form)?,
                 7 if form.version >= 2 => value.last_known_elr = reader.nullable_array(form)?,
                 10000 => value.move_rate_max = reader.int64()?,
+                10001 => value.emptied_replica = reader.int32()?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -140,6 +145,12 @@ impl<'a> Element<'a> for PartitionChangeRecord<'a> {
         if self.move_rate_max != -1 {
             tags.field(10000, |writer| {
                 writer.int64(self.move_rate_max);
+                Ok(())
+            })?;
+        }
+        if self.emptied_replica != -1 {
+            tags.field(10001, |writer| {
+                writer.int32(self.emptied_replica);
                 Ok(())
             })?;
         }

@@ -35,6 +35,10 @@ pub struct PartitionRecord<'a> {
     pub last_known_elr: Option<Array<'a, i32>>,
     /// Versions 0+, tag 10000 in 0+.
     pub move_rate_max: i64,
+    /// Versions 0+, tag 10001 in 0+; a brokerId.
+    pub former_isr: Array<'a, i32>,
+    /// Versions 0+, tag 10002 in 0+; a brokerId.
+    pub emptied_replicas: Array<'a, i32>,
 }
 
 impl Default for PartitionRecord<'_> {
@@ -54,6 +58,8 @@ impl Default for PartitionRecord<'_> {
             eligible_leader_replicas: None,
             last_known_elr: None,
             move_rate_max: 0,
+            former_isr: Array::default(),
+            emptied_replicas: Array::default(),
         }
     }
 }
@@ -75,6 +81,8 @@ impl<'a> Element<'a> for PartitionRecord<'a> {
             eligible_leader_replicas: None,
             last_known_elr: None,
             move_rate_max: 0,
+            former_isr: Array::default(),
+            emptied_replicas: Array::default(),
         };
         reader.tags(|tag, reader| {
             match tag {
@@ -82,6 +90,8 @@ impl<'a> Element<'a> for PartitionRecord<'a> {
                 1 if form.version >= 2 => value.eligible_leader_replicas = reader.nullable_array(form)?,
                 2 if form.version >= 2 => value.last_known_elr = reader.nullable_array(form)?,
                 10000 => value.move_rate_max = reader.int64()?,
+                10001 => value.former_isr = reader.array(form)?,
+                10002 => value.emptied_replicas = reader.array(form)?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -128,6 +138,12 @@ impl<'a> Element<'a> for PartitionRecord<'a> {
                 writer.int64(self.move_rate_max);
                 Ok(())
             })?;
+        }
+        if !self.former_isr.is_empty() {
+            tags.field(10001, |writer| writer.array(&self.former_isr, form))?;
+        }
+        if !self.emptied_replicas.is_empty() {
+            tags.field(10002, |writer| writer.array(&self.emptied_replicas, form))?;
         }
         Ok(())
     }

@@ -27,6 +27,8 @@ pub struct BrokerRegistrationRequest<'a> {
     pub log_dirs: Array<'a, Uuid>,
     /// Versions 3+, default -1, ignorable.
     pub previous_broker_epoch: i64,
+    /// Versions 0+, tag 10000 in 0+, null in 0+, default null.
+    pub held_topics: Option<Array<'a, HeldTopic<'a>>>,
 }
 
 impl Default for BrokerRegistrationRequest<'_> {
@@ -41,13 +43,14 @@ impl Default for BrokerRegistrationRequest<'_> {
             is_migrating_zk_broker: false,
             log_dirs: Array::default(),
             previous_broker_epoch: -1,
+            held_topics: None,
         }
     }
 }
 
 impl<'a> Element<'a> for BrokerRegistrationRequest<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             broker_id: reader.int32()?,
             cluster_id: reader.string(form)?,
             incarnation_id: reader.uuid()?,
@@ -57,8 +60,15 @@ impl<'a> Element<'a> for BrokerRegistrationRequest<'a> {
             is_migrating_zk_broker: if form.version >= 1 { reader.bool()? } else { false },
             log_dirs: if form.version >= 2 { reader.array(form)? } else { Array::default() },
             previous_broker_epoch: if form.version >= 3 { reader.int64()? } else { -1 },
+            held_topics: None,
         };
-        reader.skip_tags()?;
+        reader.tags(|tag, reader| {
+            match tag {
+                10000 => value.held_topics = reader.nullable_array(form)?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(value)
     }
 
@@ -80,7 +90,10 @@ impl<'a> Element<'a> for BrokerRegistrationRequest<'a> {
         if form.version >= 3 {
             writer.int64(self.previous_broker_epoch);
         }
-        writer.unsigned_varint(0);
+        let mut tags = writer.tags();
+        if self.held_topics.is_some() {
+            tags.field(10000, |writer| writer.nullable_array(self.held_topics.as_ref(), form))?;
+        }
         Ok(())
     }
 }
@@ -154,6 +167,30 @@ impl<'a> Element<'a> for Feature<'a> {
         writer.string(&self.name, form)?;
         writer.int16(self.min_supported_version);
         writer.int16(self.max_supported_version);
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`BrokerRegistrationRequest`], in versions 0+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct HeldTopic<'a> {
+    /// Versions 0+; a topicName.
+    pub name: Cow<'a, str>,
+    /// Versions 0+.
+    pub partitions: Array<'a, i32>,
+}
+
+impl<'a> Element<'a> for HeldTopic<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self { name: reader.string(form)?, partitions: reader.array(form)? };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.string(&self.name, form)?;
+        writer.array(&self.partitions, form)?;
         writer.unsigned_varint(0);
         Ok(())
     }
