@@ -44,7 +44,7 @@ pub use self::network::Faults as NetworkFaults;
 use self::network::SimulatedNetwork;
 use self::sent::Sent;
 use crate::asking;
-use crate::disk::{Refusal, SimulatedDisk};
+use crate::disk::SimulatedDisk;
 use crate::model::Kept;
 use crate::random::Random;
 use crate::store::SimulatedStore;
@@ -98,10 +98,15 @@ pub enum Death {
 impl Cluster {
     /// Formats the disks of a new cluster. No process runs yet.
     pub fn new(layout: Layout, seed: u64) -> Cluster {
+        Cluster::with_features(layout, seed, &[])
+    }
+
+    /// Like [`Cluster::new`], with these feature levels instead of the defaults.
+    pub fn with_features(layout: Layout, seed: u64, features: &[(&str, i16)]) -> Cluster {
         let mut random = Random::new(seed ^ 0x0c1a_55e5_0c1a_55e5);
         let now = Now { instant: Instant::from_millis(1000), wall: Timestamp(1_700_000_000_000) };
         let network = Arc::new(Mutex::new(SimulatedNetwork::new(random.number())));
-        let members = member::all(layout, &network, &mut random, now);
+        let members = member::all(layout, features, &network, &mut random, now);
         Cluster { members, network, random, now, agreement: Agreement::new(layout), mutant: None }
     }
 
@@ -169,6 +174,7 @@ impl Cluster {
     /// Kills a process and replaces its disk with one that is formatted without initial voters.
     pub fn lose_disk(&mut self, place: usize) {
         self.end(place, Death::Kill);
+        self.agreement.on_disk_lost(self.members[place].id);
         self.members[place].lose_disk(&mut self.random, self.now);
         self.network.lock().forget_votes(self.members[place].id);
     }
@@ -208,12 +214,13 @@ impl Cluster {
         }
     }
 
-    /// Restarts the nodes that have failed or had a permanent disk error, as an administrator would.
+    /// Restarts the nodes that report a failure, as an administrator would, and those whose disk only a restart repairs.
     pub fn restart_refused(&mut self) {
         for place in 0..self.len() {
-            let member = &self.members[place];
-            let has_failed = member.disk.is_broken() || member.disk.refusals().iter().any(Refusal::is_for_good);
-            if has_failed || member.apis.as_ref().is_some_and(|apis| apis.node().failure().is_some()) {
+            let is_unhealthy = |node: &Arc<Node<SimulatedDisk>>| {
+                node.failure().is_some() || node.replicas.directories().iter().any(|one| one.failure().is_some())
+            };
+            if self.members[place].disk.is_broken() || self.node(place).is_some_and(is_unhealthy) {
                 self.end(place, Death::Kill);
                 self.start(place);
             }

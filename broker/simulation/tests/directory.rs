@@ -6,7 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_commit_log::checkpoint::read_offsets;
-use ottla_commit_log::layout::{HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS};
+use ottla_commit_log::files::{Durability, replace_whole};
+use ottla_commit_log::layout::{CLEANER_OFFSETS, HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS};
 use ottla_commit_log::{Checkpoint, Files, Log, LogDirectory, LogSettings, NewBatch, Origin};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView};
 use ottla_simulation::{Fault, SimulatedDisk};
@@ -288,4 +289,37 @@ fn a_broker_that_starts_again_on_a_full_disk_is_known_to_have_lost_nothing() {
     open(&disk).begin_incarnation(lives[1]).unwrap();
     open(&disk).begin_incarnation(lives[2]).unwrap();
     assert_eq!(open(&disk).past_incarnations().killed, lives);
+}
+
+#[test]
+fn a_checkpoint_of_zero_bytes_is_recovered_from_the_logs() {
+    for name in [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS, CLEANER_OFFSETS] {
+        let disk = SimulatedDisk::new(1);
+        let mut directory = open(&disk);
+        let mut log = create(&mut directory, 0, FIRST);
+        append(&mut log, 20);
+        log.flush().unwrap();
+        directory.checkpoint([(&flights(0), log.positions())]).unwrap();
+        let disk = disk.after_kill(1);
+        replace_whole(&disk, &Path::new("/data").join(name), &[0; 32], Durability::Synced).unwrap();
+
+        let mut directory = open(&disk);
+        assert_eq!(directory.damaged_checkpoints().len(), 1, "{name}");
+        let log = find(&mut directory, 0);
+        assert_eq!(log.log_end(), Offset(20), "{name}");
+        directory.checkpoint([(&flights(0), log.positions())]).unwrap();
+        assert_eq!(open(&disk.after_kill(1)).damaged_checkpoints(), [], "{name}");
+    }
+}
+
+#[test]
+fn only_garbled_log_starts_keep_a_directory_closed() {
+    let refusal = |name| {
+        let disk = SimulatedDisk::new(1);
+        drop(open(&disk));
+        replace_whole(&disk, &Path::new("/data").join(name), b"0\n2\nflights 0 7\n", Durability::Synced).unwrap();
+        LogDirectory::open(disk.after_kill(1), Path::new("/data")).err().map(|error| error.to_string())
+    };
+    assert_eq!([RECOVERY_POINTS, HIGH_WATERMARKS, CLEANER_OFFSETS].map(refusal), [None, None, None]);
+    assert!(refusal(LOG_STARTS).unwrap().contains("there are 1 entries; correct the file, or delete it"));
 }

@@ -34,6 +34,12 @@ pub enum CheckpointError {
         /// A description of the problem.
         what: String,
     },
+    /// The file holds only zero bytes, as some file systems leave it after a power failure.
+    #[error("checkpoint {path} holds only zero bytes")]
+    Zeroed {
+        /// The file.
+        path: String,
+    },
 }
 
 /// Renders a checkpoint from the lines of its entries.
@@ -75,6 +81,9 @@ pub(crate) fn parse<T>(path: &Path, text: &[u8], entry: impl Fn(&str) -> Option<
 /// If the file cannot be read or is malformed.
 pub fn read_offsets<F: Files>(files: &F, path: &Path) -> Result<BTreeMap<TopicPartition, Offset>, CheckpointError> {
     let Some(text) = read_whole(files, path, BYTES_MAX)? else { return Ok(BTreeMap::new()) };
+    if !text.is_empty() && text.iter().all(|byte| *byte == 0) {
+        return Err(CheckpointError::Zeroed { path: path.display().to_string() });
+    }
     let entries = parse(path, &text, |line| {
         let mut words = line.split_whitespace();
         let topic = TopicName::new(words.next()?).ok()?;

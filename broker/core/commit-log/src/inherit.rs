@@ -81,7 +81,7 @@ fn find_part(files: &impl Files, folder: &Path, start: Offset) -> Result<Option<
     let mut epochs = match EpochHistory::read(files, &folder.join(LEADER_EPOCHS)) {
         Ok(epochs) => epochs,
         Err(CheckpointError::File(error)) => return Err(error),
-        Err(CheckpointError::Malformed { .. }) => return Ok(None),
+        Err(CheckpointError::Malformed { .. } | CheckpointError::Zeroed { .. }) => return Ok(None),
     };
     epochs.truncate_from_start(start);
     epochs.truncate_from_end(end);

@@ -83,8 +83,8 @@ pub struct Log<F: Files> {
     pub(crate) lineage: Arc<()>,
     /// The base offset of `.cleaned` files that may exist in the folder.
     pub(crate) unfinished_output: Option<Offset>,
-    /// The error that interrupted the swap of a compacted segment. Reads fail until the next start completes the swap.
-    pub(crate) torn_swap: Option<FileError>,
+    /// The error after which the files no longer match the segments, as in the middle of a swap. Reads fail until recovery.
+    pub(crate) unreadable: Option<FileError>,
 }
 
 /// A file that was renamed to `.deleted` and awaits removal.

@@ -62,10 +62,14 @@ pub enum DirectoryError {
     /// An I/O error occurred. The fault is [`crate::FileFault::Locked`] if another broker uses the directory.
     #[error(transparent)]
     File(#[from] FileError),
-    /// A checkpoint is corrupt. Guessing could lose records or restore deleted ones, so an administrator must
-    /// intervene.
+    /// A checkpoint cannot be read.
     #[error(transparent)]
     Checkpoint(#[from] CheckpointError),
+    /// The checkpoint of the log starts is corrupt. Guessing could restore deleted records.
+    #[error(
+        "{0}; correct the file, or delete it if records that were removed with DeleteRecords may become readable again"
+    )]
+    LogStarts(CheckpointError),
     /// `meta.properties` is damaged.
     #[error(transparent)]
     Meta(#[from] MetaPropertiesError),
@@ -84,7 +88,10 @@ impl<F: Files> LogDirectory<F> {
         let clean_stop = clean_shutdown::read(&files, path)?;
         let mut past_incarnations = past_incarnations::read(&files, path)?;
         past_incarnations.stopped = clean_stop.and_then(|stop| stop.broker_epoch).or(past_incarnations.stopped);
-        let checkpoints = Checkpoints::read(files.clone(), path)?;
+        let checkpoints = Checkpoints::read(files.clone(), path).map_err(|error| match error {
+            CheckpointError::Malformed { .. } => DirectoryError::LogStarts(error),
+            error => error.into(),
+        })?;
         let (partitions, others) = find_partitions(&files, path)?;
         let is_local = |found: &FoundPartition| {
             matches!(files.facts(&path.join(found.partition.to_string()).join(crate::offload::FILE)), Ok(None))

@@ -79,6 +79,10 @@ struct Written {
     high_watermarks: Offsets,
     log_starts: Offsets,
     cleaned: Offsets,
+    /// The names of the files that were unusable, with the reasons. They count as empty.
+    damaged: Vec<(&'static str, CheckpointError)>,
+    /// Whether those files are still on disk.
+    must_rewrite: bool,
 }
 
 impl<F: Files> Log<F> {
@@ -192,6 +196,11 @@ impl<F: Files> RecoveryPoints<F> {
 }
 
 impl<F: Files> LogDirectory<F> {
+    /// Returns why checkpoint files could not be used. Their offsets are recovered from the logs.
+    pub fn damaged_checkpoints(&self) -> Vec<CheckpointError> {
+        self.checkpoints.written.lock().damaged.iter().map(|(_, error)| error.clone()).collect()
+    }
+
     /// Returns the recovery points of the directory's logs.
     pub fn recovery_points(&self) -> RecoveryPoints<F> {
         RecoveryPoints(Arc::clone(&self.checkpoints))
@@ -225,13 +234,24 @@ impl<F: Files> CheckpointWork<F> {
 impl<F: Files> Checkpoints<F> {
     /// Reads the files of a directory.
     pub(crate) fn read(files: F, directory: &Path) -> Result<Checkpoints<F>, CheckpointError> {
-        let offsets = |name| checkpoint::read_offsets(&files, &directory.join(name));
+        let mut damaged = Vec::new();
+        let mut offsets = |name| match checkpoint::read_offsets(&files, &directory.join(name)) {
+            // Only log starts cannot be derived from the logs. In a file of zeros, they are lost anyway.
+            Err(error @ CheckpointError::Malformed { .. }) if name == LOG_STARTS => Err(error),
+            Err(error @ (CheckpointError::Malformed { .. } | CheckpointError::Zeroed { .. })) => {
+                damaged.push((name, error));
+                Ok(Offsets::new())
+            }
+            read => read,
+        };
         let written = Written {
             number: 0,
             recovery_points: offsets(RECOVERY_POINTS)?,
             high_watermarks: offsets(HIGH_WATERMARKS)?,
             log_starts: offsets(LOG_STARTS)?,
             cleaned: offsets(CLEANER_OFFSETS)?,
+            must_rewrite: !damaged.is_empty(),
+            damaged,
         };
         Ok(Checkpoints {
             files,
@@ -245,12 +265,14 @@ impl<F: Files> Checkpoints<F> {
     pub(crate) fn of(&self, partition: &TopicPartition, clean_stop: bool) -> Checkpointed {
         let written = self.written.lock();
         let of = |offsets: &Offsets| offsets.get(partition).copied().unwrap_or(Offset::ZERO);
+        let knows_gaps = !written.damaged.iter().any(|(name, _)| [RECOVERY_POINTS, CLEANER_OFFSETS].contains(name));
         Checkpointed {
             clean_stop,
             recovery_point: of(&written.recovery_points),
             log_start: of(&written.log_starts),
             high_watermark: of(&written.high_watermarks),
-            cleaned: of(&written.cleaned),
+            // Recovery must not take the gaps that compaction has left for lost records.
+            cleaned: if knows_gaps { of(&written.cleaned) } else { Offset(i64::MAX) },
         }
     }
 
@@ -294,7 +316,7 @@ impl<F: Files> Checkpoints<F> {
         which: Checkpoint,
         given: &BTreeMap<&TopicPartition, LogPositions>,
     ) -> Result<(), FileError> {
-        let Written { recovery_points, high_watermarks, log_starts, cleaned, .. } = written;
+        let Written { recovery_points, high_watermarks, log_starts, cleaned, must_rewrite, .. } = written;
         if which == Checkpoint::All {
             self.update(RECOVERY_POINTS, recovery_points, given, |log| Some(log.recovery_point))?;
             self.update(HIGH_WATERMARKS, high_watermarks, given, |log| Some(log.high_watermark))?;
@@ -310,6 +332,13 @@ impl<F: Files> Checkpoints<F> {
         }
         if matches!(which, Checkpoint::All | Checkpoint::Cleaned) {
             self.update(CLEANER_OFFSETS, cleaned, given, |log| (Offset::ZERO < log.cleaned).then_some(log.cleaned))?;
+        }
+        if which == Checkpoint::All && *must_rewrite {
+            let all = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS, CLEANER_OFFSETS];
+            for (name, known) in all.into_iter().zip([recovery_points, high_watermarks, log_starts, cleaned]) {
+                checkpoint::write_offsets(&self.files, &self.directory.join(name), known)?;
+            }
+            *must_rewrite = false;
         }
         Ok(())
     }

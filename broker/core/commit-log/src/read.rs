@@ -262,7 +262,7 @@ impl<F: Files> Log<F> {
         index: usize,
         act: impl FnOnce(crate::segment::Place<'_, F>, &mut crate::segment::Segment<F>) -> Result<T, WalkError>,
     ) -> Result<T, ReadError> {
-        if let Some(error) = &self.torn_swap {
+        if let Some(error) = &self.unreadable {
             return Err(error.clone().into());
         }
         let (place, segment) = self.segment(index);

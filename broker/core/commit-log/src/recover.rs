@@ -100,7 +100,7 @@ impl<F: Files> Log<F> {
             cleaned: Offset::ZERO,
             lineage: Arc::default(),
             unfinished_output: None,
-            torn_swap: None,
+            unreadable: None,
         };
         if log.segments.is_empty() {
             let segment = Segment::create(log.place(), log.log_start, now.wall)?;

@@ -28,7 +28,7 @@ pub enum TruncateError {
         /// The checkpointed recovery point.
         trusted: Offset,
     },
-    /// An I/O error occurred. If files were already changed, the log has failed and the next start recovers it.
+    /// An I/O error occurred. If files were already changed, the log has failed and needs a recovery.
     #[error(transparent)]
     Storage(#[from] FileError),
 }

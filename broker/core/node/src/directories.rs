@@ -38,6 +38,9 @@ pub(crate) async fn open_directories<F: Files>(
         disks.later(disk_of(place), Work::Arrange, move || -> Result<_, DirectoryError> {
             read_ahead(&team, &files, &path);
             let directory = LogDirectory::open(files, &path)?;
+            for error in directory.damaged_checkpoints() {
+                tracing::warn!("{error}; recovering its offsets from the logs");
+            }
             Ok(((disk_of(place), directory.find_inheritance()?), directory))
         })
     };

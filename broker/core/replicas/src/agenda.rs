@@ -22,9 +22,11 @@ pub(crate) enum Chore {
     Sync,
     /// Checkpointing the high watermark.
     HighWatermark,
+    /// Recovering a log that has failed.
+    Repair,
 }
 
-const CHORES: [Chore; 3] = [Chore::InSync, Chore::Sync, Chore::HighWatermark];
+const CHORES: [Chore; 4] = [Chore::InSync, Chore::Sync, Chore::HighWatermark, Chore::Repair];
 
 /// Visiting this many partitions takes about 0.1 ms.
 const QUICK_VISIT_MAX: usize = 256;
@@ -80,9 +82,9 @@ impl<F: Files> Partition<F> {
         }
     }
 
-    /// Lists the partition for every chore.
+    /// Lists the partition for every chore that a healthy log needs.
     pub(crate) fn schedule_all(&self) {
-        CHORES.into_iter().for_each(|chore| self.schedule(chore));
+        [Chore::InSync, Chore::Sync, Chore::HighWatermark].into_iter().for_each(|chore| self.schedule(chore));
     }
 }
 

@@ -241,6 +241,7 @@ impl<F: Files> Fetcher<F> {
     fn pause_unless(&mut self, is_healthy: bool, key: Key) {
         if !is_healthy {
             self.paused_until.insert(key, self.now() + self.backoff());
+            self.session.repeat(key);
         }
     }
 

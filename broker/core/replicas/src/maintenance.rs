@@ -166,6 +166,7 @@ impl<F: Files> Replicas<F> {
     }
 
     fn run_tasks(&self, place: usize, tasks: Tasks, expires: bool, now: Now) {
+        self.listed(place, Chore::Repair).iter().for_each(|partition| partition.repair(&self.disks, now));
         if tasks.producers {
             let partitions = self.of_directory(place);
             // Early expiration bounds memory, so it applies even while the wall clock is not trusted.

@@ -16,6 +16,7 @@ mod outline;
 mod queued_reads;
 mod read;
 mod relocate;
+mod repair;
 mod replicate;
 mod sync;
 mod transactions;
@@ -396,7 +397,12 @@ impl<F: Files> Partition<F> {
 
     /// Runs a function on the log, regardless of leadership.
     pub fn with_log<T>(&self, act: impl FnOnce(&mut Log<F>) -> T) -> Option<T> {
-        self.log.with(|slot| slot.as_mut().map(|state| act(&mut state.log)))
+        self.log.with(|slot| {
+            let log = &mut slot.as_mut()?.log;
+            let result = act(log);
+            self.schedule_repair(log);
+            Some(result)
+        })
     }
 
     /// Runs a function on the log for a client, after checking leadership and the client's leader epoch.
@@ -460,6 +466,7 @@ impl<F: Files> Partition<F> {
         let fails = log.failure().is_some() && !before.has_failed;
         let mut woken = self.status.advance(log.high_watermark(), take);
         self.schedule_all();
+        self.schedule_repair(log);
         if fails || before.start_in_sync != start_in_sync {
             woken = woken.and(self.status.update_and_wake(|_| ()).1);
         }

@@ -107,6 +107,11 @@ impl Agreement {
         may_lose
     }
 
+    /// Excuses a node's missing records until it runs again.
+    pub(super) fn on_disk_lost(&mut self, node: i32) {
+        self.lossy.insert(node, true);
+    }
+
     /// Compares all nodes with each other and with what was seen before.
     ///
     /// # Errors
@@ -201,7 +206,7 @@ pub(super) const IN_SYNC_MIN: usize = 2;
 
 /// Returns the replicas that may be elected, now or later. Each of them must have everything that is committed.
 fn candidates(partition: &Partition) -> impl Iterator<Item = NodeId> {
-    partition.isr.iter().chain(&partition.elr).copied()
+    partition.isr.iter().chain(&partition.elr).copied().filter(|node| !partition.emptied.contains(node))
 }
 
 /// Returns a node's view of a partition, once the node serves clients.

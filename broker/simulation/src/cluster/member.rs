@@ -72,6 +72,7 @@ pub(super) fn node_of(address: &Address) -> Option<(i32, ListenerRole)> {
 /// Creates the nodes of a cluster, with formatted disks.
 pub(super) fn all(
     layout: Layout,
+    features: &[(&str, i16)],
     network: &Arc<Mutex<SimulatedNetwork>>,
     random: &mut Random,
     now: Now,
@@ -103,7 +104,7 @@ pub(super) fn all(
                 _ if is_controller => voters.clone(),
                 _ => InitialVoters::Unknown,
             };
-            let disk = formatted(&config, voters, random, now);
+            let disk = formatted(&config, voters, features, random, now);
             Member {
                 id,
                 properties,
@@ -126,11 +127,18 @@ pub(super) fn all(
 }
 
 /// Returns a new disk, formatted for a node.
-fn formatted(config: &BrokerConfig, voters: InitialVoters, random: &mut Random, now: Now) -> SimulatedDisk {
+fn formatted(
+    config: &BrokerConfig,
+    voters: InitialVoters,
+    features: &[(&str, i16)],
+    random: &mut Random,
+    now: Now,
+) -> SimulatedDisk {
     let disk = SimulatedDisk::new(random.number());
     disk.set_now(now);
     let cluster_id = "simulated-cluster-0001".to_owned();
-    let how = Format { cluster_id, voters, features: Vec::new(), users: Vec::new(), ignore_formatted: false };
+    let features = features.iter().map(|(name, level)| ((*name).to_owned(), *level)).collect();
+    let how = Format { cluster_id, voters, features, users: Vec::new(), ignore_formatted: false };
     format(&disk, config, &how, random.number(), now).expect("an empty disk can be formatted");
     disk
 }
@@ -306,7 +314,7 @@ impl Member {
 
     /// Replaces the disk with a newly formatted one. The process must have ended.
     pub(super) fn lose_disk(&mut self, random: &mut Random, now: Now) {
-        self.disk = formatted(&self.config, InitialVoters::Unknown, random, now);
+        self.disk = formatted(&self.config, InitialVoters::Unknown, &[], random, now);
     }
 
     /// Removes the metadata log. The process must have ended.

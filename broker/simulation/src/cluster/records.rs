@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use ottla_metadata::image::Partition;
 use ottla_records::{BatchBuilder, BatchOptions, Decompressor, batches};
 use ottla_vocabulary::{NodeId, PartitionIndex, ProducerEpoch, ProducerId, Sequence, Timestamp, TopicId, Uuid};
 use ottla_wire::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
@@ -133,6 +134,12 @@ impl Ledger {
     pub fn is_reassigning(cluster: &Cluster, place: usize) -> bool {
         let topic = cluster.image(place).and_then(|image| image.topics.by_text(TOPIC).cloned());
         topic.is_some_and(|topic| topic.partitions.values().any(|partition| partition.is_reassigning()))
+    }
+
+    /// Returns whether a node's image has all replicas of all topics in sync.
+    pub fn is_in_sync(cluster: &Cluster, place: usize) -> bool {
+        let is_whole = |partition: &Partition| partition.isr.len() == partition.replicas.len();
+        cluster.image(place).is_some_and(|image| image.topics.partitions().all(|(_, _, one)| is_whole(one)))
     }
 
     /// Returns the partition's leader and topic id according to this node.

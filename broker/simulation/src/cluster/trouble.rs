@@ -5,7 +5,7 @@
 //! share group or a compacted topic.
 //!
 //! Then the faults stop. Within a time limit every node must serve again and know every acknowledged topic, every
-//! reassignment must complete, and every acknowledged batch must be at its offset.
+//! reassignment must complete, every replica must return to sync, and every acknowledged batch must be at its offset.
 
 use std::collections::BTreeSet;
 
@@ -339,7 +339,7 @@ impl Run {
 
     fn heal(&mut self) -> Kept {
         self.cluster.heal();
-        self.cluster.pass(100)?; // until the nodes have noticed their disk failures
+        self.cluster.pass(2000)?; // until the nodes have noticed their disk failures
         self.cluster.restart_refused();
         self.cluster.start_all();
         let serve = |cluster: &Cluster| (0..cluster.len()).all(|place| cluster.serves(place));
@@ -365,6 +365,10 @@ impl Run {
             broken!("a partition is still being reassigned a minute after all trouble ended");
         }
         self.audit()?;
+        let asked = self.brokers().start;
+        if !self.cluster.until(SERVED_WITHIN_MS, |cluster| Ledger::is_in_sync(cluster, asked))? {
+            broken!("a replica stays out of sync after all trouble ended, although no node reported a failure");
+        }
         let reported = self.reported.clone();
         let know_all = |cluster: &Cluster| {
             let knows = |place| {

@@ -11,6 +11,7 @@ mod fencing;
 mod forwarding;
 mod history;
 mod lanes;
+mod lost_disks;
 mod moves;
 mod mutants;
 mod nearest;

@@ -37,7 +37,7 @@ impl<F: Files> Log<F> {
         let obsolete = self.exchange_files(replaced.clone(), suffixes).inspect_err(|error| {
             // Some records may now lack their transaction index, so a read could return aborted records.
             self.fail(error);
-            self.torn_swap = Some(error.clone());
+            self.unreadable = Some(error.clone());
         })?;
         self.segments.splice(replaced, [Segment::found(offsets.start, output.size, touched)]);
         self.snapshots.retain(|offset| *offset <= offsets.start || offsets.end <= *offset);

@@ -14,7 +14,7 @@ impl<F: Files> Log<F> {
         match EpochHistory::read(&self.files, &self.folder.join(LEADER_EPOCHS)) {
             Ok(epochs) => self.epochs = epochs,
             Err(CheckpointError::File(error)) => return Err(error),
-            Err(CheckpointError::Malformed { .. }) => return Ok(false),
+            Err(CheckpointError::Malformed { .. } | CheckpointError::Zeroed { .. }) => return Ok(false),
         }
         Ok(true)
     }

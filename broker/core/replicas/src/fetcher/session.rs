@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_vocabulary::TopicId;
+use ottla_vocabulary::{Offset, TopicId};
 use ottla_wire::FetchRequest;
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 
@@ -87,6 +87,11 @@ impl Session {
         }
     }
 
+    /// Names a partition again even if its position stays the same. A leader reports a divergence only once.
+    pub(super) fn repeat(&mut self, key: Key) {
+        self.told.entry(key).and_modify(|told| told.offset = Offset::NONE);
+    }
+
     /// Handles the session id of a response; 0 means that the leader keeps no session.
     pub(super) fn on_answer(&mut self, id: i32) {
         if id == 0 {
@@ -110,7 +115,7 @@ impl Session {
 
 #[cfg(test)]
 mod tests {
-    use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex, Uuid};
+    use ottla_vocabulary::{LeaderEpoch, PartitionIndex, Uuid};
 
     use super::*;
 
