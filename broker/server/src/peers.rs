@@ -33,6 +33,8 @@ const ANSWER_BYTES_MAX: usize = 512 << 20;
 /// A response buffer up to this size is allocated at once, so that records are not copied as it grows. Its pages take
 /// memory only when bytes arrive.
 const FIRST_BYTES_MAX: usize = 40 << 20;
+/// A response up to this size is read together with its length.
+const SMALL_BYTES: usize = 4 << 10;
 
 /// Connects to other nodes over TCP.
 #[derive(Clone, Debug)]
@@ -168,11 +170,20 @@ async fn exchange(stream: &mut Stream, frame: &[u8]) -> Result<Vec<u8>> {
     let explained = |error: std::io::Error| anyhow::Error::msg(explain(&error));
     stream.write_all(frame).await.map_err(explained)?;
     stream.flush().await.map_err(explained)?;
-    let length = stream.read_u32().await.map_err(explained)? as usize;
+    // A read that leaves room in its buffer tells the runtime that the socket is drained, which saves the next call.
+    let mut answer = Vec::with_capacity(SMALL_BYTES);
+    while answer.len() < 4 {
+        ensure!(0 < stream.read_buf(&mut answer).await.map_err(explained)?, "it was closed before the response");
+    }
+    let length = u32::from_be_bytes([answer[0], answer[1], answer[2], answer[3]]) as usize;
     ensure!(length <= ANSWER_BYTES_MAX, "a response must have at most {ANSWER_BYTES_MAX} bytes (got {length})");
-    let mut answer = Vec::with_capacity(length.min(FIRST_BYTES_MAX));
-    stream.take(length as u64).read_to_end(&mut answer).await.map_err(explained)?;
-    ensure!(answer.len() == length, "the response ended after {} of {length} bytes", answer.len());
+    answer.drain(..4);
+    answer.reserve_exact((length.min(FIRST_BYTES_MAX) + 1).saturating_sub(answer.len()));
+    while answer.len() < length {
+        let read = stream.read_buf(&mut answer).await.map_err(explained)?;
+        ensure!(0 < read, "the response ended after {} of {length} bytes", answer.len());
+    }
+    ensure!(answer.len() == length, "more than the response's {length} bytes arrived");
     Ok(answer)
 }
 
@@ -213,6 +224,7 @@ mod tests {
             (&b"\0\0\0\x05hell"[..], "the response ended after 4 of 5 bytes"),
             (b"\x7f\xff\xff\xffhello", "(got 2147483647)"),
             (b"\0\0", "broke"),
+            (b"\0\0\0\x02hello", "more than the response's 2 bytes"),
         ] {
             let why = ask(answer).await.unwrap_err();
             assert!(why.contains(expected) && why.contains("A://127.0.0.1"), "{why}");

@@ -22,11 +22,13 @@ pub(crate) enum Chore {
     Sync,
     /// Checkpointing the high watermark.
     HighWatermark,
+    /// Sampling the load.
+    Load,
     /// Recovering a log that has failed.
     Repair,
 }
 
-const CHORES: [Chore; 4] = [Chore::InSync, Chore::Sync, Chore::HighWatermark, Chore::Repair];
+const CHORES: [Chore; 5] = [Chore::InSync, Chore::Sync, Chore::HighWatermark, Chore::Load, Chore::Repair];
 
 /// Visiting this many partitions takes about 0.1 ms.
 const QUICK_VISIT_MAX: usize = 256;
@@ -84,7 +86,9 @@ impl<F: Files> Partition<F> {
 
     /// Lists the partition for every chore that a healthy log needs.
     pub(crate) fn schedule_all(&self) {
-        [Chore::InSync, Chore::Sync, Chore::HighWatermark].into_iter().for_each(|chore| self.schedule(chore));
+        [Chore::InSync, Chore::Sync, Chore::HighWatermark, Chore::Load]
+            .into_iter()
+            .for_each(|chore| self.schedule(chore));
     }
 }
 

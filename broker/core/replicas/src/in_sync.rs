@@ -75,6 +75,7 @@ impl<F: Files> Replicas<F> {
             tracing::debug!(partition = %partition.name, ?members, answer = ?altered.as_ref().map(|_| ()), "in sync");
             partition.on_altered(&self.disks, &altered);
         }
+        self.moves.on_partition_changed();
     }
 }
 

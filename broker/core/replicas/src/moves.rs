@@ -19,7 +19,7 @@ use ottla_waiting::{Lock, ranks};
 
 use self::latency::Latencies;
 use self::rate::{AdaptiveRate, Observation};
-use crate::agenda::visit;
+use crate::agenda::{Chore, visit};
 use crate::replicas::Replicas;
 use crate::throttle::Throttle;
 
@@ -28,6 +28,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The load of replicas is sampled once in this many intervals.
 const LOAD_INTERVALS: u64 = 5;
+/// The same for replicas without traffic. It is still short beside the time that an average covers.
+const IDLE_LOAD_INTERVALS: u64 = 60;
 
 /// The metrics of replicas that move to, from or within this broker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -142,7 +144,10 @@ impl<F: Files> Replicas<F> {
         for round in 1u64.. {
             self.disks.sleep(INTERVAL).await;
             let (moves, now) = (&self.moves, self.disks.runtime().now().instant);
-            let census = self.take_census(round.is_multiple_of(LOAD_INTERVALS).then_some(now));
+            if round.is_multiple_of(LOAD_INTERVALS) {
+                self.sample_loads(round.is_multiple_of(IDLE_LOAD_INTERVALS), now);
+            }
+            let census = self.take_census();
             let rate_min = rate_min(&self.view.config());
             moves.state.with(|state| {
                 let observation = Observation {
@@ -160,9 +165,17 @@ impl<F: Files> Replicas<F> {
         }
     }
 
-    /// Counts the moves of all local partitions. Also samples their load, if `sample_at` is given.
-    fn take_census(&self, sample_at: Option<Instant>) -> Census {
-        if !self.moves.is_census_stale.swap(false, Ordering::AcqRel) && sample_at.is_none() {
+    fn sample_loads(&self, includes_idle: bool, now: Instant) {
+        let listed = self.directories.iter().flat_map(|directory| directory.agenda.take(Chore::Load));
+        let listed: Vec<_> = listed.collect();
+        visit(if includes_idle { self.by_topic() } else { listed }, |partitions| {
+            partitions.iter().for_each(|(_, partition)| _ = partition.sample_load(now));
+        });
+    }
+
+    /// Counts the moves of all local partitions, if any has changed.
+    fn take_census(&self) -> Census {
+        if !self.moves.is_census_stale.swap(false, Ordering::AcqRel) {
             return self.moves.state.with(|state| state.census);
         }
         self.moves.state.with(|state| state.census.rate_max = lowest(state.census.rate_max, state.new_rate_max.take()));
@@ -174,9 +187,6 @@ impl<F: Files> Replicas<F> {
                 all.outgoing += one.outgoing;
                 all.shrinks += one.shrinks;
                 all.rate_max = lowest(all.rate_max, one.rate_max);
-                if let Some(now) = sample_at {
-                    partition.sample_load(now);
-                }
             }
         });
         all

@@ -377,6 +377,7 @@ impl<F: Files> Partition<F> {
             (role, self.status.update_and_wake(|status| status.role = role).1)
         });
         drop(woken.and(self.appended.update_and_wake(|()| ()).1));
+        self.schedule(Chore::Load);
         if role.is_leader {
             self.schedule(Chore::InSync);
             // A smaller ISR may raise the high watermark.

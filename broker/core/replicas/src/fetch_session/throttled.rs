@@ -50,7 +50,7 @@ impl<F: Files> Replicas<F> {
         if bytes == 0 {
             return;
         }
-        partition.load.on_fetched(bytes_out);
+        partition.on_fetched(bytes_out);
         let Some(Follower { node, .. }) = follower else { return };
         let now = || self.disks.runtime().now().instant;
         if partition.settings.load().throttled_to_followers.contains(partition.index()) {

@@ -10,6 +10,7 @@ use ottla_vocabulary::{Instant, NodeId, Offset};
 
 use super::followers::Account;
 use super::{Copied, Followers, Partition};
+use crate::agenda::Chore;
 use crate::load::Load;
 use crate::moves::Census;
 
@@ -33,6 +34,12 @@ impl<F: Files> Partition<F> {
     /// Counts the moves and the shrinks of the ISR of the partition.
     pub(crate) fn census(&self) -> Census {
         self.followers.with(|followers| followers.census())
+    }
+
+    /// Adds a response with records to the replica's load.
+    pub(crate) fn on_fetched(&self, bytes: u64) {
+        self.load.on_fetched(bytes);
+        self.schedule(Chore::Load);
     }
 
     /// Updates the averages of the replica's load, and returns them.

@@ -118,7 +118,7 @@ impl<F: Files> Partition<F> {
     /// Counts bytes that are sent to a share group, for metrics and for the balancer.
     pub fn on_delivered(&self, bytes: u32) {
         self.counts.fetched(bytes.into());
-        self.load.on_fetched(bytes.into());
+        self.on_fetched(bytes.into());
     }
 }
 
