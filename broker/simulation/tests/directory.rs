@@ -292,6 +292,27 @@ fn a_broker_that_starts_again_on_a_full_disk_is_known_to_have_lost_nothing() {
 }
 
 #[test]
+fn lost_recovery_points_are_replaced_only_once_every_log_has_been_recovered_and_synced() {
+    let disk = SimulatedDisk::new(1);
+    let mut directory = open(&disk);
+    for index in 0..2 {
+        append(&mut create(&mut directory, index, FIRST), 20);
+    }
+    let disk = disk.after_kill(1);
+    replace_whole(&disk, &Path::new("/data").join(RECOVERY_POINTS), &[0; 32], Durability::Synced).unwrap();
+
+    let mut directory = open(&disk);
+    let first = find(&mut directory, 0);
+    directory.checkpoint([(&flights(0), first.positions())]).unwrap();
+    let disk = disk.after_kill(1);
+    let mut directory = open(&disk);
+    assert_eq!(directory.damaged_checkpoints().len(), 1);
+    let logs = [0, 1].map(|index| (flights(index), find(&mut directory, index)));
+    directory.checkpoint(logs.iter().map(|(name, log)| (name, log.positions()))).unwrap();
+    assert_eq!(checkpointed(&disk, RECOVERY_POINTS), [(0, 20), (1, 20)]);
+}
+
+#[test]
 fn a_checkpoint_of_zero_bytes_is_recovered_from_the_logs() {
     for name in [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS, CLEANER_OFFSETS] {
         let disk = SimulatedDisk::new(1);

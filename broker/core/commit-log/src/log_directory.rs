@@ -93,6 +93,7 @@ impl<F: Files> LogDirectory<F> {
             error => error.into(),
         })?;
         let (partitions, others) = find_partitions(&files, path)?;
+        checkpoints.on_found(partitions.iter().map(|found| &found.partition));
         let is_local = |found: &FoundPartition| {
             matches!(files.facts(&path.join(found.partition.to_string()).join(crate::offload::FILE)), Ok(None))
         };

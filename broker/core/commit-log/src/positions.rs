@@ -6,7 +6,7 @@
 //! partition may be created again. Writes are therefore numbered, and a checkpoint that began before the latest write
 //! is skipped, because it could undo that correction.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -83,6 +83,9 @@ struct Written {
     damaged: Vec<(&'static str, CheckpointError)>,
     /// Whether those files are still on disk.
     must_rewrite: bool,
+    /// The partitions whose recovery points were in a damaged file, and are not known again. The file stays damaged until
+    /// there are none, because a missing entry would mean that the log was never synced.
+    unrecovered: BTreeSet<TopicPartition>,
 }
 
 impl<F: Files> Log<F> {
@@ -252,6 +255,7 @@ impl<F: Files> Checkpoints<F> {
             cleaned: offsets(CLEANER_OFFSETS)?,
             must_rewrite: !damaged.is_empty(),
             damaged,
+            unrecovered: BTreeSet::new(),
         };
         Ok(Checkpoints {
             files,
@@ -261,18 +265,25 @@ impl<F: Files> Checkpoints<F> {
         })
     }
 
+    /// Takes note of the partitions that the directory has when it is opened.
+    pub(crate) fn on_found<'p>(&self, partitions: impl Iterator<Item = &'p TopicPartition>) {
+        let mut written = self.written.lock();
+        if written.damaged.iter().any(|(name, _)| *name == RECOVERY_POINTS) {
+            written.unrecovered = partitions.cloned().collect();
+        }
+    }
+
     /// Returns the checkpointed offsets of a partition.
     pub(crate) fn of(&self, partition: &TopicPartition, clean_stop: bool) -> Checkpointed {
         let written = self.written.lock();
         let of = |offsets: &Offsets| offsets.get(partition).copied().unwrap_or(Offset::ZERO);
-        let knows_gaps = !written.damaged.iter().any(|(name, _)| [RECOVERY_POINTS, CLEANER_OFFSETS].contains(name));
         Checkpointed {
             clean_stop,
             recovery_point: of(&written.recovery_points),
             log_start: of(&written.log_starts),
             high_watermark: of(&written.high_watermarks),
-            // Recovery must not take the gaps that compaction has left for lost records.
-            cleaned: if knows_gaps { of(&written.cleaned) } else { Offset(i64::MAX) },
+            cleaned: of(&written.cleaned),
+            is_recovery_point_lost: written.unrecovered.contains(partition),
         }
     }
 
@@ -286,6 +297,7 @@ impl<F: Files> Checkpoints<F> {
     pub(crate) fn forget(&self, partition: &TopicPartition) -> Result<(), FileError> {
         let mut written = self.written.lock();
         written.number = self.next_number();
+        written.unrecovered.remove(partition);
         let Written { recovery_points, high_watermarks, log_starts, cleaned, .. } = &mut *written;
         let all = [
             (RECOVERY_POINTS, recovery_points),
@@ -316,9 +328,12 @@ impl<F: Files> Checkpoints<F> {
         which: Checkpoint,
         given: &BTreeMap<&TopicPartition, LogPositions>,
     ) -> Result<(), FileError> {
-        let Written { recovery_points, high_watermarks, log_starts, cleaned, must_rewrite, .. } = written;
+        let Written { recovery_points, high_watermarks, log_starts, cleaned, must_rewrite, unrecovered, .. } = written;
         if which == Checkpoint::All {
-            self.update(RECOVERY_POINTS, recovery_points, given, |log| Some(log.recovery_point))?;
+            if unrecovered.iter().all(|partition| given.contains_key(partition) || !self.is_there(partition)) {
+                self.update(RECOVERY_POINTS, recovery_points, given, |log| Some(log.recovery_point))?;
+                unrecovered.clear();
+            }
             self.update(HIGH_WATERMARKS, high_watermarks, given, |log| Some(log.high_watermark))?;
         }
         if which == Checkpoint::HighWatermarks && !given.is_empty() {
@@ -333,7 +348,7 @@ impl<F: Files> Checkpoints<F> {
         if matches!(which, Checkpoint::All | Checkpoint::Cleaned) {
             self.update(CLEANER_OFFSETS, cleaned, given, |log| (Offset::ZERO < log.cleaned).then_some(log.cleaned))?;
         }
-        if which == Checkpoint::All && *must_rewrite {
+        if which == Checkpoint::All && *must_rewrite && unrecovered.is_empty() {
             let all = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS, CLEANER_OFFSETS];
             for (name, known) in all.into_iter().zip([recovery_points, high_watermarks, log_starts, cleaned]) {
                 checkpoint::write_offsets(&self.files, &self.directory.join(name), known)?;
@@ -360,6 +375,9 @@ impl<F: Files> Checkpoints<F> {
             }
         }
         self.replace(CLEANER_OFFSETS, &mut written.cleaned, cleaned)?;
+        if !written.unrecovered.is_empty() {
+            return Ok(());
+        }
         self.replace(RECOVERY_POINTS, &mut written.recovery_points, recovery_points)
     }
 

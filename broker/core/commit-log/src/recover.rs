@@ -40,6 +40,8 @@ pub struct Checkpointed {
     pub high_watermark: Offset,
     /// The offset up to which the log was compacted.
     pub cleaned: Offset,
+    /// Whether the file with the recovery point was damaged.
+    pub is_recovery_point_lost: bool,
 }
 
 /// Statistics about the recovery of a log.
@@ -122,6 +124,9 @@ impl<F: Files> Log<F> {
         }
         if !checkpointed.clean_stop {
             log.suppose_nothing_synced();
+        }
+        if checkpointed.is_recovery_point_lost {
+            log.flush()?; // the next recovery would not accept the gaps that this one has
         }
         Ok((log, recovery))
     }
@@ -222,6 +227,10 @@ impl<F: Files> Log<F> {
         let first = self.segment_of(synced);
         self.recovery_point = self.recovery_point.min(synced);
         let mut point = self.begin_recovery(first, synced, now)?;
+        // Compaction may have left gaps anywhere below the recovery point.
+        let is_compacted = self.settings.compaction.is_some() || Offset::ZERO < checkpointed.cleaned;
+        let is_any_gap_valid = checkpointed.is_recovery_point_lost && is_compacted;
+        let gaps_end = if is_any_gap_valid { Offset(i64::MAX) } else { checkpointed.cleaned };
         let mut index = first;
         while index < self.segments.len() {
             let base = self.segments[index].base();
@@ -229,7 +238,7 @@ impl<F: Files> Log<F> {
                 // A segment must start where the previous one ends. If it starts earlier, its removal was lost in the
                 // crash. If it starts later, the previous file lost whole unsynced batches. Kafka continues after any
                 // gap; we stop, so that the log has no missing records.
-                if base != self.log_end && !is_valid_gap(self.log_end, base, checkpointed.cleaned) {
+                if base != self.log_end && !is_valid_gap(self.log_end, base, gaps_end) {
                     break;
                 }
                 // A log must not end in a gap, because followers could not reach its end.

@@ -36,7 +36,7 @@ impl<F: Files> RecoveryPoints<F> {
     /// # Errors
     /// On an I/O error. The log stays failed, and the call can be repeated.
     pub fn reopen(&self, partition: &TopicPartition, log: &mut Log<F>, now: Now) -> Result<(), FileError> {
-        // The log stays readable for as long as recovery has no chance.
+        // The log stays readable until there is room for recovery.
         log.check_room()?;
         let failure = Arc::clone(&log.failure);
         let _no_flush_runs = failure.turn();
