@@ -35,6 +35,10 @@ pub const PARTITION_METADATA: &str = "partition.metadata";
 /// Marks a failed sync: the partition's cached pages may not be on disk. Specific to Ottla; Kafka ignores it.
 pub const SYNC_FAILED: &str = "ottla-sync-failed";
 
+/// Marks a log that was created empty before its broker had registered, so that the controller may not know of the loss.
+/// Specific to Ottla; Kafka ignores it.
+pub const UNREPORTED: &str = "ottla-unreported";
+
 /// The lock of a log directory.
 pub const LOCK: &str = ".lock";
 /// The cluster and node that own a log directory.

@@ -28,7 +28,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The load of replicas is sampled once in this many intervals.
 const LOAD_INTERVALS: u64 = 5;
-/// The same for replicas without traffic. It is still short beside the time that an average covers.
+/// Replicas without traffic are sampled once in this many. That is still much less than the time that an average covers.
 const IDLE_LOAD_INTERVALS: u64 = 60;
 
 /// The metrics of replicas that move to, from or within this broker.

@@ -26,6 +26,7 @@ use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Work, 
 use ottla_wire::ErrorCode;
 use parking_lot::RwLock;
 
+use self::held::Held;
 use self::table::Table;
 use crate::assign::Assignments;
 use crate::cleaner::Schedule;
@@ -66,7 +67,7 @@ pub struct Replicas<F: Files> {
     /// Set until all partitions that existed before startup have been placed.
     found: Lock<Option<FoundFolders>>,
     /// See [`Replicas::held`].
-    held: Lock<Option<BTreeSet<TopicPartition>>>,
+    held: Lock<Option<Held>>,
     topic_counts: RwLock<Map<TopicName, Arc<TrafficCounts>>>,
     /// Traffic that belongs to no existing topic: deleted topics, and requests for unknown ones.
     pub(crate) other_counts: TrafficCounts,
@@ -114,8 +115,7 @@ impl<F: Files> Replicas<F> {
                 found.entry(one.partition.clone()).or_default().push((place, one.topic));
             }
         }
-        let is_known = directories.iter().all(|directory| directory.opened.is_ok());
-        let held = Lock::new(ranks::TABLE, is_known.then(|| found.keys().cloned().collect()));
+        let held = Lock::new(ranks::TABLE, Some(Held::new(found.keys().cloned().collect())));
         let directories =
             directories.into_iter().enumerate().map(|(place, found)| Arc::new(Directory::new(place, found)));
         let throttles = Throttles::default();

@@ -1,5 +1,6 @@
 //! Disks that are replaced or full, at every feature level that changes how leaders are elected.
 
+use ottla_commit_log::layout::UNREPORTED;
 use ottla_simulation::Fault;
 use ottla_simulation::Random;
 use ottla_simulation::cluster::records::{Ledger, PARTITIONS};
@@ -34,6 +35,18 @@ fn assert_whole(cluster: &mut Cluster, ledger: &mut Ledger, case: &str) {
     assert!(ledger.audit(cluster, 1).unwrap(), "{case}");
 }
 
+/// Starts a broker with a new disk, and kills it as soon as it has created a log.
+fn kill_before_registration(cluster: &mut Cluster, place: usize) {
+    cluster.disk(place).story();
+    cluster.start(place);
+    let has_created = (0..30_000).any(|_| {
+        cluster.pass(1).unwrap();
+        cluster.disk(place).story().iter().any(|line| line.contains(UNREPORTED))
+    });
+    assert!(has_created);
+    cluster.end(place, Death::Kill);
+}
+
 #[test]
 fn a_broker_that_returns_with_an_empty_disk_never_empties_the_others() {
     for (seed, features) in (0..18).zip(FEATURES.into_iter().cycle()) {
@@ -50,7 +63,11 @@ fn a_broker_that_returns_with_an_empty_disk_never_empties_the_others() {
                 write(&mut cluster, &mut ledger, last); // only the other two have these records
             }
         }
-        cluster.lose_disk(if random.percent(70) { last } else { second });
+        let emptied = if random.percent(70) { last } else { second };
+        cluster.lose_disk(emptied);
+        if seed % 2 == 1 {
+            kill_before_registration(&mut cluster, emptied);
+        }
         for place in shuffled(&mut random) {
             cluster.start(place);
             cluster.pass(random.below(3000)).unwrap();

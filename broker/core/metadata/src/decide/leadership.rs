@@ -170,7 +170,7 @@ impl<'a> PartitionChange<'a> {
 
     /// Returns a leader for a partition in which no replica that may lead is known to have all committed data.
     fn choose_unclean_leader(&self) -> Option<NodeId> {
-        // In Kafka an emptied replica leads all the same, and the others then truncate their whole logs.
+        // In Kafka an emptied replica still leads, and the others then truncate their whole logs.
         let heir = |last| if self.is_emptied(last) { self.most_complete() } else { Some(last) };
         let anyone = || {
             let has_no_rival = self.most_complete().is_none_or(|best| self.is_emptied(best));

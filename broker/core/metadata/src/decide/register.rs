@@ -80,7 +80,7 @@ fn register_broker(
                 true => BrokerChange::Leaves(id),
                 false => BrokerChange::StoppedUncleanly(id),
             };
-            let has_lost = lost_logs(request, existing.map(AsRef::as_ref));
+            let has_lost = lost_logs(context, request, existing.map(AsRef::as_ref));
             records = on_restart(context, change, |topic, index, partition| {
                 partition.directory_of(id).is_some_and(|directory| has_lost(topic, index, directory)).then_some(id)
             });
@@ -97,6 +97,7 @@ fn register_broker(
 /// Apache Kafka's brokers do not list their logs. For them, a directory counts as lost once a new one takes its place.
 /// Until then it may only have failed.
 fn lost_logs(
+    context: Context<'_>,
     request: &BrokerRegistrationRequest<'_>,
     existing: Option<&Broker>,
 ) -> impl Fn(&Topic, PartitionIndex, Uuid) -> bool {
@@ -104,7 +105,13 @@ fn lost_logs(
         topics.iter().map(|topic| (topic.name.into_owned(), topic.partitions.iter().collect())).collect()
     });
     let present: Vec<Uuid> = request.log_dirs.iter().collect();
-    let has_new = present.iter().any(|id| existing.is_none_or(|broker| !broker.directories.contains(id)));
+    // A directory that was offline at the last start is not new.
+    let is_used = |id: Uuid| {
+        let mut partitions = context.image.topics.partitions();
+        partitions.any(|(_, _, partition)| partition.directory_of(NodeId(request.broker_id)) == Some(id))
+    };
+    let is_new = |id: &Uuid| existing.is_none_or(|broker| !broker.directories.contains(id)) && !is_used(*id);
+    let has_new = held.is_none() && present.iter().any(is_new);
     move |topic, index, recorded| match &held {
         Some(held) => held.get(topic.name.as_str()).is_none_or(|indexes| !indexes.contains(&index.0)),
         None => has_new && !directory::is_reserved(recorded) && !present.contains(&recorded),

@@ -16,8 +16,8 @@ impl<F: Files> Partition<F> {
         }
     }
 
-    /// Recovers a log that has failed for lack of space. After any other failure, the directory goes offline if the
-    /// partition has other replicas, so that the cluster learns of the missing copy.
+    /// Recovers a log that has failed for lack of space. After any other failure, the directory goes offline so that
+    /// the cluster learns of the missing copy, unless no other replica has all records.
     pub(crate) fn repair(self: &Arc<Self>, disks: &Disks, now: Now) {
         let directory = self.directory();
         let repaired = self.log.with(|slot| {
@@ -25,6 +25,8 @@ impl<F: Files> Partition<F> {
             let Some(failure) = state.log.failure().cloned() else { return Ok(None) };
             if state.log.can_reopen() { self.reopen(state, now).map(Some) } else { Err(failure) }
         });
+        let role = self.status().role;
+        let is_only_copy = role.is_in_sync && role.in_sync <= 1;
         match repaired {
             Ok(Some(woken)) => {
                 drop(woken);
@@ -36,7 +38,7 @@ impl<F: Files> Partition<F> {
                 directory.health.on_refusal(&error);
                 self.schedule(Chore::Repair);
             }
-            Err(error) if 1 < self.status().role.replicas => directory.health.fail(&error),
+            Err(error) if !is_only_copy => directory.health.fail(&error),
             Err(error) => directory.health.on_refusal(&error),
         }
     }

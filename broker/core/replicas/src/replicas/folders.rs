@@ -51,10 +51,8 @@ impl<F: Files> Replicas<F> {
             let (log, recovery) = log.open(settings, self.disks.runtime().now())?;
             if recovery.lost_synced {
                 self.note_loss(&partition.name);
-                if log.log_start() == log.log_end() {
-                    self.note_emptied(&partition.name);
-                }
             }
+            self.on_recovered(partition, &log, recovery.lost_synced)?;
             if 0 < recovery.bytes_cut {
                 let bytes = recovery.bytes_cut;
                 tracing::warn!(partition = %partition.name, bytes, "truncated incomplete batches after an unclean stop");
@@ -85,7 +83,9 @@ impl<F: Files> Replicas<F> {
             self.set_aside(directory.path(), name)?;
         }
         let settings = Arc::clone(&partition.settings.load().log);
-        Ok(Located::Created(Box::new(directory.create_log(name, topic, settings, self.disks.runtime().now())?)))
+        let log = directory.create_log(name, topic, settings, self.disks.runtime().now())?;
+        self.on_created(partition, &log)?;
+        Ok(Located::Created(Box::new(log)))
     }
 
     /// Records a loss of data, so that the registration does not claim a clean shutdown.

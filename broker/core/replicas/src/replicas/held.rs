@@ -2,39 +2,87 @@
 //! elects a replica that starts empty over one that has records.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
 
-use ottla_commit_log::Files;
-use ottla_metadata::image::directory;
+use ottla_commit_log::layout::UNREPORTED;
+use ottla_commit_log::{FileError, Files, Log};
 use ottla_vocabulary::{Offset, TopicPartition};
+use ottla_waiting::{Disk, Work};
 
 use super::Replicas;
-use crate::partition::Phase;
+use crate::partition::{Partition, Phase};
+
+/// What a broker knows about its logs until it has registered.
+#[derive(Debug)]
+pub(super) struct Held {
+    /// The partitions whose logs were found at startup.
+    found: BTreeSet<TopicPartition>,
+    /// The files that mark logs as [`UNREPORTED`].
+    marks: Vec<(Disk, PathBuf)>,
+}
+
+impl Held {
+    pub(super) fn new(found: BTreeSet<TopicPartition>) -> Held {
+        Held { found, marks: Vec::new() }
+    }
+}
 
 impl<F: Files> Replicas<F> {
-    /// Returns the partitions whose logs were found at startup. Returns `None` if a directory could not be opened, and
-    /// after [`Replicas::on_registered`].
+    /// Returns the partitions whose logs this broker still has, or may have in a directory that it could not open. Returns
+    /// `None` after [`Replicas::on_registered`].
     pub fn held(&self) -> Option<BTreeSet<TopicPartition>> {
-        let (mut held, image) = (self.held.with(|held| held.clone())?, self.view.image());
-        for (topic, partition) in self.by_topic() {
-            let recorded = image.topics.partition(topic, partition.index()).and_then(|one| one.directory_of(self.own));
-            let is_elsewhere =
-                recorded.is_some_and(|id| !directory::is_reserved(id) && partition.directory().id != Some(id));
-            let status = partition.status();
-            // An earlier process created this log on a new disk, and ended before it could register.
-            if is_elsewhere && status.phase == Phase::Open && status.log_end == Offset::ZERO {
-                held.remove(&partition.name);
+        let mut held = self.held.with(|held| held.as_ref().map(|held| held.found.clone()))?;
+        if self.opened_directories().count() < self.directories.len() {
+            let image = self.view.image();
+            for (topic, index, _) in image.topics.partitions().filter(|(_, _, one)| one.replicas.contains(&self.own)) {
+                if !self.get(topic.id, index).is_ok_and(|partition| partition.status().phase == Phase::Open) {
+                    held.insert(TopicPartition::new(topic.name.clone(), index));
+                }
             }
         }
         Some(held)
     }
 
-    /// Drops the list, which would be outdated in a later registration.
-    pub fn on_registered(&self) {
-        self.held.with(|held| *held = None);
+    /// Drops the list, which would be outdated in a later registration, and the marks of the logs that it has left out.
+    pub fn on_registered(self: &Arc<Self>) {
+        for (disk, mark) in self.held.with(Option::take).into_iter().flat_map(|held| held.marks) {
+            let this = Arc::clone(self);
+            // A mark that stays only makes a later start report an empty log as lost again.
+            self.disks.queue(disk, Work::Arrange, move || drop(this.files.remove(&mark)));
+        }
     }
 
-    /// Removes a partition whose folder was found without any of its records.
-    pub(super) fn note_emptied(&self, partition: &TopicPartition) {
-        self.held.with(|held| held.as_mut().map(|held| held.remove(partition)));
+    /// Marks a log that was created before the registration. If this process ends first, the next one finds the folder.
+    pub(super) fn on_created(&self, partition: &Partition<F>, log: &Log<F>) -> Result<(), FileError> {
+        if self.held.with(|held| held.is_some()) {
+            self.files.create(&log.folder().join(UNREPORTED))?;
+            self.note_unreported(partition, log);
+        }
+        Ok(())
+    }
+
+    /// Leaves a log out of the list if it was found without any of its records.
+    pub(super) fn on_recovered(
+        &self,
+        partition: &Partition<F>,
+        log: &Log<F>,
+        lost_synced: bool,
+    ) -> Result<(), FileError> {
+        let is_marked = || self.files.facts(&log.folder().join(UNREPORTED)).map(|mark| mark.is_some());
+        if (lost_synced && log.log_start() == log.log_end()) || (log.log_end() == Offset::ZERO && is_marked()?) {
+            self.note_unreported(partition, log);
+        }
+        Ok(())
+    }
+
+    fn note_unreported(&self, partition: &Partition<F>, log: &Log<F>) {
+        let mark = (partition.disk(), log.folder().join(UNREPORTED));
+        self.held.with(|held| {
+            if let Some(held) = held {
+                held.found.remove(&partition.name);
+                held.marks.push(mark);
+            }
+        });
     }
 }

@@ -37,7 +37,7 @@ impl<F: Files> Table<F> {
         self.shard(key).write().remove(&key)
     }
 
-    /// Returns what `select` makes of each partition. It must not use the table.
+    /// Maps and filters the partitions. `select` must not use the table.
     pub(super) fn select<T>(&self, mut select: impl FnMut(TopicId, &Arc<Partition<F>>) -> Option<T>) -> Vec<T> {
         let mut selected = Vec::new();
         for shard in &self.0 {
