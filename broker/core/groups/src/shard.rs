@@ -4,6 +4,8 @@
 //! reply must wait until the log is committed up to its end at the time of the reply, because the reply may depend on a
 //! record that was just appended.
 
+mod replay;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -142,7 +144,7 @@ impl<To> Shard<To> {
         self.start_share_sessions(now);
         self.start_streams_sessions(now);
         self.count_groups();
-        if self.offsets.values().flat_map(|offsets| offsets.values()).any(|one| one.topic_id.0.is_zero()) {
+        if self.has_unbound_offsets() {
             self.timers.at(now.instant, Timer::BindOffsets);
         }
         self.timers.at(now.instant + self.settings.offsets_retention_check_interval, Timer::ExpireOffsets);
@@ -349,8 +351,14 @@ impl<To> Shard<To> {
                 }
                 Timer::Join(group) => self.with_group(now, &group, Group::join_is_due),
                 Timer::Sync(group) => self.with_group(now, &group, Group::sync_is_due),
-                Timer::BindOffsets if self.is_image_current => self.bind_offsets(),
-                Timer::BindOffsets => _ = self.timers.at(now.instant + Duration::from_secs(1), Timer::BindOffsets),
+                Timer::BindOffsets if self.has_unbound_offsets() => {
+                    if self.is_image_current {
+                        self.bind_offsets();
+                    }
+                    // The append may fail, and offsets in open transactions are left out.
+                    self.timers.at(now.instant + Duration::from_secs(5), Timer::BindOffsets);
+                }
+                Timer::BindOffsets => {}
                 Timer::ExpireOffsets => {
                     if self.is_wall_trusted {
                         self.expire_offsets(now);
@@ -451,49 +459,6 @@ impl<To> Shard<To> {
         for group in self.groups.values_mut() {
             step(group, &mut out);
         }
-    }
-}
-
-impl<To> Machine for Shard<To> {
-    type Record<'a> = Record;
-    type Refusal = core::convert::Infallible;
-
-    fn replay(&mut self, _offset: Offset, record: &Record) -> Result<(), Self::Refusal> {
-        self.pending.on_record(record);
-        match record {
-            Record::Offset { group, topic, partition, committed: Some(committed) } => {
-                let offsets = self.offsets.entry(group.clone()).or_default();
-                offsets.insert((topic.clone(), *partition), committed.clone());
-            }
-            Record::Offset { group, topic, partition, committed: None } => {
-                if let Some(offsets) = self.offsets.get_mut(group) {
-                    offsets.remove(&(topic.clone(), *partition));
-                    if offsets.is_empty() {
-                        self.offsets.remove(group);
-                    }
-                }
-            }
-            Record::Group { group, generation: Some(stored) } => match self.groups.get_mut(group) {
-                // The record describes the live generation, so update it in place and keep its waiting requests.
-                Some(live) if live.is_generation(stored) => live.keep(stored),
-                _ => {
-                    // Kafka may replace an empty consumer or streams group without deleting its records.
-                    self.consumers.remove(group);
-                    self.streams.remove(group);
-                    let former = self.groups.insert(group.clone(), Group::kept(group.clone(), stored));
-                    self.end(former);
-                }
-            },
-            Record::Group { group, generation: None } => {
-                let former = self.groups.remove(group);
-                self.end(former);
-            }
-            Record::Consumer { group, change } => self.replay_consumer(group, change),
-            Record::Share { group, change } => self.replay_share(group, change),
-            Record::Streams { group, change } => self.replay_streams(group, change),
-            Record::Unknown { .. } => {}
-        }
-        Ok(())
     }
 }
 

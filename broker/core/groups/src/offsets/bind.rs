@@ -7,6 +7,11 @@ use crate::request::Committed;
 use crate::shard::{Purpose, Shard};
 
 impl<To> Shard<To> {
+    /// Returns whether any offset has no topic id.
+    pub(crate) fn has_unbound_offsets(&self) -> bool {
+        self.offsets.values().flat_map(|offsets| offsets.values()).any(|one| one.topic_id.0.is_zero())
+    }
+
     /// Stores each offset that has no topic id again, with the id of its topic. Removes it if the topic is gone.
     pub(crate) fn bind_offsets(&mut self) {
         let (topics, mut records) = (&self.cluster.image().topics, Vec::new());

@@ -1,0 +1,51 @@
+//! Applies the records of the log to a shard.
+
+use ottla_replicated::Machine;
+use ottla_vocabulary::Offset;
+
+use super::Shard;
+use crate::group::Group;
+use crate::record::Record;
+
+impl<To> Machine for Shard<To> {
+    type Record<'a> = Record;
+    type Refusal = core::convert::Infallible;
+
+    fn replay(&mut self, _offset: Offset, record: &Record) -> Result<(), Self::Refusal> {
+        self.pending.on_record(record);
+        match record {
+            Record::Offset { group, topic, partition, committed: Some(committed) } => {
+                let offsets = self.offsets.entry(group.clone()).or_default();
+                offsets.insert((topic.clone(), *partition), committed.clone());
+            }
+            Record::Offset { group, topic, partition, committed: None } => {
+                if let Some(offsets) = self.offsets.get_mut(group) {
+                    offsets.remove(&(topic.clone(), *partition));
+                    if offsets.is_empty() {
+                        self.offsets.remove(group);
+                    }
+                }
+            }
+            Record::Group { group, generation: Some(stored) } => match self.groups.get_mut(group) {
+                // The record describes the live generation, so update it in place and keep its waiting requests.
+                Some(live) if live.is_generation(stored) => live.keep(stored),
+                _ => {
+                    // Kafka may replace an empty consumer or streams group without deleting its records.
+                    self.consumers.remove(group);
+                    self.streams.remove(group);
+                    let former = self.groups.insert(group.clone(), Group::kept(group.clone(), stored));
+                    self.end(former);
+                }
+            },
+            Record::Group { group, generation: None } => {
+                let former = self.groups.remove(group);
+                self.end(former);
+            }
+            Record::Consumer { group, change } => self.replay_consumer(group, change),
+            Record::Share { group, change } => self.replay_share(group, change),
+            Record::Streams { group, change } => self.replay_streams(group, change),
+            Record::Unknown { .. } => {}
+        }
+        Ok(())
+    }
+}
