@@ -138,41 +138,52 @@ impl<F: Files> Replicas<F> {
         let is_appended = appended.is_ok();
         let (this, options) = (Arc::clone(self), options.clone());
         let outcome = MaybeReady::Later(Box::pin(async move {
-            let within = |timeout: Duration| this.disks.runtime().sleep_until(now.instant + timeout);
-            let accepted = async {
-                let appended = match appended {
-                    Ok(appended) => appended?,
+            let appended = async {
+                match appended {
+                    Ok(appended) => appended,
                     // Boxed, so that batches that only wait for their commit stay small.
-                    Err(waiting) => Box::pin(this.append_later(&partition, waiting, &options, needs_schemas)).await?,
-                };
-                if options.acks == Acks::Leader
-                    || (options.acks == Acks::All && !partition.is_accepted(appended.last_offset))
-                {
-                    partition.accepted(appended.last_offset, appended.led_since).await?;
+                    Err(waiting) => Box::pin(this.append_later(&partition, waiting, &options, needs_schemas)).await,
                 }
-                Ok::<_, NotWritten>(appended)
             };
-            let written = async {
-                let appended = match options.acks {
-                    // A timeout would close the connection and lose the batches behind this one. As in Kafka, the
-                    // producer is held back instead, for as long as its connection may be idle.
-                    Acks::None => accepted.await?,
-                    Acks::Leader | Acks::All => {
-                        let deadline = async { within(options.timeout.max(OWN_WORK_MIN)).await };
-                        before(deadline, accepted).await.ok_or(ErrorCode::RequestTimedOut)??
-                    }
-                };
-                if options.acks == Acks::All {
-                    let committed = partition.committed(appended.last_offset, appended.led_since);
-                    before(within(options.timeout), committed).await.ok_or(ErrorCode::RequestTimedOut)??;
-                }
-                Ok(appended.written)
-            };
-            let written = written.await;
+            let written = this.acknowledge(&partition, appended, &options, now).await;
             this.record_latency(now);
             written
         }));
         Produced { is_appended, outcome }
+    }
+
+    /// Waits until a batch is as safe as its producer has asked, or its time is up.
+    async fn acknowledge(
+        &self,
+        partition: &Arc<Partition<F>>,
+        appended: impl Future<Output = Result<Appended, NotWritten>>,
+        options: &ProduceOptions,
+        arrived: Now,
+    ) -> Result<Written, NotWritten> {
+        let within = |timeout: Duration| self.disks.runtime().sleep_until(arrived.instant + timeout);
+        let accepted = async {
+            let appended = appended.await?;
+            if options.acks == Acks::Leader
+                || (options.acks == Acks::All && !partition.is_accepted(appended.last_offset))
+            {
+                partition.accepted(appended.last_offset, appended.led_since).await?;
+            }
+            Ok::<_, NotWritten>(appended)
+        };
+        let appended = match options.acks {
+            // A timeout would close the connection and lose the batches behind this one. As in Kafka, the producer is
+            // held back instead, for as long as its connection may be idle.
+            Acks::None => accepted.await?,
+            Acks::Leader | Acks::All => {
+                let deadline = async { within(options.timeout.max(OWN_WORK_MIN)).await };
+                before(deadline, accepted).await.ok_or(ErrorCode::RequestTimedOut)??
+            }
+        };
+        if options.acks == Acks::All {
+            let committed = partition.committed(appended.last_offset, appended.led_since);
+            before(within(options.timeout), committed).await.ok_or(ErrorCode::RequestTimedOut)??;
+        }
+        Ok(appended.written)
     }
 
     /// Tells the throttle of moves how long a batch took.

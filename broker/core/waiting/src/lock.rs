@@ -70,7 +70,7 @@ impl<T> Lock<T> {
         }
         if cfg!(debug_assertions) {
             TAKEN.with_borrow_mut(|taken| {
-                taken.iter_mut().for_each(|taken| taken.push(std::ptr::from_ref(self).addr()))
+                taken.iter_mut().for_each(|taken| taken.push(std::ptr::from_ref(self).addr()));
             });
         }
         let _held = Held::begin(self.rank);

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use ottla_waiting::Shelves;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -17,17 +18,20 @@ pub(crate) const BUDGET_BYTES: u64 = 256 << 20;
 
 /// The maximum initial capacity of a large buffer. It grows only with the bytes received, so a false length costs no
 /// more memory.
-const FIRST_BYTES_MAX: usize = 1 << 20;
+pub(super) const FIRST_BYTES_MAX: usize = 1 << 20;
 
 /// A larger buffer goes back to the allocator.
 const POOLED_BYTES_MAX: usize = 1 << 20;
+
+/// How often a frame that waits for memory looks at the spare half again.
+const SPARE_POLL: Duration = Duration::from_millis(20);
 
 /// Large buffers shared by all connections, so that memory scales with the frames in flight rather than with open
 /// connections.
 #[derive(Debug)]
 pub(crate) struct Pool {
     idle: Shelves<Vec<u8>>,
-    /// What is left of the spare half, in kibibytes.
+    /// The remainder of the spare half, in kibibytes.
     spare: Arc<AtomicUsize>,
     /// The other half. It is never reserved ahead of the bytes that need it.
     scarce: Arc<Semaphore>,
@@ -84,12 +88,30 @@ impl Pool {
                 (paid, more) => *paid = more.ok(),
             },
             overdraft = Arc::clone(&self.overdraft).acquire_owned() => share.overdraft = overdraft.ok(),
+            spare = self.await_spare(kibibytes) => share.spare.get_or_insert_with(|| (Arc::clone(&self.spare), 0)).1 += spare,
         }
     }
 
+    /// Polls the spare half, which has no queue, until it has taken `kibibytes` of it.
+    async fn await_spare(&self, kibibytes: usize) -> usize {
+        loop {
+            tokio::time::sleep(SPARE_POLL).await;
+            if self.try_spare(kibibytes) {
+                return kibibytes;
+            }
+        }
+    }
+
+    fn try_spare(&self, kibibytes: usize) -> bool {
+        self.spare.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(kibibytes)).is_ok()
+    }
+
     fn take_spare(&self, share: &mut Share, kibibytes: usize) -> bool {
-        let taken = self.spare.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(kibibytes));
-        taken.map(|_| share.spare.get_or_insert_with(|| (Arc::clone(&self.spare), 0)).1 += kibibytes).is_ok()
+        let is_taken = self.try_spare(kibibytes);
+        if is_taken {
+            share.spare.get_or_insert_with(|| (Arc::clone(&self.spare), 0)).1 += kibibytes;
+        }
+        is_taken
     }
 
     pub(super) fn take(&self, length: usize) -> Vec<u8> {
@@ -110,7 +132,7 @@ impl Pool {
         self.idle.clear();
     }
 
-    /// Returns what is left of the budget, in kibibytes.
+    /// Returns the remaining budget, in kibibytes.
     #[cfg(test)]
     pub(super) fn available(&self) -> usize {
         self.spare.load(Ordering::Relaxed) + self.scarce.available_permits()

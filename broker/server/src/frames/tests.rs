@@ -80,7 +80,7 @@ async fn a_silent_connection_ends_as_idle() {
 #[tokio::test]
 async fn a_claimed_length_takes_no_memory() {
     let pool = Pool::new(BUDGET_BYTES);
-    assert!(pool.take(100 << 20).capacity() <= FIRST_BYTES_MAX);
+    assert!(pool.take(100 << 20).capacity() <= pool::FIRST_BYTES_MAX);
 }
 
 fn frames_of(pool: &Arc<Pool>) -> Frames {
