@@ -248,8 +248,12 @@ impl Reader {
     }
 
     async fn on_fetched(&mut self, name: PartitionName, answer: Result<fetch::Answer, ClientError>) {
-        let is_from_follower = self.partition(&name).nearer.is_some();
+        let partition = self.partition(&name);
+        let is_from_follower = partition.nearer.is_some();
+        let is_recreated = partition.topic_id.zip(partition.asked_id).is_some_and(|(read, asked)| read != asked);
         match answer {
+            // The leader sees no difference if the new topic is long enough, and has the same epoch there.
+            Ok(fetch::Answer::Found(Found::Batches(_))) if is_recreated => self.on_recreated(name).await,
             Ok(fetch::Answer::Found(Found::Batches(fetched))) => {
                 // A follower that is cut off from its leader keeps sending empty responses.
                 let partition = self.partition(&name);
@@ -283,8 +287,7 @@ impl Reader {
             return self.fail(vec![name], error).await;
         };
         if self.partition(&name).topic_id.is_some_and(|known| known != topic_id) {
-            let (code, message) = (ErrorCode::OffsetOutOfRange, "the topic was recreated".to_owned());
-            return self.reset_or_fail(name, ClientError::Refused { request: "Fetch", code, message }).await;
+            return self.on_recreated(name).await;
         }
         // If the leader lacks the last epoch that was read, it reports the end of an earlier one, which can be
         // ahead of this consumer. Jumping there would skip records.
@@ -293,6 +296,11 @@ impl Reader {
         }
         tracing::warn!(topic = name.0, partition = name.1, to = %position.offset, "the log was cut back");
         self.progress(&name, position, Vec::new()).await;
+    }
+
+    async fn on_recreated(&mut self, name: PartitionName) {
+        let (code, message) = (ErrorCode::OffsetOutOfRange, "the topic was recreated".to_owned());
+        self.reset_or_fail(name, ClientError::Refused { request: "Fetch", code, message }).await;
     }
 
     /// Passes the records of a partition to the caller, batch by batch.
