@@ -19,7 +19,7 @@ pub use contract::{Metadata, Rule, RuleSet};
 pub use index::{Index, Version};
 pub use record::{Entry, Record, Registration, Skipped};
 pub use schema::{Guid, Reference, Schema};
-pub use state::State;
+pub use state::{Conflict, Restoration, State};
 
 /// The default name of the topic. It has one partition and is compacted.
 pub const TOPIC: &str = "_schemas";

@@ -1,6 +1,8 @@
 //! Everything that a registry knows. It changes only by replaying records, so a leader, a follower and a restarted
 //! replica reach the same state.
 
+mod mend;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -11,6 +13,7 @@ use crate::index::{self, Index, Place};
 use crate::record::{Entry, Record, Registration, Skipped};
 use crate::schema::Schema;
 use crate::subject::{self, DEFAULT_CONTEXT};
+pub use mend::{Conflict, Restoration};
 
 /// The state of a registry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -26,6 +29,8 @@ pub struct State {
     recorded_ids: BTreeMap<String, i32>,
     /// The keys of other registries that mean the same as one of our keys, but have other bytes.
     spellings: BTreeMap<Vec<u8>, BTreeSet<Vec<u8>>>,
+    /// The keys whose latest record was skipped because its id was taken, each with its subject and version.
+    overruled: BTreeMap<Vec<u8>, (String, i32)>,
 }
 
 impl State {
@@ -42,6 +47,11 @@ impl State {
             Record::Association { key, association } => set(&mut self.associations, key, association),
             Record::Context { context, exists: true } => _ = self.contexts.insert(context),
             Record::Context { context, exists: false } => _ = self.contexts.remove(&context),
+            Record::Version { ref subject, version, .. } => {
+                let place = (subject.clone(), version);
+                self.overruled.remove(key);
+                return self.replay_versions(record).inspect_err(|_| _ = self.overruled.insert(key.to_vec(), place));
+            }
             record => return self.replay_versions(record),
         }
         Ok(())

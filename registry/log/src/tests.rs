@@ -30,11 +30,7 @@ fn versions<T>(index: &Index<T>) -> Vec<String> {
 }
 
 fn encoded(state: &State, records: &[Record]) -> Vec<String> {
-    let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
-    let entries = state.encode(records).into_iter();
-    entries
-        .map(|entry| format!("{} {}", text(entry.key), text(entry.value.unwrap_or_default())).trim().to_owned())
-        .collect()
+    lines(state.encode(records))
 }
 
 fn schema(text: &str) -> Schema {
@@ -165,4 +161,73 @@ fn subjects_are_split_and_resolved() {
         assert_eq!(split(&qualify(parts.0, parts.1)), parts);
     }
     assert_eq!([resolve(":.t:a", "b"), resolve(":.t:a", ":.u:b"), resolve("a", ":.:b")], [":.t:b", ":.u:b", "b"]);
+}
+
+/// Returns the line that sets a version, whose schema is `text`.
+fn version_line(subject: &str, id: i32, text: &str, deleted: bool) -> String {
+    let key = format!(r#"{{"keytype":"SCHEMA","subject":"{subject}","version":1,"magic":1}}"#);
+    format!(r#"{key} {{"id":{id},"schema":"{text}","deleted":{deleted}}}"#)
+}
+
+fn lines(entries: Vec<crate::Entry>) -> Vec<String> {
+    let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
+    let line = |entry: crate::Entry| format!("{} {}", text(entry.key), text(entry.value.unwrap_or_default()));
+    entries.into_iter().map(|entry| line(entry).trim().to_owned()).collect()
+}
+
+/// Keeps the last line of each key.
+fn compacted(log: &[String]) -> String {
+    let key = |line: &String| line.split(' ').next().unwrap().to_owned();
+    let last =
+        log.iter().enumerate().filter(|(index, line)| log[index + 1..].iter().all(|later| key(later) != key(line)));
+    last.map(|(_, line)| line.as_str()).collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+fn a_second_schema_for_an_id_does_not_win_after_compaction() {
+    for rival in ["a", "b"] {
+        let mut log = vec![version_line("a", 1, "first", false), version_line(rival, 1, "second", false)];
+        log.extend(lines(replayed(&log.join("\n")).0.overrule()));
+        assert!(!replayed(&log.join("\n")).0.has_overruled());
+        for deleted in [false, true] {
+            log.extend(deleted.then(|| version_line("a", 1, "first", true)));
+            let (restarted, skipped) = replayed(&compacted(&log));
+            assert_eq!((restarted.index().version("a", 1).unwrap().schema.text.as_str(), skipped), ("first", vec![]));
+        }
+    }
+}
+
+#[test]
+fn whatever_end_of_the_topic_is_lost_is_restored() {
+    let log = [
+        version_line("a", 1, "one", false),
+        r#"{"keytype":"MODE","subject":"a","magic":0} {"mode":"READONLY"}"#.to_owned(),
+        version_line("b", 2, "two", true),
+        r#"{"keytype":"CONFIG","magic":0} {"compatibilityLevel":"FULL"}"#.to_owned(),
+        r#"{"keytype":"CONTEXT","tenant":"default","context":".t","magic":0} {"context":".t"}"#.to_owned(),
+        version_line(":.t:c", 1, "three", false),
+        version_line("a", 1, "one", true),
+        r#"{"keytype":"MODE","subject":"a","magic":0}"#.to_owned(),
+        r#"{"keytype":"SCHEMA","subject":"b","version":1,"magic":1}"#.to_owned(),
+    ];
+    let (known, _) = replayed(&log.join("\n"));
+    for kept in 0..=log.len() {
+        let restoration = known.restore(&replayed(&log[..kept].join("\n")).0);
+        assert_eq!((restoration.conflicts, restoration.entries.is_empty()), (vec![], kept == log.len()));
+        let mended = [&log[..kept], &lines(restoration.entries)].concat();
+        let (restarted, _) = replayed(&mended.join("\n"));
+        assert_eq!(known.restore(&restarted), Default::default(), "{kept}");
+        assert_eq!(versions(restarted.index()), [":.t:c/1=1", "a/1=1!"]);
+        assert_eq!((restarted.index().highest_id("."), restarted.modes().len(), restarted.configs().len()), (2, 0, 1));
+    }
+}
+
+#[test]
+fn an_id_that_was_assigned_again_is_a_conflict_and_neither_schema_is_overwritten() {
+    let (lost, reused) = (version_line("a", 1, "lost", false), version_line("b", 1, "new", false));
+    let (known, _) = replayed(&[lost, version_line("c", 2, "other", false), reused.clone()].join("\n"));
+    let restoration = known.restore(&replayed(&reused).0);
+    assert_eq!(restoration.conflicts, [crate::Conflict { subject: "a".into(), version: 1, id: 1 }]);
+    let mended = [vec![reused], lines(restoration.entries)].concat();
+    assert_eq!(versions(replayed(&mended.join("\n")).0.index()), ["b/1=1", "c/1=2"]);
 }

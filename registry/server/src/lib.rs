@@ -4,11 +4,12 @@
 //! responds once it has replayed them. The group only says who should write; the topic's partition enforces that one
 //! replica does.
 //!
-//! Reading order: `config`, `topic`, `log`, `writer`, `group`, `permissions`, `replica`, `respond`, `status`.
+//! Reading order: `config`, `topic`, `log`, `writer`, `group`, `permissions`, `replica`, `mend`, `respond`, `status`.
 
 mod config;
 mod group;
 mod log;
+mod mend;
 mod permissions;
 mod replica;
 mod respond;
@@ -83,13 +84,20 @@ pub async fn serve(properties: Properties, stop: Stop) -> Result<()> {
     };
     front.replica.get_or_init(|| Arc::clone(&replica));
     let mut member = Box::new(Member::new(config));
+    let mut listening = Box::pin(listeners.join_all());
     // Requests in progress need the group until they have ended.
-    tokio::select! {
-        () = Box::pin(member.run(&replica.leader)) => {}
-        _ = listeners.join_all() => {}
-    }
+    let has_conflict = tokio::select! {
+        () = Box::pin(member.run(&replica.leader)) => false,
+        () = Box::pin(mend::run(&replica, config)) => true,
+        _ = &mut listening => false,
+    };
     if !matches!(tokio::time::timeout(LEAVE_TIME_MAX, Box::pin(member.leave())).await, Ok(Ok(()))) {
         tracing::warn!("cannot leave the group; the other replicas notice that when this one's session has expired");
+    }
+    if has_conflict {
+        // Another replica leads, and this one serves its schemas until somebody has saved them.
+        replica.leader.send_replace(None);
+        listening.await;
     }
     tracing::info!("the registry has stopped");
     Ok(())

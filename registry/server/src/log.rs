@@ -33,6 +33,8 @@ pub(crate) struct Snapshot {
     pub(crate) position: i64,
     /// The number of records that had no effect.
     pub(crate) skipped: u64,
+    /// How often the topic has lost records that the state includes.
+    pub(crate) losses: u64,
 }
 
 /// The topic and its replayed state.
@@ -47,21 +49,7 @@ pub(crate) struct Log {
 impl Log {
     /// Reads the topic to its end, and keeps following it.
     pub(crate) async fn open(endpoint: &Endpoint, topic: &str) -> Result<Log, ClientError> {
-        let settings = ConsumerSettings {
-            connection: endpoint.settings.clone(),
-            // No registry writes transactions, but a tool that has copied the topic may have.
-            isolation: Isolation::ReadCommitted,
-            fetch_bytes_max: FETCH_BYTES_MAX,
-            retry_timeout: RETRY_TIME_MAX,
-            ..ConsumerSettings::default()
-        };
-        let mut consumer = Consumer::read_topic(&endpoint.bootstrap, settings, topic, Edge::Beginning).await?;
-        let ends = consumer.end_offsets().await?;
-        let mut snapshot = Snapshot { position: only(consumer.positions()), ..Snapshot::default() };
-        while !consumer.has_reached(&ends) {
-            let records = consumer.next().await?;
-            snapshot.replay(&records, only(consumer.positions()));
-        }
+        let (consumer, snapshot) = read(endpoint, topic).await?;
         let (reached, position) = watch::channel(snapshot.position);
         let (end_queries, queries) = mpsc::channel(QUERIES_MAX);
         let current = Arc::new(RwLock::new(Arc::new(snapshot)));
@@ -89,6 +77,11 @@ impl Log {
         Ok(())
     }
 
+    /// Returns a channel that changes whenever records have been replayed.
+    pub(crate) fn watch(&self) -> watch::Receiver<i64> {
+        self.position.clone()
+    }
+
     /// Waits until the state includes all records before this offset. The caller bounds the wait.
     pub(crate) async fn reach(&self, end: i64) {
         // The reader lives as long as this log.
@@ -107,13 +100,31 @@ impl Snapshot {
         }
         if position < self.position {
             // Forgetting them would assign their ids again, while records with these ids may exist.
-            tracing::error!(
-                offset = position,
-                "the topic has lost schemas, which this replica serves until it restarts"
-            );
+            tracing::error!(offset = position, "the topic has lost schemas; writing them again");
+            self.losses += 1;
         }
         self.position = position;
     }
+}
+
+/// Reads the topic from its beginning to its end.
+pub(crate) async fn read(endpoint: &Endpoint, topic: &str) -> Result<(Consumer, Snapshot), ClientError> {
+    let settings = ConsumerSettings {
+        connection: endpoint.settings.clone(),
+        // No registry writes transactions, but a tool that has copied the topic may have.
+        isolation: Isolation::ReadCommitted,
+        fetch_bytes_max: FETCH_BYTES_MAX,
+        retry_timeout: RETRY_TIME_MAX,
+        ..ConsumerSettings::default()
+    };
+    let mut consumer = Consumer::read_topic(&endpoint.bootstrap, settings, topic, Edge::Beginning).await?;
+    let ends = consumer.end_offsets().await?;
+    let mut snapshot = Snapshot { position: only(consumer.positions()), ..Snapshot::default() };
+    while !consumer.has_reached(&ends) {
+        let records = consumer.next().await?;
+        snapshot.replay(&records, only(consumer.positions()));
+    }
+    Ok((consumer, snapshot))
 }
 
 async fn follow(

@@ -1,8 +1,8 @@
 //! A replica that has read the log: it decides calls, and carries out changes while it leads.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::bail;
@@ -34,10 +34,12 @@ pub(crate) struct Replica {
     pub(crate) leader: watch::Sender<Option<Leader>>,
     pub(crate) changes: AtomicU64,
     pub(crate) failed_changes: AtomicU64,
+    /// Why the replica refuses changes and is not ready, if it disagrees with the topic about an id.
+    pub(crate) conflict: OnceLock<String>,
     settings: Arc<Settings>,
     timeout: Duration,
     /// Held from the last decision about a change until the change has been replayed.
-    writer: Mutex<Writer>,
+    pub(crate) writer: Mutex<Writer>,
     slow_calls: Arc<Semaphore>,
     all_rights: Arc<Rights>,
 }
@@ -90,6 +92,7 @@ impl Replica {
             leader: watch::Sender::new(None),
             changes: AtomicU64::new(0),
             failed_changes: AtomicU64::new(0),
+            conflict: OnceLock::new(),
             settings: Arc::new(Settings { cluster_id, ..config.api.clone() }),
             timeout: config.timeout,
             writer: Mutex::new(Writer::new(config)),
@@ -147,6 +150,11 @@ impl Replica {
         })
     }
 
+    /// Refuses a change if the replica has a conflict.
+    pub(crate) fn check_conflict(&self) -> Result<(), Response> {
+        self.conflict.get().map_or(Ok(()), |why| Err(Response::error(Code::Store, why)))
+    }
+
     /// Waits until the group has a leader that `is_usable` accepts.
     pub(crate) async fn find_leader(&self, wait_max: Duration, is_usable: impl Fn(&Leader) -> bool) -> Option<Leader> {
         let mut leaders = self.leader.subscribe();
@@ -156,6 +164,7 @@ impl Replica {
 
     async fn write(&self, job: &Job, decision: Decision) -> Result<Response, Response> {
         let mut writer = self.writer.lock().await;
+        self.check_conflict()?;
         writer.claim(self.own_generation().await?).await.map_err(refusal)?;
         let Decision { entries, response, position } = self.confirm(job, decision).await?;
         if entries.is_empty() {
@@ -205,7 +214,8 @@ impl Replica {
     }
 }
 
-fn refusal(error: WriteError) -> Response {
+/// Explains a failed write to the caller.
+pub(crate) fn refusal(error: WriteError) -> Response {
     match error {
         WriteError::Fenced => {
             Response::error(Code::UnknownLeader, "The leader has changed during the request; try again")

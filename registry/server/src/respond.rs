@@ -110,6 +110,7 @@ impl Front {
         if decision.entries.is_empty() {
             return Ok(to_http(decision.response));
         }
+        replica.check_conflict()?;
         self.lead_or_forward(replica, &job, decision, request).await
     }
 

@@ -1,7 +1,7 @@
 //! What a replica says about itself: readiness, metrics, and `/_health` with Karapace's fields.
 //!
 //! A replica is ready once it has read the log. It stays ready without brokers or a leader, because it can still serve
-//! every schema that it knows.
+//! every schema that it knows. It is not ready if the topic has given one of its ids to another schema.
 
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -32,7 +32,8 @@ impl Front {
 
 impl Probes for Front {
     fn readiness(&self) -> Result<(), String> {
-        self.replica.get().map(drop).ok_or_else(|| self.waiting_for.lock().clone())
+        let replica = self.replica.get().ok_or_else(|| self.waiting_for.lock().clone())?;
+        replica.conflict.get().cloned().map_or(Ok(()), Err)
     }
 
     fn metrics(&self) -> Option<String> {

@@ -15,6 +15,8 @@ use crate::config::Config;
 
 /// How long an epoch is used. Brokers forget idle producers after a day, and could then not fence this one.
 const EPOCH_AGE_MAX: Duration = Duration::from_secs(10 * 60);
+/// A generation that no group has.
+const NO_GENERATION: i32 = -1;
 
 /// The topic's producer.
 #[derive(Debug)]
@@ -71,6 +73,12 @@ impl Writer {
         let producer = Box::pin(connecting).await.map_err(|error| self.explain(&error))?;
         self.claim = Some(Claim { producer, since: Instant::now(), generation });
         self.append(vec![Record::Noop.encode()]).await.map(drop)
+    }
+
+    /// Becomes the only writer, whoever leads. The next [`Writer::claim`] takes a new epoch again.
+    pub(crate) async fn reclaim(&mut self) -> Result<(), WriteError> {
+        self.claim = None;
+        self.claim(NO_GENERATION).await
     }
 
     /// Appends entries in order. Returns the offset of the last one, if the brokers have reported it.

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ottla_client::{ErrorCode, ExclusiveProducer, NewRecord};
+use ottla_client::{Admin, ErrorCode, ExclusiveProducer, NewRecord, NewTopic};
 use serde_json::{Value, json};
 
 use crate::rig::{Client, Rig, eventually, schema, urls};
@@ -100,4 +100,48 @@ async fn of_two_that_believe_to_lead_only_the_later_one_can_write() {
     assert_eq!(registry.client.id("c-value", 3).await, 3);
     assert_eq!(rival.send(&record("d-value", 3)).await.unwrap_err().code(), Some(ErrorCode::InvalidProducerEpoch));
     assert_eq!(registry.client.get("/subjects").await.1, json!(["a-value", "b-value", "c-value"]));
+}
+
+/// Replaces `_schemas` by an empty topic.
+async fn lose_all_schemas(rig: &Rig) {
+    let mut admin = Admin::connect(&rig.bootstrap(), Default::default()).await.unwrap();
+    admin.delete_topic("_schemas").await.unwrap();
+    let config = BTreeMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
+    let topic = NewTopic { name: "_schemas".into(), partitions: Some(1), replication_factor: Some(1), config };
+    eventually(async || admin.create_topic(&topic).await, Result::is_ok).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_running_replica_writes_lost_schemas_again() {
+    let rig = Rig::start("");
+    let registry = rig.registry("").await;
+    assert_eq!([registry.client.id("a-value", 1).await, registry.client.id("b-value", 2).await], [1, 2]);
+    lose_all_schemas(&rig).await;
+    eventually(async || registry.process.output(), |log| log.contains("records to mend the topic")).await;
+    registry.stop();
+
+    let restarted = rig.registry("").await;
+    assert_eq!(restarted.client.id("c-value", 3).await, 3);
+    assert_eq!(restarted.client.get("/schemas/ids/1").await.1["schema"], schema(1));
+}
+
+#[tokio::test]
+async fn a_replica_whose_lost_id_was_assigned_again_stops_and_keeps_its_schema() {
+    let rig = Rig::start("");
+    let old = rig.registry(SHORT_SESSION).await;
+    // A shorter topic shows the loss at once, even to a replica that has missed the deletion.
+    for number in [1, 11, 12, 13] {
+        old.client.id(&format!("a{number}-value"), number).await;
+    }
+    old.process.signal("STOP").unwrap();
+    lose_all_schemas(&rig).await;
+    let new = rig.registry(SHORT_SESSION).await;
+    assert_eq!(new.client.id("b-value", 2).await, 1);
+    old.process.signal("CONT").unwrap();
+
+    let probe = eventually(async || old.probe("/ready"), |text| text.starts_with("HTTP/1.1 503")).await;
+    assert!(probe.contains(r#"id 1 (version 1 of "a1-value")"#), "{probe}");
+    assert_eq!(old.client.get("/schemas/ids/1").await.1["schema"], schema(1));
+    assert_eq!(new.client.get("/schemas/ids/1").await.1["schema"], schema(2));
+    assert_eq!(new.client.id("c-value", 3).await, 5, "the other lost ids are restored");
 }
