@@ -9,14 +9,14 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use ottla_client::admin::groups::Commits;
-use ottla_client::{Admin, ClientError, ErrorCode};
+use ottla_client::{Admin, ClientError, ErrorCode, Offsets};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::client::Role;
 use ottla_mirroring::formats::Checkpoint;
 use ottla_mirroring::kind::assigned_groups;
 use ottla_mirroring::runs::TopicIds;
 use ottla_mirroring::translation::{Pages, Syncs, Translation, supersedes, translate};
-use ottla_vocabulary::TopicId;
+use ottla_vocabulary::{Offset, TopicId};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -37,6 +37,12 @@ struct Observed {
     /// The ids of the topics, read before the offsets: offsets of a deleted topic must not meet the id of a new one.
     ids: BTreeMap<String, TopicId>,
     groups: BTreeMap<String, Commits>,
+}
+
+/// A checkpoint that is before the previous one.
+struct Retreat<'a> {
+    to: &'a Checkpoint,
+    from: Offset,
 }
 
 /// The internal topics that the task reads.
@@ -181,13 +187,28 @@ impl Translator<'_> {
         let names: Vec<String> = observed.borrow().ids.keys().map(|topic| policy.remote_topic(topic)).collect();
         let target_ids = topic_ids(self.target.get().await?, names.iter()).await?;
         let translated = self.translate_all(&observed.borrow(), &target_ids);
-        let changed: Vec<&Checkpoint> = {
+        let (mut changed, mut retreats) = (Vec::new(), BTreeMap::<&str, Vec<Retreat<'_>>>::new());
+        {
             let latest = self.followers.checkpoints.contents.lock();
             let Some(latest) = latest.as_ref() else { return Ok(Vec::new()) };
-            let is_new =
-                |one: &Checkpoint, found| latest.get(&identity(one)).is_none_or(|old| supersedes(one, found, old));
-            translated.iter().filter(|(one, found)| is_new(one, *found)).map(|(one, _)| one).collect()
-        };
+            for (new, found) in &translated {
+                match latest.get(&identity(new)) {
+                    Some(old) if !supersedes(new, *found, old) => {}
+                    Some(old) if new.target < old.target && self.context.settings.sync_groups.is_some() => {
+                        retreats.entry(&new.group).or_default().push(Retreat { to: new, from: old.target });
+                    }
+                    _ => changed.push(new),
+                }
+            }
+        }
+        // Only the old checkpoint shows that the group must go back, so it stays until that is done.
+        for (group, retreats) in retreats {
+            let moved = move_group_back(self.target.get().await?, group, &retreats).await;
+            self.synced.0.remove(group);
+            if self.is_settled(group, moved) {
+                changed.extend(retreats.iter().map(|retreat| retreat.to));
+            }
+        }
         let records: Vec<_> = changed.iter().map(|one| one.encode()).collect();
         self.writer.write(records).await?;
         for checkpoint in changed {
@@ -251,29 +272,54 @@ impl Translator<'_> {
             if self.synced.0.get(&group) == Some(&commits) {
                 continue;
             }
-            let subject = format!("group {group}");
-            match async { advance_group(self.target.get().await?, &group, &commits).await }.await {
-                Ok(()) => {
-                    self.context.report.resolve(&subject);
-                    self.synced.0.insert(group, commits);
-                }
-                // The coordinator rejects the commit while the group has members.
-                Err(error) if error.code() == Some(ErrorCode::UnknownMemberId) => self.context.report.resolve(&subject),
-                Err(error) => {
-                    let attempt = format!("commit the offsets of group {group} in {}", self.context.target());
-                    self.context.report.fail(&subject, Failure::of(attempt, &error));
-                }
+            let advanced = async { advance_group(self.target.get().await?, &group, &commits).await }.await;
+            let is_synced = advanced.is_ok();
+            if self.is_settled(&group, advanced) && is_synced {
+                self.synced.0.insert(group, commits);
+            }
+        }
+    }
+
+    /// Reports the outcome of a commit on the target. Returns whether it has succeeded, or the group is in use there.
+    fn is_settled(&self, group: &str, outcome: Result<(), ClientError>) -> bool {
+        let subject = format!("group {group}");
+        match outcome {
+            // The coordinator rejects the commit while the group has members.
+            Err(error) if error.code() != Some(ErrorCode::UnknownMemberId) => {
+                let attempt = format!("commit the offsets of group {group} in {}", self.context.target());
+                self.context.report.fail(&subject, Failure::of(attempt, &error));
+                false
+            }
+            _ => {
+                self.context.report.resolve(&subject);
+                true
             }
         }
     }
 }
 
+/// Follows a group that was moved back on the source, or whose records the target has lost. An offset beyond the last
+/// checkpoint stays, because the group's consumers on the target have committed it.
+async fn move_group_back(target: &mut Admin, group: &str, retreats: &[Retreat<'_>]) -> Result<(), ClientError> {
+    let current = group_offsets(target, group).await?;
+    let is_ours = |Retreat { to, from }: &&Retreat<'_>| {
+        current.get(&to.partition).is_some_and(|current| to.target < *current && current <= from)
+    };
+    let commit = |Retreat { to, .. }: &Retreat<'_>| (to.partition.clone(), (to.target, to.metadata.clone()));
+    let back: Commits = retreats.iter().filter(is_ours).map(commit).collect();
+    if back.is_empty() { Ok(()) } else { target.set_group_commits(group, &back).await }
+}
+
+async fn group_offsets(target: &mut Admin, group: &str) -> Result<Offsets, ClientError> {
+    match target.group_offsets(group).await {
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(Offsets::new()),
+        current => current,
+    }
+}
+
 /// Commits those offsets that are ahead of the group's. Its consumers may have read on since they switched clusters.
 async fn advance_group(target: &mut Admin, group: &str, translated: &Commits) -> Result<(), ClientError> {
-    let current = match target.group_offsets(group).await {
-        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => BTreeMap::new(),
-        current => current?,
-    };
+    let current = group_offsets(target, group).await?;
     let mut ahead = translated.clone();
     ahead.retain(|partition, (offset, _)| current.get(partition).is_none_or(|current| *current < *offset));
     if ahead.is_empty() { Ok(()) } else { target.set_group_commits(group, &ahead).await }

@@ -139,7 +139,26 @@ impl<T: Default> Follower<T> {
         }
     }
 
+    /// Reads the topic to its end, without following it. A missing or forbidden topic counts as empty.
+    pub(crate) async fn read_once(&self) -> Result<T, ClientError> {
+        match self.read_to_end().await {
+            Err(error) if error.is_unknown_topic() || is_denied(&error) => Ok(T::default()),
+            read => read.map(|(_, contents)| contents),
+        }
+    }
+
     async fn read(&self, report: &Report) -> Result<Infallible, ClientError> {
+        // Older records alone may be wrong, so they are not shared.
+        let (mut consumer, contents) = self.read_to_end().await?;
+        *self.contents.lock() = Some(contents);
+        report.resolve(&self.topic);
+        loop {
+            let records = consumer.next().await?;
+            self.apply(self.contents.lock().get_or_insert_default(), &records);
+        }
+    }
+
+    async fn read_to_end(&self) -> Result<(Consumer, T), ClientError> {
         let settings = ConsumerSettings {
             connection: self.endpoint.settings.clone(),
             // Java writes checkpoints in transactions if exactly-once support is enabled.
@@ -150,17 +169,11 @@ impl<T: Default> Follower<T> {
         let mut consumer =
             Consumer::read_topic(&self.endpoint.bootstrap, settings, &self.topic, Edge::Beginning).await?;
         let ends = consumer.end_offsets().await?;
-        // Older records alone may be wrong, so they are not shared.
         let mut contents = T::default();
         while !consumer.has_reached(&ends) {
             self.apply(&mut contents, &consumer.next().await?);
         }
-        *self.contents.lock() = Some(contents);
-        report.resolve(&self.topic);
-        loop {
-            let records = consumer.next().await?;
-            self.apply(self.contents.lock().get_or_insert_default(), &records);
-        }
+        Ok((consumer, contents))
     }
 
     fn apply(&self, contents: &mut T, records: &[ottla_client::Record]) {

@@ -4,9 +4,10 @@
 //! before the cursor from which the copier started is saved, because a successor could not recognize those records.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use ottla_records::{BatchView, Codec, Decompressor};
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 
 use crate::batches::{CopyError, Outgoing, Packer, SMALL_BYTES_MAX, records};
 use crate::progress::{Cursor, Progress};
@@ -40,6 +41,10 @@ pub struct Copier {
     latest: Option<Cursor>,
     /// The latest timestamp of the last acknowledged batch; `None` before the first, and after a failed request.
     acknowledged: Option<Timestamp>,
+    /// The source's leader epochs in the offsets that are queued, ascending.
+    epochs: VecDeque<(Range<Offset>, LeaderEpoch)>,
+    /// Whether the position is saved at once, even that of an empty partition.
+    must_save_start: bool,
 }
 
 /// What must be saved of a partition.
@@ -70,6 +75,8 @@ impl Copier {
             saved,
             latest,
             acknowledged: None,
+            epochs: VecDeque::new(),
+            must_save_start: false,
         }
     }
 
@@ -79,6 +86,19 @@ impl Copier {
         // The target must reach the start of the source even if no record follows.
         copier.accept((&[], copier.fetch_offset), 0, &mut Decompressor::new()).expect("there is no batch to rebuild");
         copier
+    }
+
+    /// Requests an immediate save of the first position. A successor that found none would start at the source's end by then.
+    pub fn save_start(&mut self) {
+        self.must_save_start = true;
+    }
+
+    /// Notes the source's leader epoch in some offsets that follow all that were noted before.
+    pub fn note_epoch(&mut self, offsets: Range<Offset>, epoch: LeaderEpoch) {
+        match self.epochs.back_mut() {
+            Some((known, last)) if *last == epoch => known.end = known.end.max(offsets.end),
+            _ => self.epochs.push_back((offsets, epoch)),
+        }
     }
 
     /// Returns the cursor after the acknowledged records.
@@ -151,6 +171,9 @@ impl Copier {
         packer.close_at(next)?;
         self.queued_bytes += packer.packed.iter().map(|batch| batch.bytes.len()).sum::<usize>();
         self.queue.extend(packer.packed);
+        for header in batches.iter().map(BatchView::header).filter(|header| header.base_offset < next) {
+            self.note_epoch(header.base_offset..header.next_offset(), header.partition_leader_epoch);
+        }
         self.fetch_offset = self.fetch_offset.max(next);
         Ok(())
     }
@@ -183,7 +206,8 @@ impl Copier {
             let gap = if self.keeps_offsets { source.0 - self.progress.cursor.target_end.0 } else { 0 };
             let run =
                 Run { source: Offset(source.0 - gap), target: Offset(target.0 - gap), count: gap + i64::from(*count) };
-            self.progress.advance(run);
+            let epoch = self.take_epoch(Offset(run.source_end().0 - 1));
+            self.progress.advance(run, epoch);
             target = run.target_end();
         }
         self.progress.cursor.sequence = batch.sequence.plus(batch.count);
@@ -191,6 +215,15 @@ impl Copier {
         self.written += batch.count as u64;
         self.acknowledged = Some(batch.max_timestamp);
         batch
+    }
+
+    /// Returns the source's leader epoch at an offset, and forgets the earlier ones.
+    fn take_epoch(&mut self, offset: Offset) -> LeaderEpoch {
+        while self.epochs.pop_front_if(|(offsets, _)| offsets.end <= offset).is_some() {}
+        self.epochs
+            .front()
+            .filter(|(offsets, _)| offsets.contains(&offset))
+            .map_or(LeaderEpoch::NONE, |(_, epoch)| *epoch)
     }
 
     /// Records that a request has failed, so that the next one has a single batch. Under a quota, a whole burst may take
@@ -217,14 +250,16 @@ impl Copier {
 
     /// Returns whether sending waits for a save, or soon will.
     pub fn needs_save(&self) -> bool {
-        self.saved.map_or(!self.queue.is_empty(), |saved| UNSAVED_RECORDS_MAX / 4 <= self.written - saved)
+        let is_urgent = !self.queue.is_empty() || (self.must_save_start && self.latest.is_none());
+        self.saved.map_or(is_urgent, |saved| UNSAVED_RECORDS_MAX / 4 <= self.written - saved)
     }
 
     /// Returns what has changed since the last snapshot, if anything. Snapshots must be saved in order.
     pub fn snapshot(&mut self) -> Option<Snapshot> {
         let cursor = self.cursor();
         // An empty partition gets no entry among the connector's offsets, as in Java.
-        let is_untouched = self.latest.is_none() && cursor.position == Offset::ZERO && self.queue.is_empty();
+        let is_empty = cursor.position == Offset::ZERO && self.queue.is_empty();
+        let is_untouched = self.latest.is_none() && is_empty && !self.must_save_start;
         let cursor = (self.latest != Some(cursor) && !is_untouched).then_some(cursor);
         self.latest = cursor.or(self.latest);
         let pages = self.progress.take_pages();

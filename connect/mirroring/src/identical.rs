@@ -1,13 +1,14 @@
 //! The decisions of a mirror with identical offsets: where a partition continues, and when a topic is cut over.
 //!
 //! The end of the target is the position, so nothing is compared before the cut-over. The stored cursor only proves that
-//! the target's records came from this source. A partition has a single run from offset 0, which includes the gaps.
+//! the target's records came from this source, and the last records of a killed task stand in for what it had not saved.
+//! A partition has a single run from offset 0, which includes the gaps.
 //! [Translation](crate::translation) therefore leaves an offset unchanged, unless the target has not reached it.
 
 use std::ops::Range;
 
 use ottla_records::{BatchError, BatchView, Decompressor};
-use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 
 use crate::batches::records;
 use crate::offsets::Stored;
@@ -84,7 +85,13 @@ pub fn decide_start(
     let begin = |position, target_end: Offset| {
         let run = Run { source: Offset::ZERO, target: Offset::ZERO, count: target_end.0 };
         let (ids, epoch, sequence) = (logs.ids, ProducerEpoch(0), Sequence(0));
-        Progress::begin(Cursor { ids, position, target_end, producer, epoch, sequence, page: 0, run })
+        let source_epoch = match stored {
+            Stored::Cursor(cursor) if known.is_some() && standing.imports && cursor.position == position => {
+                cursor.source_epoch
+            }
+            _ => LeaderEpoch::NONE,
+        };
+        Progress::begin(Cursor { ids, position, source_epoch, target_end, producer, epoch, sequence, page: 0, run })
     };
     if !standing.imports {
         // The end of the target now belongs to its producers. The source is only watched for late records.
@@ -138,6 +145,15 @@ impl Excerpt {
             }
         }
         Ok(self.records.len() < Self::RECORDS_ENOUGH)
+    }
+
+    /// Returns the first offset at which both logs have a record, and the two differ.
+    pub fn first_difference(&self, other: &Excerpt) -> Option<Offset> {
+        let differs = |(offset, _, content): &&(Offset, Timestamp, u64)| {
+            let found = other.records.binary_search_by_key(offset, |record| record.0);
+            found.is_ok_and(|index| other.records[index].2 != *content)
+        };
+        self.records.iter().find(differs).map(|record| record.0)
     }
 
     /// Returns an offset up to which two logs are equal. It is the start of the excerpts only if the logs differ there.

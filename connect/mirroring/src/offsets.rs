@@ -3,7 +3,7 @@
 //! Java stores the offset of the last mirrored record. The native mirror adds its [`Cursor`] in a field that Java
 //! ignores, and drops when it writes the entry. So a cursor is present only if the native mirror was the last writer.
 
-use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, TopicId};
+use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TopicId};
 use serde_json::{Value, json};
 
 use crate::kind::{Kind, PartitionName};
@@ -12,6 +12,8 @@ use crate::runs::{Run, TopicIds};
 
 /// The field that holds the cursor.
 const CURSOR: &str = "ottla";
+/// The field that holds [`Cursor::source_epoch`]. Readers that do not know it still accept the cursor.
+const SOURCE_EPOCH: &str = "ottlaEpoch";
 /// The first word of an encoded cursor.
 const VERSION: &str = "1";
 
@@ -39,7 +41,7 @@ pub fn partition_name(alias: &str, partition: &Value) -> Option<PartitionName> {
 
 /// Returns Connect's source offset for a cursor.
 pub fn source_offset(cursor: &Cursor) -> Value {
-    let Cursor { ids, position, target_end, producer, epoch, sequence, page, run } = cursor;
+    let Cursor { ids, position, source_epoch, target_end, producer, epoch, sequence, page, run } = cursor;
     let numbers = [
         position.0,
         target_end.0,
@@ -52,7 +54,12 @@ pub fn source_offset(cursor: &Cursor) -> Value {
         run.count,
     ];
     let numbers = numbers.map(|number| number.to_string()).join(" ");
-    json!({"offset": position.0 - 1, CURSOR: format!("{VERSION} {} {} {numbers}", ids.source, ids.target)})
+    let text = format!("{VERSION} {} {} {numbers}", ids.source, ids.target);
+    let mut offset = json!({"offset": position.0 - 1, CURSOR: text});
+    if *source_epoch != LeaderEpoch::NONE {
+        offset[SOURCE_EPOCH] = json!(source_epoch.0);
+    }
+    offset
 }
 
 /// Interprets Connect's source offset. A cursor is ignored if a user has changed the offset next to it.
@@ -61,7 +68,10 @@ pub fn stored(offset: &Value) -> Stored {
         return Stored::Nothing;
     };
     match offset[CURSOR].as_str().and_then(parse_cursor) {
-        Some(cursor) if cursor.position == position => Stored::Cursor(cursor),
+        Some(cursor) if cursor.position == position => {
+            let epoch = offset[SOURCE_EPOCH].as_u64().and_then(|epoch| i32::try_from(epoch).ok());
+            Stored::Cursor(Cursor { source_epoch: epoch.map_or(LeaderEpoch::NONE, LeaderEpoch), ..cursor })
+        }
         _ if position <= Offset::ZERO => Stored::Nothing,
         _ => Stored::Position(position),
     }
@@ -105,6 +115,7 @@ fn parse_cursor(text: &str) -> Option<Cursor> {
     Some(Cursor {
         ids,
         position: Offset(position),
+        source_epoch: LeaderEpoch::NONE,
         target_end: Offset(target_end),
         producer: ProducerId(producer),
         epoch: ProducerEpoch(epoch.try_into().ok()?),

@@ -3,7 +3,7 @@
 //! A save writes pages first and the cursor second. So the runs before a stored cursor are always stored, and those
 //! after it can be [recovered](crate::recovery) from the two logs.
 
-use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence};
+use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence};
 
 use crate::runs::{PAGE_RUNS_MAX, Page, Run, TopicIds};
 
@@ -14,6 +14,9 @@ pub struct Cursor {
     pub ids: TopicIds,
     /// The source offset before which all records are mirrored.
     pub position: Offset,
+    /// The source's leader epoch at the offset before `position`, if it is known. A fetch that names it learns whether
+    /// the source has lost mirrored records.
+    pub source_epoch: LeaderEpoch,
     /// The target offset before which all records of `producer` are accounted for.
     pub target_end: Offset,
     /// The producer id. It outlives the task, so that the target rejects late writes of an earlier task.
@@ -60,7 +63,7 @@ impl Progress {
 
     /// Moves to another source offset, after the source has rejected the position.
     pub fn seek(&mut self, position: Offset) {
-        self.cursor.position = position;
+        (self.cursor.position, self.cursor.source_epoch) = (position, LeaderEpoch::NONE);
     }
 
     /// Continues with an unused producer id, after the target has rejected the current one.
@@ -80,8 +83,8 @@ impl Progress {
         }
     }
 
-    /// Records that a run is on the target.
-    pub(crate) fn advance(&mut self, run: Run) {
+    /// Records that a run is on the target. The source has its last record in `source_epoch`.
+    pub(crate) fn advance(&mut self, run: Run, source_epoch: LeaderEpoch) {
         let last = self.open.runs.last_mut().expect("a page has a run");
         if !last.absorb(run) {
             let ascends = last.source_end() <= run.source && last.target_end() <= run.target;
@@ -95,6 +98,7 @@ impl Progress {
         self.is_open_changed = true;
         self.cursor.run = *self.open.runs.last().expect("a page has a run");
         (self.cursor.position, self.cursor.target_end) = (run.source_end(), run.target_end());
+        self.cursor.source_epoch = source_epoch;
     }
 
     /// Returns the pages that have changed since the last call, in the order in which they must be written.

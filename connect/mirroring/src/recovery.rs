@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use ottla_records::{BatchError, BatchView, Decompressor, Record, TimestampType};
-use ottla_vocabulary::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 
 use crate::batches::records;
 use crate::offsets::Stored;
@@ -37,25 +37,33 @@ pub enum Recovery {
     Ready(Progress, Option<&'static str>),
     /// From this cursor, after its [`Tail`] has been compared with the source.
     Compare(Cursor),
+    /// From before this cursor, because the target has lost more than its last run. See [`refill`].
+    Refill(Cursor),
+}
+
+/// The warning about a target that ends before the cursor.
+pub const TARGET_LOSS: &str = "the target has lost acknowledged records; mirroring them again";
+
+/// Starts a new run at the end of the target, and at a position of the source or else at its beginning.
+fn begin_run(position: Option<Offset>, page: i64, logs: Logs, producer: ProducerId) -> Progress {
+    // From the beginning, the first run also covers groups whose offsets are before the start of the source.
+    let run = Run { source: position.unwrap_or(Offset::ZERO), target: logs.target_end, count: 0 };
+    Progress::begin(Cursor {
+        ids: logs.ids,
+        position: position.unwrap_or(logs.source_start),
+        source_epoch: LeaderEpoch::NONE,
+        target_end: logs.target_end,
+        producer,
+        epoch: ProducerEpoch(0),
+        sequence: Sequence(0),
+        page,
+        run,
+    })
 }
 
 /// Decides how a partition continues. `producer` is an unused producer id.
 pub fn decide_recovery(stored: Stored, logs: Logs, producer: ProducerId) -> Recovery {
-    let begin = |position: Option<Offset>, page| {
-        // From the beginning, the first run also covers groups whose offsets are before the start of the source.
-        let run = Run { source: position.unwrap_or(Offset::ZERO), target: logs.target_end, count: 0 };
-        let (ids, position, target_end) = (logs.ids, position.unwrap_or(logs.source_start), logs.target_end);
-        Progress::begin(Cursor {
-            ids,
-            position,
-            target_end,
-            producer,
-            epoch: ProducerEpoch(0),
-            sequence: Sequence(0),
-            page,
-            run,
-        })
-    };
+    let begin = |position, page| begin_run(position, page, logs, producer);
     // Earlier tasks may have left pages. Starting at an arbitrary number avoids replacing their first page every time.
     let page = logs.target_end.0;
     let cursor = match stored {
@@ -77,16 +85,26 @@ pub fn decide_recovery(stored: Stored, logs: Logs, producer: ProducerId) -> Reco
         );
     }
     let cursor = Cursor { ids: logs.ids, ..cursor };
+    if logs.target_end < cursor.run.target {
+        return Recovery::Refill(cursor);
+    }
     if logs.target_end < cursor.target_end {
-        let kept = (logs.target_end.0 - cursor.run.target.0).clamp(0, cursor.run.count);
+        let kept = (logs.target_end.0 - cursor.run.target.0).min(cursor.run.count);
         let progress = begin(Some(Offset(cursor.run.source.0 + kept)), cursor.page + 1);
-        let warning = "the target has lost acknowledged records; mirroring those of the last run again";
-        return Recovery::Ready(progress, Some(warning));
+        return Recovery::Ready(progress, Some(TARGET_LOSS));
     }
     if logs.target_end == cursor.target_end {
         return Recovery::Ready(Progress::resume(cursor), None);
     }
     Recovery::Compare(cursor)
+}
+
+/// Continues with the first record that the target has lost. `kept` is [`Pages::mirrored_before`] for the target's end.
+///
+/// [`Pages::mirrored_before`]: crate::translation::Pages::mirrored_before
+pub fn refill(cursor: Cursor, kept: Option<Offset>, logs: Logs, producer: ProducerId) -> Progress {
+    let position = kept.map(|kept| kept.min(cursor.run.source).max(logs.source_start));
+    begin_run(position, cursor.page + 1, logs, producer)
 }
 
 /// Returns the last mirrored record that both logs may still have, if a topic has a new id. If they do have it, the topic
@@ -149,6 +167,7 @@ struct Written {
     key: Option<u32>,
     /// The offset of the same record on the source; [`Offset::NONE`] until it is found.
     source: Offset,
+    source_epoch: LeaderEpoch,
 }
 
 impl Tail {
@@ -177,7 +196,8 @@ impl Tail {
                 let record = record?;
                 let key = record.key.map(|key| hash(|hasher| key.hash(hasher)) as u32);
                 let (target, timestamp, source) = (record.offset, record.timestamp, Offset::NONE);
-                self.records.push(Written { target, timestamp, content: content(&record), key, source });
+                let (content, source_epoch) = (content(&record), LeaderEpoch::NONE);
+                self.records.push(Written { target, timestamp, content, key, source, source_epoch });
             }
         }
         self.end = self.end.max(header.next_offset());
@@ -207,7 +227,8 @@ impl Tail {
             let is_copy = |one: &Written| one.content == content && (ignores_time || one.timestamp == record.timestamp);
             match self.records[self.next..].iter().position(is_copy) {
                 Some(skipped) => {
-                    self.records[self.next + skipped].source = record.offset;
+                    let written = &mut self.records[self.next + skipped];
+                    (written.source, written.source_epoch) = (record.offset, batch.header().partition_leader_epoch);
                     self.next += skipped + 1;
                 }
                 None => self.has_diverged = true,
@@ -232,7 +253,7 @@ impl Tail {
         }
         let mut progress = Progress::resume(self.cursor);
         for record in self.records[..trusted].iter().filter(|record| record.source != Offset::NONE) {
-            progress.advance(Run { source: record.source, target: record.target, count: 1 });
+            progress.advance(Run { source: record.source, target: record.target, count: 1 }, record.source_epoch);
         }
         (progress.cursor.target_end, progress.cursor.sequence) = (self.end, self.sequence);
         (progress, self.records.len() - trusted)

@@ -52,6 +52,21 @@ impl Pages {
         pages.retain(|stored| stored.slot != slot);
         pages.push(StoredPage { slot, ids: page.ids, first, last, value: value.into() });
     }
+
+    /// Returns a source offset before which everything was mirrored into the target's offsets before `end`, if any is
+    /// known. Missing pages make it earlier.
+    pub fn mirrored_before(&self, partition: &PartitionName, ids: TopicIds, end: Offset) -> Option<Offset> {
+        let pages = self.0.get(partition)?.iter().rev().filter(|page| page.ids.agree(ids));
+        // A lost run may have gone back on the source.
+        let mut first_lost = Offset(i64::MAX);
+        for run in pages.filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs.into_iter().rev()) {
+            if run.target <= end {
+                return Some(Offset(run.source.0 + run.count.min(end.0 - run.target.0)).min(first_lost));
+            }
+            first_lost = first_lost.min(run.source);
+        }
+        None
+    }
 }
 
 impl Syncs {

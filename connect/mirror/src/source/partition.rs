@@ -264,6 +264,9 @@ impl Partition {
             copier.accept((&visible.batches, next.offset), bytes_max, decompressor)?;
             // The epoch belongs to the end of the fetch, which the copier may not have reached.
             self.last_epoch = if copier.fetch_offset() == next.offset { next.last_epoch } else { LeaderEpoch::NONE };
+            if self.last_epoch != LeaderEpoch::NONE {
+                copier.note_epoch(Offset(next.offset.0 - 1)..next.offset, self.last_epoch);
+            }
             if let Some(batch) = visible.batches.first() {
                 context.report.measure(self.meters.age, now().0.saturating_sub(batch.header().max_timestamp.0) as f64);
             }
@@ -412,10 +415,14 @@ impl Partition {
     /// Discards the copier and its requests, and schedules a recovery from its cursor.
     fn recover(&mut self, reason: Reason, pause_min: Duration) {
         let State::Copying(copier) = &mut self.state else { return };
-        let stored = Stored::Cursor(copier.cursor());
+        let mut cursor = copier.cursor();
+        if matches!(reason, Reason::OutOfRange | Reason::Truncated(_)) {
+            // The source would reject it again.
+            cursor.source_epoch = LeaderEpoch::NONE;
+        }
         self.unsaved.extend(copier.snapshot().map(|snapshot| (self.session, snapshot)));
-        (self.source.asked, self.target.asked, self.last_epoch) = (None, None, LeaderEpoch::NONE);
-        self.wait(stored, reason, pause_min);
+        (self.source.asked, self.target.asked) = (None, None);
+        self.wait(Stored::Cursor(cursor), reason, pause_min);
     }
 
     fn wait(&mut self, stored: Stored, reason: Reason, pause_min: Duration) {
@@ -443,7 +450,12 @@ impl Partition {
                 self.source.resolve(context);
                 self.session += 1;
                 let start = if context.settings.keeps_offsets { Copier::identical } else { Copier::new };
-                self.state = State::Copying(Box::new(start(progress, self.saved, codec)));
+                self.last_epoch = progress.cursor().source_epoch;
+                let mut copier = Box::new(start(progress, self.saved, codec));
+                if context.settings.starts_at_end {
+                    copier.save_start();
+                }
+                self.state = State::Copying(copier);
                 self.check_ids();
             }
             Err(failure) => {

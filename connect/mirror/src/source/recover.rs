@@ -14,14 +14,18 @@ use ottla_mirroring::copier::UNSAVED_RECORDS_MAX;
 use ottla_mirroring::identical::{Excerpt, Obstacle, Standing, decide_start};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
-use ottla_mirroring::recovery::{Logs, Recovery, Tail, abandon_tail, decide_recovery, fingerprint, witness};
+use ottla_mirroring::recovery::{
+    Logs, Recovery, TARGET_LOSS, Tail, abandon_tail, decide_recovery, fingerprint, refill, witness,
+};
 use ottla_mirroring::runs::{Run, TopicIds};
+use ottla_mirroring::translation::Pages;
 use ottla_records::{BatchError, BatchView, Decompressor};
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerId};
 
 use super::isolation;
 use crate::connector::cut_over::imports;
 use crate::endpoint::LazyAdmin;
+use crate::internal::Follower;
 use crate::report::Failure;
 use crate::{Context, Endpoint, SettingError};
 
@@ -29,6 +33,8 @@ use crate::{Context, Endpoint, SettingError};
 const TAIL_RECORDS_MAX: usize = 4 * UNSAVED_RECORDS_MAX as usize;
 /// How much of the target is searched for the tail. More can only be there if other producers write to the topic.
 const TAIL_SEARCH_BYTES_MAX: usize = 4 << 30;
+/// With identical offsets, how many of a killed task's last offsets are compared. Some may be markers, or compacted.
+const COMPARED_OFFSETS: i64 = 100;
 /// The number of empty fetches after which a log is assumed to end. A quota empties only every other fetch.
 const EMPTY_FETCHES_MAX: usize = 5;
 
@@ -64,6 +70,8 @@ pub(super) struct Recoverer {
     /// For cleanup policies, and for the offsets of the group that new partitions start from.
     admin: LazyAdmin,
     target_admin: LazyAdmin,
+    /// Only read after the target has lost records.
+    pages: Follower<Pages>,
 }
 
 /// What the clusters have said about all requested partitions.
@@ -89,6 +97,11 @@ impl Recoverer {
             target: Relay::new(&target.bootstrap, target.settings.clone()),
             admin: LazyAdmin::new(context.endpoint(Role::SourceAdmin)?),
             target_admin: LazyAdmin::new(context.endpoint(Role::TargetAdmin)?),
+            pages: Follower::new(
+                context.settings.policy.runs_topic(),
+                context.endpoint(Role::TargetConsumer)?,
+                Pages::replay,
+            ),
         })
     }
 
@@ -190,24 +203,26 @@ impl Recoverer {
                 tracing::warn!(topic, partition, "{warning}");
                 return Ok(progress);
             }
-            Recovery::Compare(cursor) => match self.read_tail(&target, cursor, target_end).await {
-                Ok(Some(tail)) => self
-                    .compare(&source, (tail, cursor), source_end, facts.producer)
-                    .await
-                    .map_err(|error| Failure::of(&reading, &error))?,
-                Err(error) if error.is_retriable() => return Err(Failure::of(&writing, &error)),
-                unreadable => {
-                    let cause =
-                        unreadable.err().map_or_else(|| "there are too many".to_owned(), |error| error.to_string());
-                    tracing::warn!(
-                        topic,
-                        partition,
-                        error = cause,
-                        "cannot read the target's last records, which may be repeated"
-                    );
-                    abandon_tail(cursor, target_end, facts.producer)
+            Recovery::Refill(cursor) => {
+                let pages = self.pages.read_once().await.map_err(|error| Failure::of(&writing, &error))?;
+                tracing::warn!(topic, partition, "{TARGET_LOSS}");
+                return Ok(refill(
+                    cursor,
+                    pages.mirrored_before(&request.target, ids, target_end),
+                    logs,
+                    facts.producer,
+                ));
+            }
+            Recovery::Compare(cursor) => {
+                let tail = self.read_tail(&target, cursor, target_end).await;
+                match tail.map_err(|error| Failure::of(&writing, &error))? {
+                    Some(tail) => self
+                        .compare(&source, (tail, cursor), source_end, facts.producer)
+                        .await
+                        .map_err(|error| Failure::of(&reading, &error))?,
+                    None => abandon_tail(cursor, target_end, facts.producer),
                 }
-            },
+            }
         };
         adjust(&mut progress, request, facts, (source_start..=source_end, reset));
         Ok(progress)
@@ -241,6 +256,17 @@ impl Recoverer {
             return Ok(decide_start(Stored::Position(copied), logs, standing, producer));
         }
         let ((topic, partition), from) = (&routes.0.partition, logs.target_end);
+        // The cursor's epoch says nothing about the records that a killed task has copied after it.
+        if let (Stored::Cursor(cursor), Ok(_)) = (stored, &start)
+            && cursor.target_end < from
+            && standing.imports
+        {
+            let first = Offset((from.0 - COMPARED_OFFSETS).max(cursor.target_end.0 - 1).max(logs.source_start.0));
+            let excerpts = self.excerpts(routes, first, from).await?;
+            if let Some(offset) = excerpts.and_then(|[original, copy]| original.first_difference(&copy)) {
+                return Ok(Err(Obstacle::Diverged(offset)));
+            }
+        }
         let to = start.as_ref().map_or(from, |progress| progress.cursor().position);
         if standing.imports && Offset::ZERO < from && from < to {
             let cause = if to == logs.source_start { "the source has deleted" } else { "the connector's offset skips" };
@@ -252,32 +278,42 @@ impl Recoverer {
     /// Returns how far both clusters are known to have the same records in a range.
     async fn equal_until(
         &mut self,
-        (source, target): (&Route, &Route),
+        routes: (&Route, &Route),
         mut from: Offset,
         end: Offset,
     ) -> Result<Offset, ClientError> {
         while from < end {
-            let (mut original, mut copy) = (Excerpt::new(from..end), Excerpt::new(from..end));
-            let sides = [
-                (&mut self.source, (source, isolation(&self.context)), &mut original),
-                (&mut self.target, (target, Isolation::ReadUncommitted), &mut copy),
-            ];
-            for (relay, log, excerpt) in sides {
-                match read(relay, log, (from, end), |batch, decompressor| excerpt.add(batch, decompressor)).await {
-                    Ok(_) => {}
-                    Err(error) if error.is_retriable() => return Err(error),
-                    Err(_) => return Ok(from),
-                }
-            }
-            match original.equal_until(&copy) {
-                next if from < next => from = next,
+            match self.excerpts(routes, from, end).await?.map(|[original, copy]| original.equal_until(&copy)) {
+                Some(next) if from < next => from = next,
                 _ => break,
             }
         }
         Ok(from)
     }
 
-    /// Reads the target from the cursor to `end`. Returns `None` if that is too much.
+    /// Reads the first records of a range on the source and on the target. Returns `None` if either refuses for good.
+    async fn excerpts(
+        &mut self,
+        (source, target): (&Route, &Route),
+        from: Offset,
+        end: Offset,
+    ) -> Result<Option<[Excerpt; 2]>, ClientError> {
+        let (mut original, mut copy) = (Excerpt::new(from..end), Excerpt::new(from..end));
+        let sides = [
+            (&mut self.source, (source, isolation(&self.context)), &mut original),
+            (&mut self.target, (target, Isolation::ReadUncommitted), &mut copy),
+        ];
+        for (relay, log, excerpt) in sides {
+            match read(relay, log, (from, end), |batch, decompressor| excerpt.add(batch, decompressor)).await {
+                Ok(_) => {}
+                Err(error) if error.is_retriable() => return Err(error),
+                Err(_) => return Ok(None),
+            }
+        }
+        Ok(Some([original, copy]))
+    }
+
+    /// Reads the target from the cursor to `end`. Returns `None` if that is too much, or not allowed.
     async fn read_tail(&mut self, target: &Route, cursor: Cursor, end: Offset) -> Result<Option<Tail>, ClientError> {
         let (mut tail, mut bytes) = (Tail::new(cursor), 0);
         let range = (cursor.target_end, end);
@@ -286,7 +322,15 @@ impl Recoverer {
             bytes += batch.bytes().len();
             Ok(tail.count() < TAIL_RECORDS_MAX && bytes < TAIL_SEARCH_BYTES_MAX)
         });
-        Ok(is_complete.await?.then_some(tail))
+        let error = match is_complete.await {
+            Ok(true) => return Ok(Some(tail)),
+            Ok(false) => "there are too many".to_owned(),
+            Err(error) if error.is_retriable() => return Err(error),
+            Err(error) => error.to_string(),
+        };
+        let (topic, partition) = &target.partition;
+        tracing::warn!(topic, partition, error, "cannot read the target's last records, which may be repeated");
+        Ok(None)
     }
 
     /// Compares a tail with the source's records from the cursor to `end`.

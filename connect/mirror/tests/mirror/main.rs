@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod identical;
+mod losses;
 mod pair;
 
 use std::collections::BTreeMap;
@@ -86,7 +87,7 @@ async fn committed_records_arrive_once_across_kills_and_groups_continue_exactly(
         until(&group, async || (pair.target.admin.group_commits(&group).await.unwrap() == expected).then_some(()))
             .await;
     }
-    assert_eq!(pair.target.admin.group_offsets("at-17").await.unwrap(), ahead, "offsets never go back");
+    assert_eq!(pair.target.admin.group_offsets("at-17").await.unwrap(), ahead, "its consumers have read on");
     let written = pair.target.read("a.checkpoints.internal", 1).await.unwrap().remove(0).into_iter();
     let mut written = written.map(|record| Checkpoint::decode(&record.key.unwrap(), &record.value.unwrap()).unwrap());
     assert_eq!(written.rfind(|checkpoint| checkpoint.group == "at-17").unwrap().target, Offset(17));

@@ -31,8 +31,8 @@ pub(crate) struct Pair {
 pub(crate) struct Cluster {
     pub(crate) bootstrap: [String; 1],
     pub(crate) admin: Admin,
-    _broker: Broker,
-    _folder: tempfile::TempDir,
+    broker: Broker,
+    folder: tempfile::TempDir,
 }
 
 /// Connect's offset topic.
@@ -151,12 +151,28 @@ impl Cluster {
         .await
     }
 
+    /// Kills our broker, cuts the first partition of a topic back to its first batches, and starts the broker on new ports.
+    pub(crate) async fn lose_records(self, topic: &str, batches_kept: usize) -> Cluster {
+        drop(self.broker);
+        let directory = self.folder.path().join(format!("data/{topic}-0"));
+        let segment = directory.join("00000000000000000000.log");
+        let bytes = std::fs::read(&segment).unwrap();
+        let kept = ottla_records::batches(&bytes).take(batches_kept).map(|batch| batch.unwrap().bytes().len()).sum();
+        std::fs::write(&segment, &bytes[..kept]).unwrap();
+        let start =
+            |folder: &Path, lines: Vec<String>| Broker::Ottla(OttlaBroker::start_configured(folder, &lines).unwrap());
+        Cluster::start_in(self.folder, start).await
+    }
+
     async fn start(broker: impl FnOnce(&Path, Vec<String>) -> Broker) -> Cluster {
-        let folder = tempfile::tempdir().unwrap();
+        Cluster::start_in(tempfile::tempdir().unwrap(), broker).await
+    }
+
+    async fn start_in(folder: tempfile::TempDir, broker: impl FnOnce(&Path, Vec<String>) -> Broker) -> Cluster {
         let broker = broker(folder.path(), vec!["auto.create.topics.enable=false".to_owned()]);
         let bootstrap = [broker.bootstrap().to_owned()];
         let admin = Admin::connect(&bootstrap, Settings { timeout: TIMEOUT, ..Settings::default() }).await.unwrap();
-        Cluster { bootstrap, admin, _broker: broker, _folder: folder }
+        Cluster { bootstrap, admin, broker, folder }
     }
 
     pub(crate) async fn create(&mut self, name: &str, partitions: i32, config: &[(&str, &str)]) {

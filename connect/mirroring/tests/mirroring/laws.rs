@@ -80,6 +80,20 @@ proptest! {
     }
 
     #[test]
+    fn whatever_the_target_loses_is_copied_again(steps in steps(false), lost in 1..12_usize) {
+        let mut model = Model::default();
+        steps.iter().for_each(|step| apply(&mut model, step));
+        model.catch_up();
+        model.lose_target(lost);
+        model.catch_up();
+        let (source, target) = (model.source_entries(), model.mirrored_entries());
+        for committed in 0..=model.source_end() {
+            let translated = model.translate(committed).unwrap();
+            prop_assert_eq!(values_from(&source, committed), values_from(&target, translated), "at {}", committed);
+        }
+    }
+
+    #[test]
     fn compaction_during_a_restart_skips_nothing(steps in steps(true)) {
         let mut model = Model::default();
         model.is_compacted = true;

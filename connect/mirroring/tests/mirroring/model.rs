@@ -7,7 +7,7 @@ use std::sync::Arc;
 use ottla_mirroring::copier::Copier;
 use ottla_mirroring::offsets::{self, Stored};
 use ottla_mirroring::progress::Cursor;
-use ottla_mirroring::recovery::{Logs, Recovery, Tail, decide_recovery};
+use ottla_mirroring::recovery::{Logs, Recovery, Tail, decide_recovery, refill};
 use ottla_mirroring::runs::TopicIds;
 use ottla_mirroring::translation::{Pages, Syncs, translate};
 use ottla_records::{
@@ -152,6 +152,15 @@ impl Model {
         self.copier = None;
     }
 
+    /// Stops the task, and removes the target's last batches.
+    pub(crate) fn lose_target(&mut self, batches: usize) {
+        self.save(true);
+        self.copier = None;
+        self.target.truncate(self.target.len().saturating_sub(batches));
+        self.target_end = self.target.last().map_or(0, |last| BatchView::parse(last).unwrap().header().next_offset().0);
+        self.producers.values_mut().for_each(|batches| batches.retain(|batch| batch.2.0 < self.target_end));
+    }
+
     pub(crate) fn deliver_late(&mut self) {
         for batch in std::mem::take(&mut self.late) {
             self.produce(&batch);
@@ -245,6 +254,10 @@ impl Model {
             let mut progress = match decide_recovery(stored, logs, ProducerId(self.producer_ids)) {
                 Recovery::Ready(progress, _) => progress,
                 Recovery::Compare(cursor) => self.compare(cursor).conclude().0,
+                Recovery::Refill(cursor) => {
+                    let kept = self.pages.mirrored_before(&("copy".into(), 0), ids, target_end);
+                    refill(cursor, kept, logs, ProducerId(self.producer_ids))
+                }
             };
             if self.is_compacted {
                 progress.fence(ProducerId(self.producer_ids));
