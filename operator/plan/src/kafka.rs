@@ -18,6 +18,7 @@ use crate::cruise_control;
 use crate::difference;
 use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
+use crate::guards;
 use crate::hibernation;
 use crate::hosts;
 use crate::inspect::inspect;
@@ -219,7 +220,7 @@ fn decide(
     objects.extend(console.secret);
     let unguarding = console.after_restarts.filter(|_| console::have_restarted(cluster, &objects, world));
     check(kafka, cluster, &objects, inquiry, findings);
-    let changes = difference::changes(&objects, world);
+    let changes = guards::safe_changes(cluster, &mut objects, world);
     let (mut actions, mut waits) = (removal.actions, removal.waits);
     actions.extend(founding::withdraw(&removal.held, world));
     actions.extend(orphans::decide(cluster, world));

@@ -16,6 +16,7 @@
 //! - [`console`] prepares a cluster for the web console.
 //! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
 //! - `addresses` finds the addresses for clients, and `hosts` those of machines for node ports.
+//! - `guards` keeps a listener from opening wider before the brokers protect it.
 //! - `certificates` issues certificates, and [`window`] decides when they may be renewed.
 //! - `status` builds the statuses. [`plan`] is the output, [`question`] lists the facts that it may need first, and
 //!   [`progress`] tracks its execution.
@@ -49,6 +50,7 @@ mod effect;
 pub mod finding;
 pub mod fingerprint;
 mod founding;
+mod guards;
 pub mod hibernation;
 mod hosts;
 pub mod inspect;

@@ -71,6 +71,10 @@ pub const PASSWORD_CONSENT: &str = "ottla.io/password-consent";
 pub const PASSWORD_SENT_TO: &str = "ottla.io/password-sent-to";
 /// Annotation that users set on a cluster: `false` leaves it out of the web console.
 pub const CONSOLE: &str = "ottla.io/console";
+/// Annotation of a pool's ConfigMap during a roll: how brokers that have not restarted protect the ports that change.
+pub const RUNNING_GUARDS: &str = "ottla.io/running-guards";
+/// A label that no pod has. A Service selects it while brokers protect its port less than the spec asks.
+pub const AFTER_RESTARTS: &str = "ottla.io/after-restarts";
 /// Annotation of a pool's ConfigMap: brokers may have the console's user. It is `guarded` once all nodes check rights.
 pub const CONSOLE_USER: &str = "ottla.io/console-user";
 /// Label of a cluster's topic record: the cluster. [`CLUSTER`] is not used, because it marks the objects of the Kafka

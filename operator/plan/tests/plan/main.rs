@@ -13,6 +13,7 @@ mod failures;
 mod gitops;
 mod golden;
 mod growing;
+mod guards;
 mod healing;
 mod hibernation;
 mod laws;
