@@ -85,7 +85,7 @@ impl Console {
             self.end(&session).await;
         }
         let mut response = reply(&json!({}));
-        Cookie::Session.clear(request, &mut response);
+        Cookie::Session.clear(&self.config, request, &mut response);
         response
     }
 
@@ -94,7 +94,7 @@ impl Console {
         let (provider, attempt) = (self.provider()?, random_secret());
         let url = provider.begin(&attempt, &redirect(&self.config, request)).await.map_err(|why| rejected(&why))?;
         let mut response = reply(&json!({ "url": url }));
-        Cookie::Attempt.set(request, &mut response, attempt.reveal(), Some(ATTEMPT_LIFETIME));
+        Cookie::Attempt.set(&self.config, request, &mut response, attempt.reveal(), Some(ATTEMPT_LIFETIME));
         Ok(response)
     }
 
@@ -117,12 +117,13 @@ impl Console {
         let session = session.inspect_err(|why| tracing::info!(method, peer, "a login has failed: {}", why.answer))?;
         tracing::info!(method, peer, user = session.name, "a visitor has logged in");
         let mut response = reply(&json!({}));
-        Cookie::Session.set(request, &mut response, self.admit(&session).reveal(), None);
+        Cookie::Session.set(&self.config, request, &mut response, self.admit(&session).reveal(), None);
         if method == "oidc" {
-            Cookie::Attempt.clear(request, &mut response);
+            Cookie::Attempt.clear(&self.config, request, &mut response);
         } else if method == "password" {
-            let mark = self.attempts.mark(&session.name);
-            Cookie::Browser.set(request, &mut response, mark.reveal(), Some(BROWSER_LIFETIME));
+            let PasswordForm { cluster, user, .. } = form(request)?;
+            let mark = self.attempts.mark((&cluster, &user), Cookie::Browser.read(&self.config, request).as_ref());
+            Cookie::Browser.set(&self.config, request, &mut response, mark.reveal(), Some(BROWSER_LIFETIME));
         }
         if let Some(previous) = previous.filter(|previous| !Arc::ptr_eq(previous, &session)) {
             self.end(&previous).await;
@@ -156,12 +157,14 @@ impl Console {
         if !is_valid(&user) || !is_valid(&password) {
             return Err(wrong());
         }
-        let counter = self.attempts.begin(&user, Cookie::Browser.read(request).as_ref()).map_err(|wait| {
+        let marks = Cookie::Browser.read(&self.config, request);
+        let counter = self.attempts.begin((&cluster, &user), marks.as_ref()).map_err(|wait| {
             let remedy = format!("Wait {} s, and try again.", wait.as_secs() + 1);
             Problem { status: 429, ..refused("There were too many wrong passwords for this user.", &remedy) }
         })?;
-        let previous = previous.filter(|previous| matches!(previous.login, Login::Password) && previous.name == user);
-        let session = previous.unwrap_or_else(|| Session::new(Login::Password, user.clone()));
+        let previous =
+            previous.filter(|previous| matches!(previous.login, Login::Password(_)) && previous.name == user);
+        let session = previous.unwrap_or_else(|| Session::new(Login::Password(cluster.clone()), user.clone()));
         let (console, late) = (Arc::clone(self), unavailable(&served));
         // If this future were dropped halfway, a new token would belong to no session.
         let checking = tokio::spawn(async move {
@@ -194,7 +197,8 @@ impl Console {
     async fn by_code(&self, request: &Request) -> Result<Arc<Session>, Problem> {
         let (provider, CodeForm { code, state }) = (self.provider()?, form(request)?);
         let foreign = || refused("This login was begun in another browser, or too long ago.", "Log in again.");
-        let (attempt, redirect) = (Cookie::Attempt.read(request).ok_or_else(foreign)?, redirect(&self.config, request));
+        let (attempt, redirect) =
+            (Cookie::Attempt.read(&self.config, request).ok_or_else(foreign)?, redirect(&self.config, request));
         let finished = Box::pin(provider.finish(&attempt, &redirect, (&code, &state), now())).await;
         let (user, tokens) = finished.map_err(|why| rejected(&why))?;
         if user.is_empty() || user.contains(char::is_control) {
@@ -204,7 +208,7 @@ impl Console {
     }
 
     fn presented(&self, request: &Request) -> Option<Arc<Session>> {
-        self.sessions.find(&Cookie::Session.read(request)?)
+        self.sessions.find(&Cookie::Session.read(&self.config, request)?)
     }
 
     fn provider(&self) -> Result<&CodeFlow, Problem> {

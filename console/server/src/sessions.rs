@@ -48,8 +48,8 @@ pub(crate) struct Session {
 pub(crate) enum Login {
     /// With the key of `ottla console`. The visitor acts as the console itself.
     Key,
-    /// With a password, which each cluster needs anew.
-    Password,
+    /// With a password, first at this cluster. Each further cluster needs it anew.
+    Password(String),
     /// With a certificate, whose subject is the session's name. Every request must come with it.
     Certificate,
     /// At the identity provider, which issued these tokens at this time.
@@ -72,6 +72,15 @@ impl Session {
 
     pub(crate) fn grant(&self, cluster: &str) -> Option<Arc<Grant>> {
         self.grants.lock().get(cluster).cloned()
+    }
+
+    /// Returns whether both sessions have the same user name, from the same cluster or kind of login.
+    fn is_of_same_user(&self, other: &Session) -> bool {
+        let has_same_origin = match (&self.login, &other.login) {
+            (Login::Password(cluster), Login::Password(other)) => cluster == other,
+            (login, other) => std::mem::discriminant(login) == std::mem::discriminant(other),
+        };
+        has_same_origin && self.name == other.name
     }
 
     /// The key stays valid while `ottla console` runs, so its sessions do too.
@@ -97,7 +106,7 @@ impl Sessions {
     fn insert(&self, session: &Arc<Session>) -> (Secret, Option<Arc<Session>>) {
         let (cookie, mut all) = (random_secret(), self.all.lock());
         all.retain(|_, other| !Arc::ptr_eq(other, session));
-        let is_of_user = |other: &Session| other.name == session.name;
+        let is_of_user = |other: &Session| other.is_of_same_user(session);
         let has_too_many = SESSIONS_OF_USER_MAX <= all.values().filter(|other| is_of_user(other)).count();
         let candidates =
             all.iter().filter(|(_, other)| if has_too_many { is_of_user(other) } else { SESSIONS_MAX <= all.len() });
@@ -183,7 +192,7 @@ mod tests {
     use super::*;
 
     fn log_in(sessions: &Sessions, name: &str) -> (Secret, Option<Arc<Session>>) {
-        sessions.insert(&Session::new(Login::Password, name.to_owned()))
+        sessions.insert(&Session::new(Login::Password("prod".to_owned()), name.to_owned()))
     }
 
     #[tokio::test(start_paused = true)]
@@ -198,6 +207,18 @@ mod tests {
         let displaced = (0..SESSIONS_MAX).find_map(|number| log_in(&sessions, &number.to_string()).1);
         assert_eq!((displaced.unwrap().name.as_str(), sessions.count()), ("alice", SESSIONS_MAX));
         assert!(sessions.find(&alice).is_none());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_namesake_in_another_cluster_displaces_nobody() {
+        let sessions = Sessions::default();
+        let (alice, _) = log_in(&sessions, "alice");
+        tokio::time::advance(Duration::from_secs(1)).await;
+        for _ in 0..SESSIONS_OF_USER_MAX {
+            sessions.insert(&Session::new(Login::Password("sandbox".to_owned()), "alice".to_owned()));
+            sessions.insert(&Session::new(Login::Certificate, "alice".to_owned()));
+        }
+        assert!(sessions.find(&alice).is_some());
     }
 
     #[tokio::test(start_paused = true)]

@@ -33,7 +33,7 @@ impl Console {
         if self.keys.is_none() && !self.config.methods.is_required() {
             return Ok(None);
         }
-        let session = Cookie::Session.read(request).and_then(|cookie| self.sessions.find(&cookie));
+        let session = Cookie::Session.read(&self.config, request).and_then(|cookie| self.sessions.find(&cookie));
         let has_certificate = |session: &Arc<Session>| {
             !matches!(session.login, Login::Certificate) || request.subject.as_deref() == Some(&session.name)
         };
@@ -92,7 +92,7 @@ impl Console {
         let granted = match (previous.as_ref().filter(is_lasting), &session.login) {
             // The cluster's settings have changed.
             (Some(old), _) => Box::pin(Grant::by_proof(&served, old.user.clone(), old.proof.clone())).await,
-            (None, Login::Key | Login::Password) => return Err(logged_out()),
+            (None, Login::Key | Login::Password(_)) => return Err(logged_out()),
             (None, Login::Certificate) => {
                 let user = served.config.principal_rules.apply(&session.name).filter(|user| !user.is_empty());
                 let answer = || format!("No mapping rule matches {}, the subject of your certificate.", session.name);

@@ -1,6 +1,6 @@
 //! Slows down the guessing of passwords. The console is usually reachable by more people than the brokers are.
 //!
-//! Attempts are counted by user name and not by address, because behind a proxy all visitors have the same address. A browser
+//! Attempts are counted by account and not by address, because behind a proxy all visitors have the same address. A browser
 //! from which a user has logged in before has a count of its own, so that a stranger cannot lock that user out.
 
 use std::hash::{BuildHasher, RandomState};
@@ -20,6 +20,11 @@ const ATTEMPTS_MAX: u8 = 10;
 const PERIOD: Duration = Duration::from_secs(60);
 /// Users share these counters by a secret hash. With a table of names, a flood of other names could evict a counter.
 const COUNTERS: usize = 4096;
+/// The accounts for which one browser is known.
+const MARKS_MAX: usize = 16;
+
+/// A cluster and one of its users. A namesake in another cluster may be somebody else.
+pub(super) type Account<'a> = (&'a str, &'a str);
 
 /// The recent attempts of all users.
 pub(crate) struct Attempts {
@@ -40,16 +45,18 @@ impl Attempts {
         Attempts { hasher: RandomState::new(), key, counters: Mutex::new(vec![(Instant::now(), 0); 2 * COUNTERS]) }
     }
 
-    /// Returns the mark for a browser from which a user has logged in.
-    pub(super) fn mark(&self, user: &str) -> Secret {
-        Secret::new(BASE64_URL_SAFE_NO_PAD.encode(hmac::sign(&self.key, user.as_bytes())))
+    /// Returns the marks for a browser from which an account has logged in, given those that it has.
+    pub(super) fn mark(&self, account: Account<'_>, marks: Option<&Secret>) -> Secret {
+        let tag = hmac::sign(&self.key, &signed(account));
+        let others = tags(marks).filter(|other| other.len() == tag.as_ref().len() && other != tag.as_ref());
+        let all = std::iter::once(tag.as_ref().to_vec()).chain(others).take(MARKS_MAX);
+        Secret::new(all.map(|tag| BASE64_URL_SAFE_NO_PAD.encode(tag)).collect::<Vec<_>>().join("."))
     }
 
     /// Counts an attempt before it is checked, so that parallel ones count too. The error is the time until the next one.
-    pub(super) fn begin(&self, user: &str, mark: Option<&Secret>) -> Result<Counter, Duration> {
-        let tag = mark.and_then(|mark| BASE64_URL_SAFE_NO_PAD.decode(mark.reveal()).ok());
-        let is_known = tag.is_some_and(|tag| hmac::verify(&self.key, user.as_bytes(), &tag).is_ok());
-        let place = self.hasher.hash_one(user) as usize % COUNTERS + if is_known { COUNTERS } else { 0 };
+    pub(super) fn begin(&self, account: Account<'_>, marks: Option<&Secret>) -> Result<Counter, Duration> {
+        let is_known = tags(marks).any(|tag| hmac::verify(&self.key, &signed(account), &tag).is_ok());
+        let place = self.hasher.hash_one(account) as usize % COUNTERS + if is_known { COUNTERS } else { 0 };
         let (since, count) = &mut self.counters.lock()[place];
         if *count == 0 || PERIOD <= since.elapsed() {
             (*since, *count) = (Instant::now(), 0);
@@ -68,22 +75,36 @@ impl Attempts {
     }
 }
 
+fn signed(account: Account<'_>) -> Vec<u8> {
+    serde_json::json!(account).to_string().into_bytes()
+}
+
+fn tags(marks: Option<&Secret>) -> impl Iterator<Item = Vec<u8>> {
+    let marks = marks.into_iter().flat_map(|marks| marks.reveal().split('.')).take(MARKS_MAX);
+    marks.filter_map(|mark| BASE64_URL_SAFE_NO_PAD.decode(mark).ok())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const ALICE: Account<'_> = ("prod", "alice");
 
     #[tokio::test(start_paused = true)]
     async fn only_wrong_passwords_make_a_user_wait_and_not_for_long() {
         let attempts = Attempts::new();
         for _ in 0..ATTEMPTS_MAX {
-            attempts.forgive(attempts.begin("alice", None).unwrap());
-            attempts.begin("alice", None).unwrap();
+            attempts.forgive(attempts.begin(ALICE, None).unwrap());
+            attempts.begin(ALICE, None).unwrap();
         }
         tokio::time::advance(PERIOD / 4).await;
-        assert_eq!(attempts.begin("alice", None).unwrap_err(), PERIOD * 3 / 4);
-        attempts.begin("alice", Some(&attempts.mark("mallory"))).unwrap_err();
-        attempts.begin("alice", Some(&attempts.mark("alice"))).unwrap();
+        assert_eq!(attempts.begin(ALICE, None).unwrap_err(), PERIOD * 3 / 4);
+        attempts.begin(ALICE, Some(&attempts.mark(("prod", "mallory"), None))).unwrap_err();
+        let namesake = attempts.mark(("sandbox", "alice"), None);
+        attempts.begin(ALICE, Some(&namesake)).unwrap_err();
+        let both = attempts.mark(("sandbox", "alice"), Some(&attempts.mark(ALICE, None)));
+        attempts.begin(ALICE, Some(&both)).unwrap();
         tokio::time::advance(PERIOD * 3 / 4).await;
-        attempts.begin("alice", None).unwrap();
+        attempts.begin(ALICE, None).unwrap();
     }
 }
