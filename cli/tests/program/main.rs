@@ -14,6 +14,7 @@ mod groups;
 mod local;
 mod reassign;
 mod records;
+mod released;
 #[path = "../../../client/tests/scripted/mod.rs"]
 mod scripted;
 mod shell;

@@ -1,0 +1,48 @@
+#!/bin/bash
+# Records the data directory of a released broker that was killed, for ../program/released.rs. Today's `ottla` must be
+# on the path. Usage: record.sh FORMAT BROKER-PROGRAM
+set -euo pipefail
+format=$1
+archive=$(realpath "$(dirname "$0")")/format-$format.tar.gz
+broker=$(realpath "$2")
+cd "$(mktemp -d)"
+cat >server.properties <<END
+process.roles=broker,controller
+node.id=1
+listeners=PLAINTEXT://127.0.0.1:39092,CONTROLLER://127.0.0.1:39093
+controller.listener.names=CONTROLLER
+controller.quorum.bootstrap.servers=127.0.0.1:39093
+log.dirs=$PWD/data
+group.initial.rebalance.delay.ms=0
+offsets.topic.num.partitions=1
+offsets.topic.replication.factor=1
+transaction.state.log.num.partitions=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+END
+"$broker" --config server.properties --metrics 127.0.0.1:39094 >broker.log 2>&1 &
+process=$!
+trap 'kill -KILL $process' EXIT
+export OTTLA_BOOTSTRAP_SERVER=127.0.0.1:39092
+for _ in $(seq 100); do ottla topics list >/dev/null 2>&1 && break || sleep 0.2; done
+
+ottla topics create plain --partitions 1 --config retention.ms=-1 --config segment.bytes=1048576
+seq -f %01000.0f 2500 | ottla produce plain
+ottla topics create packed --partitions 1 --config retention.ms=-1
+for codec in gzip snappy lz4 zstd; do seq 100 | ottla produce packed --compression-codec $codec; done
+ottla consume plain --group readers --group-protocol classic -n 1200 >/dev/null
+if [ "$format" != 1 ]; then
+    ottla topics create transactions --partitions 1 --config retention.ms=-1
+    seq 3 | ottla produce transactions --transactional-id writer
+    ottla produce transactions --transactional-id writer < <(echo aborted && sleep 5) &
+    ottla consume transactions -n 4 >/dev/null
+    ottla transactions force-terminate writer
+    wait $! || true
+    echo 4 | ottla produce transactions --transactional-id writer
+    ottla consume packed --group members --group-protocol consumer -n 150 >/dev/null
+fi
+
+trap - EXIT
+kill -KILL $process
+wait $process || true
+tar --create --sparse --gzip --numeric-owner --owner 0 --group 0 --file "$archive" data
