@@ -24,7 +24,10 @@ END
 process=$!
 trap 'kill -KILL $process' EXIT
 export OTTLA_BOOTSTRAP_SERVER=127.0.0.1:39092
-for _ in $(seq 100); do ottla topics list >/dev/null 2>&1 && break || sleep 0.2; done
+for _ in $(seq 100); do
+    if ottla topics list >/dev/null 2>&1; then break; fi
+    sleep 0.2
+done
 
 ottla topics create plain --partitions 1 --config retention.ms=-1 --config segment.bytes=1048576
 seq -f %01000.0f 2500 | ottla produce plain
