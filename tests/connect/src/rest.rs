@@ -12,8 +12,8 @@ use crate::{TIMEOUT, until, until_or_fail};
 /// The fields whose values differ between any two workers. Only their types are compared.
 const VOLATILE: [&str; 6] = ["worker_id", "version", "commit", "trace", "message", "last_modified"];
 
-/// The field that only the native mirror adds to its source offsets.
-pub const CURSOR: &str = "ottla";
+/// The fields that only the native mirror adds to its source offsets.
+pub const CURSOR: [&str; 2] = ["ottla", "ottlaEpoch"];
 
 /// The status codes of a worker that is rebalancing, has not read a status yet, or timed out.
 const TRANSIENT: [u16; 4] = [404, 409, 500, 503];
@@ -218,7 +218,7 @@ impl Transcript {
             Value::String(text) => text.replace(&self.name, "NAME").into(),
             Value::Array(items) => items.iter().map(|item| self.generalize(item)).collect(),
             Value::Object(fields) => {
-                Value::Object(fields.iter().filter(|(key, _)| *key != CURSOR).map(field).collect())
+                Value::Object(fields.iter().filter(|(key, _)| !CURSOR.contains(&key.as_str())).map(field).collect())
             }
             other => other.clone(),
         }

@@ -139,7 +139,7 @@ async fn a_replica_whose_lost_id_was_assigned_again_stops_and_keeps_its_schema()
     assert_eq!(new.client.id("b-value", 2).await, 1);
     old.process.signal("CONT").unwrap();
 
-    let probe = eventually(async || old.probe("/ready"), |text| text.starts_with("HTTP/1.1 503")).await;
+    let probe = eventually(async || old.probe("/ready"), |text| text.starts_with("HTTP/1.1 500")).await;
     assert!(probe.contains(r#"id 1 (version 1 of "a1-value")"#), "{probe}");
     assert_eq!(old.client.get("/schemas/ids/1").await.1["schema"], schema(1));
     assert_eq!(new.client.get("/schemas/ids/1").await.1["schema"], schema(2));

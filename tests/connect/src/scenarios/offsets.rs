@@ -95,7 +95,7 @@ fn alter_and_reset(
 fn without_cursor(answer: &Value) -> Value {
     let mut answer = answer.clone();
     if let Some(Value::Object(offset)) = answer.pointer_mut("/offsets/0/offset") {
-        offset.remove(CURSOR);
+        offset.retain(|key, _| !CURSOR.contains(&key.as_str()));
     }
     answer
 }

@@ -81,8 +81,15 @@ fn write_to(path: &Path, id: SnapshotId, image: &Image, quorum: &Quorum) {
     std::fs::write(path.join(id.file_name()), bytes).unwrap();
 }
 
+/// Returns the records of an image without the former ISRs, which we derive from the log and Kafka's snapshots lack.
 fn records_of(image: &Image) -> Vec<Record> {
-    image_records(image).collect()
+    let mut records: Vec<Record> = image_records(image).collect();
+    for record in &mut records {
+        if let Record::Partition(partition) = record {
+            partition.former_isr = Vec::new().into();
+        }
+    }
+    records
 }
 
 #[test]
