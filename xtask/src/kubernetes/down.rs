@@ -139,27 +139,21 @@ fn mounts(directory: &Path) -> Result<Vec<PathBuf>> {
 }
 
 fn remove_cgroups(node: u8) -> Result<()> {
-    for group in node::cgroups(node) {
-        if group.exists() {
-            remove_cgroup(&group)?;
-        }
-    }
-    Ok(())
+    node::cgroups(node).into_iter().try_for_each(|group| remove_cgroup(&group))
 }
 
-/// Removes a control group and those below it. The kernel takes a moment to see that a killed process is gone.
+/// Removes a control group and those below it. The kernel takes a moment to see that a killed process is gone, and a
+/// container's runtime may still be removing its own group.
 fn remove_cgroup(group: &Path) -> Result<()> {
-    for below in directories(group) {
-        remove_cgroup(&below)?;
-    }
     let deadline = Instant::now() + TIMEOUT;
-    while let Err(error) = fs::remove_dir(group) {
-        if Instant::now() > deadline {
-            return Err(error).with_context(|| format!("remove the control group {}", group.display()));
+    loop {
+        directories(group).into_iter().try_for_each(|below| remove_cgroup(&below))?;
+        match fs::remove_dir(group) {
+            Err(_) if !group.exists() => return Ok(()),
+            Err(_) if Instant::now() < deadline => sleep(Duration::from_millis(50)),
+            removed => return removed.with_context(|| format!("remove the control group {}", group.display())),
         }
-        sleep(Duration::from_millis(50));
     }
-    Ok(())
 }
 
 /// Removes the network plugins' records of our pods, which are outside the run directory.

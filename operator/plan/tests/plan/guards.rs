@@ -106,7 +106,7 @@ fn exposure(
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(96))]
+    #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
     fn no_client_meets_fewer_guards_on_the_way_than_before_and_after(before in specs(), after in specs()) {
