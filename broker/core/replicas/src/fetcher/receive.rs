@@ -11,10 +11,6 @@ use ottla_wire::{ErrorCode, Records};
 use crate::partition::{Copied, Partition, Wanted};
 use crate::replicas::Replicas;
 
-/// A replica that catches up writes more than this on its disk's threads. Checking and writing a megabyte takes a network
-/// thread as long as several produces, which would wait for it.
-const INLINE_CATCH_UP_BYTES_MAX: usize = 64 * 1024;
-
 impl<F: Files> Replicas<F> {
     /// Returns how long a throttle delays the next fetch of a partition. In-sync replicas are never throttled, because
     /// producers would wait for them.
@@ -63,8 +59,7 @@ impl<F: Files> Replicas<F> {
             self.moves.receiving.on_copied(records.len() as u64, charged, now.instant);
         }
         let take = |_: &_| partition.take_copies(&self.disks, &asked, copied, now);
-        let is_bulk = INLINE_CATCH_UP_BYTES_MAX < records.len() && !partition.status().role.is_in_sync;
-        match (!is_bulk && !partition.may_sync(&copied)).then(|| partition.now(&self.disks, take)).flatten() {
+        match (!partition.may_sync(&copied)).then(|| partition.now(&self.disks, take)).flatten() {
             Some(is_healthy) => MaybeReady::Now(is_healthy),
             None => partition
                 .take_copies_later(&self.disks, asked, copied, now)
