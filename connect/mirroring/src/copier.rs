@@ -43,7 +43,7 @@ pub struct Copier {
     acknowledged: Option<Timestamp>,
     /// The source's leader epochs in the offsets that are queued, ascending.
     epochs: VecDeque<(Range<Offset>, LeaderEpoch)>,
-    /// Whether the position is saved at once, even that of an empty partition.
+    /// Forces an immediate save of the start position, even for an empty partition.
     must_save_start: bool,
 }
 

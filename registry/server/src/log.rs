@@ -33,7 +33,7 @@ pub(crate) struct Snapshot {
     pub(crate) position: i64,
     /// The number of records that had no effect.
     pub(crate) skipped: u64,
-    /// How often the topic has lost records that the state includes.
+    /// The number of times that the topic has lost records which were already replayed.
     pub(crate) losses: u64,
 }
 

@@ -78,7 +78,7 @@ async fn mend(replica: &Replica, config: &Config, leads: bool) -> Result<()> {
     Ok(())
 }
 
-/// Reads the whole topic again, and returns what it lacks.
+/// Rereads the whole topic, and returns the missing records and the conflicts.
 async fn compare(replica: &Replica, config: &Config, leads: bool) -> Result<Restoration> {
     let (_, stored) = timeout(READ_TIME_MAX, Box::pin(log::read(&config.endpoint, &config.topic.name))).await??;
     timeout(config.timeout, replica.log.reach(stored.position)).await?;

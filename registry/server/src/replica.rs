@@ -34,7 +34,7 @@ pub(crate) struct Replica {
     pub(crate) leader: watch::Sender<Option<Leader>>,
     pub(crate) changes: AtomicU64,
     pub(crate) failed_changes: AtomicU64,
-    /// Why the replica refuses changes and is not ready, if it disagrees with the topic about an id.
+    /// The error message if the topic has reused one of this replica's ids. The replica is then unready and refuses changes.
     pub(crate) conflict: OnceLock<String>,
     settings: Arc<Settings>,
     timeout: Duration,

@@ -81,7 +81,7 @@ struct Written {
     cleaned: Offsets,
     /// The names of the files that were unusable, with the reasons. They count as empty.
     damaged: Vec<(&'static str, CheckpointError)>,
-    /// Whether those files are still on disk.
+    /// Set until the damaged files have been rewritten.
     must_rewrite: bool,
     /// The partitions whose recovery points were in a damaged file, and are not known again. The file stays damaged until
     /// there are none, because a missing entry would mean that the log was never synced.

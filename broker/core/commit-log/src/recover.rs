@@ -40,7 +40,7 @@ pub struct Checkpointed {
     pub high_watermark: Offset,
     /// The offset up to which the log was compacted.
     pub cleaned: Offset,
-    /// Whether the file with the recovery point was damaged.
+    /// Set if the checkpoint file was damaged, so the recovery point is unknown.
     pub is_recovery_point_lost: bool,
 }
 

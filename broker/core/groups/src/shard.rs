@@ -111,7 +111,7 @@ pub struct Shard<To> {
     pub(crate) reporter: Reporter,
     pub(crate) actions: Vec<Action<To>>,
     is_wall_trusted: bool,
-    /// Whether the image is at least as new as the loaded records.
+    /// False until the metadata has caught up with the loaded offsets. Until then, a missing topic may still exist.
     is_image_current: bool,
 }
 

@@ -23,7 +23,7 @@ pub(super) const FIRST_BYTES_MAX: usize = 1 << 20;
 /// A larger buffer goes back to the allocator.
 const POOLED_BYTES_MAX: usize = 1 << 20;
 
-/// How often a frame that waits for memory looks at the spare half again.
+/// The interval at which a waiting frame retries the spare half.
 const SPARE_POLL: Duration = Duration::from_millis(20);
 
 /// Large buffers shared by all connections, so that memory scales with the frames in flight rather than with open

@@ -1,4 +1,4 @@
-//! What a request costs beyond its bytes. Two cores cannot show how a broker scales, so this counts what would limit it.
+//! Counts the locks and allocations of a request. They limit how a broker scales, which two cores cannot measure.
 
 use std::collections::BTreeSet;
 

@@ -10,7 +10,7 @@ use crate::record::{Entry, Record, Registration};
 use crate::schema::Schema;
 use crate::subject;
 
-/// What a topic lacks of a state.
+/// The result of comparing a replica's state with the topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Restoration {
     /// The entries to write, in order.

@@ -47,7 +47,7 @@ pub struct PartitionChange<'a> {
     partition: &'a Partition,
     /// The kind of election.
     pub election: Election,
-    /// Whether an unclean election may choose an emptied replica, although another may still have records.
+    /// Set if an administrator requested the unclean election. Only then can an emptied replica beat one with records.
     pub is_forced: bool,
     /// The target ISR.
     pub isr: Vec<NodeId>,

@@ -13,7 +13,7 @@ use ottla_waiting::{Disk, Work};
 use super::Replicas;
 use crate::partition::{Partition, Phase};
 
-/// What a broker knows about its logs until it has registered.
+/// The logs found at startup, kept until the broker has registered.
 #[derive(Debug)]
 pub(super) struct Held {
     /// The partitions whose logs were found at startup.
