@@ -25,7 +25,7 @@ use ottla_wire::fetch_request::ReplicaState;
 use ottla_wire::{FetchRequest, FetchResponse, Records};
 
 pub(crate) use self::lanes::Fetchers;
-use self::lanes::{Lane, Mailbox};
+use self::lanes::{Lane, Mailbox, Traffic};
 use self::seat::Claim;
 pub(crate) use self::seat::Seat;
 use self::session::Session;
@@ -188,7 +188,7 @@ impl<F: Files> Fetcher<F> {
             replica_state: ReplicaState { replica_id: identity.node_id.0, replica_epoch: epoch.0 },
             max_wait_ms: i32::try_from(wait_max.min(replication.fetch_wait_max).as_millis()).unwrap_or(i32::MAX),
             min_bytes: bytes(replication.fetch_bytes_min),
-            max_bytes: bytes(response_max),
+            max_bytes: bytes(response_max.min(self.step_of_moves())),
             ..self.session.request(&self.wanted, bytes(partition_max))
         };
         let sent = self.now();
@@ -223,6 +223,15 @@ impl<F: Files> Fetcher<F> {
         self.size.on_response(elapsed, partition_max as usize <= 2 * largest || response_max as usize <= 2 * total);
         self.wait_for(appending).await;
         Ok(())
+    }
+
+    /// Returns the most to ask for, so that moves arrive evenly. A leader sends in small steps only if its own rate is used up.
+    fn step_of_moves(&self) -> u32 {
+        let throttle = &self.replicas.moves.receiving.throttle;
+        let is_paced = self.lane.traffic == Traffic::CatchUp
+            && throttle.is_ahead(self.now())
+            && self.wanted.values().all(|(partition, _)| partition.is_throttled_move());
+        if is_paced { u32::try_from(throttle.step_bytes(self.now())).unwrap_or(u32::MAX) } else { u32::MAX }
     }
 
     /// Waits for appends, so that the next fetch acknowledges them. A hanging disk must not stop the other disks.

@@ -11,6 +11,9 @@ use ottla_waiting::{Lock, ranks};
 /// Copying may be this far ahead of its rate. Otherwise timers and round trips would keep it below the rate.
 const BURST: Duration = Duration::from_millis(50);
 
+/// The smallest step, as a time at the rate. Smaller ones would mostly cost requests.
+const STEP_MIN: Duration = Duration::from_millis(4);
+
 /// Older debt is forgiven, as at the end of Kafka's quota window. In-sync replicas are charged but never paused, so their
 /// peaks would otherwise stop all other copying for hours.
 const MEMORY: Duration = Duration::from_secs(11);
@@ -91,9 +94,18 @@ impl Throttle {
         self.bytes.load(Ordering::Relaxed)
     }
 
-    /// Returns the most that one step should copy, so that a low rate does not alternate bursts and long pauses.
-    pub(crate) fn step_bytes(&self) -> u64 {
-        self.rate().map_or(u64::MAX, |rate| bytes_in(2 * BURST, rate))
+    /// Returns the most that the next step should copy. Steps are small while the rate holds copying back, because produces
+    /// wait for the thread that copies. A long link or a slow disk leaves some of the burst unused, and so gets larger steps.
+    pub(crate) fn step_bytes(&self, now: Instant) -> u64 {
+        self.rate().map_or(u64::MAX, |rate| {
+            let unused = bytes_in(BURST, rate).saturating_sub(self.debt.with(|debt| debt.left(rate, now)));
+            (2 * unused).max(bytes_in(STEP_MIN, rate))
+        })
+    }
+
+    /// Returns whether copying is ahead of its rate.
+    pub(crate) fn is_ahead(&self, now: Instant) -> bool {
+        self.rate().is_some_and(|rate| 0 < self.debt.with(|debt| debt.left(rate, now)))
     }
 
     /// Returns the bytes per second, unless they are unlimited.
@@ -146,6 +158,22 @@ mod tests {
         throttle.set_rate(1_000_000);
         (0..10_000).for_each(|step| throttle.on_copied(100, Instant { nanos: step * 100_000 }));
         assert_eq!(throttle.pause(Instant::from_millis(1000)), None);
+    }
+
+    #[test]
+    fn steps_are_small_on_a_short_link_and_reach_the_rate_on_a_long_one() {
+        for (round_trip_ms, step_max) in [(1, 250_000), (10, 700_000), (40, 3_000_000)] {
+            let (throttle, mut now, mut last) = (Throttle::default(), Instant::from_millis(0), 0);
+            throttle.set_rate(50_000_000);
+            while now < Instant::from_millis(10_000) {
+                last = throttle.step_bytes(now);
+                throttle.on_copied(last, now);
+                now = now + Duration::from_millis(round_trip_ms);
+                now = now + throttle.pause(now).unwrap_or_default();
+            }
+            assert!(last <= step_max, "{last} bytes a step at {round_trip_ms} ms");
+            assert!((490..=510).contains(&(throttle.bytes() / 1_000_000)), "{} bytes", throttle.bytes());
+        }
     }
 
     #[test]

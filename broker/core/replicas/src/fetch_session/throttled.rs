@@ -37,8 +37,9 @@ impl<F: Files> Replicas<F> {
         }
         let Some(credit) = partition.credit_of(node, offset) else { return UNLIMITED };
         let throttle = &self.moves.sending.throttle;
-        let pause = throttle.pause(now());
-        let step = if pause.is_some() { 0 } else { throttle.step_bytes().saturating_sub(response_bytes) };
+        let now = now();
+        let pause = throttle.pause(now);
+        let step = if pause.is_some() { 0 } else { throttle.step_bytes(now).saturating_sub(response_bytes) };
         Allowance { bytes: credit.saturating_add(step), pause }
     }
 
