@@ -44,26 +44,28 @@ pub fn measure(whose: Whose, folder: &Path, extent: Extent, report: &mut Report)
     let fetching = steady::warm(&[process], extent, || consume_through(&server, TOPIC))?;
     throttle.add(process)?;
     let mut probe = Probe::warm(server.bootstrap(), latency::TOPIC, 0, &[process], extent)?;
-    let calm = probe.tail("calm", extent.seconds)?;
+    report.repeat(extent.repetitions, |report| {
+        let calm = probe.tail("calm", extent.seconds)?;
 
-    let (is_over, before, began) = (&AtomicBool::new(false), disk::read_bytes(process)?, Instant::now());
-    let (server, data) = (&server, &volume.path().join("data"));
-    let (tail, bytes) = std::thread::scope(|scope| {
-        let readers: Vec<_> =
-            (0..READERS).map(|index| scope.spawn(move || replay(server, data, index, is_over))).collect();
-        std::thread::sleep(Duration::from_millis(500)); // until the files are evicted
-        let tail = probe.tail("beside cold readers", extent.seconds);
-        is_over.store(true, Ordering::Relaxed);
-        let bytes = readers.into_iter().map(|reader| reader.join().expect("a reader does not panic"));
-        anyhow::Ok((tail?, bytes.sum::<Result<u64>>()?))
-    })?;
-    let read = disk::read_bytes(process)? - before;
-    ensure!(bytes / 2 < read, "the reads were not cold: {read} of {bytes} bytes came from the disk");
-    report.push_with(at_rate(CALM, extent), whose, calm.p99_ms, calm.caveat);
-    report.push_with(beside, whose, tail.p99_ms, tail.caveat.or(fetching));
-    report.push_with(RATIO, whose, tail.p99_ms / calm.p99_ms, tail.caveat.or(calm.caveat).or(fetching));
-    report.push(RATE, whose, bytes as f64 / 1e6 / began.elapsed().as_secs_f64());
-    Ok(())
+        let (is_over, before, began) = (&AtomicBool::new(false), disk::read_bytes(process)?, Instant::now());
+        let (server, data) = (&server, &volume.path().join("data"));
+        let (tail, bytes) = std::thread::scope(|scope| {
+            let readers: Vec<_> =
+                (0..READERS).map(|index| scope.spawn(move || replay(server, data, index, is_over))).collect();
+            std::thread::sleep(Duration::from_millis(500)); // until the files are evicted
+            let tail = probe.tail("beside cold readers", extent.seconds);
+            is_over.store(true, Ordering::Relaxed);
+            let bytes = readers.into_iter().map(|reader| reader.join().expect("a reader does not panic"));
+            anyhow::Ok((tail?, bytes.sum::<Result<u64>>()?))
+        })?;
+        let read = disk::read_bytes(process)? - before;
+        ensure!(bytes / 2 < read, "the reads were not cold: {read} of {bytes} bytes came from the disk");
+        report.push_with(at_rate(CALM, extent), whose, calm.p99_ms, calm.caveat);
+        report.push_with(beside, whose, tail.p99_ms, tail.caveat.or(fetching));
+        report.push_with(RATIO, whose, tail.p99_ms / calm.p99_ms, tail.caveat.or(calm.caveat).or(fetching));
+        report.push(RATE, whose, bytes as f64 / 1e6 / began.elapsed().as_secs_f64());
+        Ok(())
+    })
 }
 
 /// Evicts and reads a partition repeatedly until the measurement is over. Returns the bytes read.

@@ -41,12 +41,14 @@ pub fn measure(whose: Whose, extent: Extent, report: &mut Report) -> Result<()> 
         let began = Instant::now();
         anyhow::Ok(produce(extent.produced_bytes)? as f64 / 1e6 / began.elapsed().as_secs_f64())
     };
-    let (near, far) = (rate_at(0)?, rate_at(round_trip_ms)?);
-    ensure!(cluster.partitions(TOPIC)?[0].in_sync.len() == 3, "a follower has dropped out of sync");
-    report.push_with(NEAR.with(&format!("{in_flight_mib} MiB in flight")), whose, near, caveat);
-    report.push_with(FAR.with(&format!("round trip of {round_trip_ms} ms")), whose, far, caveat);
-    report.push_with(KEPT, whose, 100.0 * far / near, caveat);
-    Ok(())
+    report.repeat(extent.repetitions, |report| {
+        let (near, far) = (rate_at(0)?, rate_at(round_trip_ms)?);
+        ensure!(cluster.partitions(TOPIC)?[0].in_sync.len() == 3, "a follower has dropped out of sync");
+        report.push_with(NEAR.with(&format!("{in_flight_mib} MiB in flight")), whose, near, caveat);
+        report.push_with(FAR.with(&format!("round trip of {round_trip_ms} ms")), whose, far, caveat);
+        report.push_with(KEPT, whose, 100.0 * far / near, caveat);
+        Ok(())
+    })
 }
 
 /// Sends at least `bytes`, with one request in flight on each connection. Returns the bytes sent.

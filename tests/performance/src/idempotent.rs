@@ -41,14 +41,16 @@ pub fn measure(whose: Whose, has_tls: bool, extent: Extent, report: &mut Report)
     let detail = format!("{partitions} partitions, {} between nodes", if has_tls { "TLS" } else { "plaintext" });
     let (processes, cost) = (cluster.process_ids(), COST.with(&detail));
     let caveat = steady::warm(&processes, extent, || produce(extent.produced_bytes / 8))?;
-    settle()?;
-    let (meter, began) = (Meter::start(&processes, report)?, Instant::now());
-    let megabytes = produce(extent.produced_bytes / 2)? as f64 / 1e6;
-    let (took, cpu) = (began.elapsed(), meter.stop(cost, report)?);
-    producers.iter().try_for_each(Producer::check)?;
-    report.push_with(RATE.with(&detail), whose, megabytes / took.as_secs_f64(), caveat);
-    report.push_with(cost, whose, cpu.as_secs_f64() * 1e3 / megabytes, caveat);
-    Ok(())
+    report.repeat(extent.repetitions, |report| {
+        settle()?;
+        let (meter, began) = (Meter::start(&processes, report)?, Instant::now());
+        let megabytes = produce(extent.produced_bytes / 2)? as f64 / 1e6;
+        let (took, cpu) = (began.elapsed(), meter.stop(cost, report)?);
+        report.push_with(RATE.with(&detail), whose, megabytes / took.as_secs_f64(), caveat);
+        report.push_with(cost, whose, cpu.as_secs_f64() * 1e3 / megabytes, caveat);
+        Ok(())
+    })?;
+    producers.iter().try_for_each(Producer::check)
 }
 
 /// A producer that writes to the partitions of one leader in turn, so that all of them have the same sequence.

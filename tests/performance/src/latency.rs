@@ -56,9 +56,11 @@ struct Sample {
 pub fn measure(whose: Whose, address: &str, processes: &[u32], extent: Extent, report: &mut Report) -> Result<()> {
     let mut probe = Probe::warm(address, TOPIC, 0, processes, extent)?;
     report.push(FIRST, whose, probe.first.as_secs_f64() * 1e3);
-    let tail = probe.tail("calm", extent.seconds)?;
-    report.push_with(at_rate(TAIL, extent), whose, tail.p99_ms, tail.caveat);
-    Ok(())
+    report.repeat(extent.repetitions, |report| {
+        let tail = probe.tail("calm", extent.seconds)?;
+        report.push_with(at_rate(TAIL, extent), whose, tail.p99_ms, tail.caveat);
+        Ok(())
+    })
 }
 
 /// Returns the figure with the rate of the produces in its name.

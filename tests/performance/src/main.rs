@@ -68,7 +68,7 @@ struct Arguments {
     /// The number of rounds for each server.
     #[arg(long, default_value_t = 5)]
     rounds: usize,
-    /// Measure Kafka only in this many of the rounds. Its warm-ups take most of the time.
+    /// Start Kafka only in this many of the rounds, and repeat its warm workloads instead. Its warm-ups take most of the time.
     #[arg(long)]
     kafka_rounds: Option<usize>,
     /// Also measure a tuned Kafka, in the scenarios distance, idempotent and node-tls.
@@ -166,7 +166,9 @@ fn main() -> Result<()> {
     if arguments.profile {
         println!("profiles of Ottla");
         let mut profiled = Report::with_profiles();
-        scenarios.iter().try_for_each(|&scenario| run(scenario, Whose::Ottla, arguments.extent(), &mut profiled))?;
+        scenarios
+            .iter()
+            .try_for_each(|&scenario| run(scenario, Whose::Ottla, arguments.extent(Whose::Ottla), &mut profiled))?;
         let table = profile::table(&profiled.profiles.unwrap_or_default());
         println!("{table}");
         arguments.page.iter().try_for_each(|file| page::update(file, "profile", &table))?;
@@ -181,7 +183,7 @@ fn measure(scenario: Scenario, name: &str, arguments: &Arguments, report: &mut R
         for whose in [Whose::Kafka, Whose::TunedKafka, Whose::Ottla, Whose::Floor] {
             if scenario.applies_to(whose) && arguments.wants(whose, round) {
                 println!("{name}, round {round} of {}: {whose}", arguments.rounds);
-                run(scenario, whose, arguments.extent(), report)?;
+                run(scenario, whose, arguments.extent(whose), report)?;
             }
         }
     }
@@ -200,11 +202,14 @@ impl Arguments {
             && (!whose.is_kafka() || round <= self.kafka_rounds.unwrap_or(self.rounds))
     }
 
-    fn extent(&self) -> Extent {
+    fn extent(&self, whose: Whose) -> Extent {
+        let starts = self.kafka_rounds.filter(|_| whose.is_kafka()).unwrap_or(self.rounds);
+        let repetitions = self.rounds.div_ceil(starts.max(1));
         if self.brief {
             return Extent {
                 produced_bytes: 20 << 20,
                 seconds: 1,
+                repetitions,
                 partitions: 1000,
                 kills: 3,
                 compacted_bytes: 100 << 20,
@@ -215,6 +220,7 @@ impl Arguments {
         Extent {
             produced_bytes: (self.produced_mib as usize) << 20,
             seconds: self.seconds,
+            repetitions,
             partitions: 1000,
             kills: self.kills,
             compacted_bytes: self.compacted_mib << 20,

@@ -163,11 +163,13 @@ fn produced(whose: Whose, leader: &str, processes: &[u32], extent: Extent, repor
     let mut produce = |count| load::pipeline(&mut connection, &frame, count).map(|()| count);
     let caveat = steady::warm(processes, extent, || produce(count / 2))?;
     settle()?;
-    let (meter, began) = (Meter::start(processes, report)?, Instant::now());
-    produce(count)?;
-    let megabytes = (count * batch.len()) as f64 / 1e6;
-    report.push_with(RATE, whose, megabytes / began.elapsed().as_secs_f64(), caveat);
-    let cpu = meter.stop(COST, report)?;
-    report.push_with(COST, whose, cpu.as_secs_f64() * 1e3 / megabytes, caveat);
-    settle()
+    report.repeat(extent.repetitions, |report| {
+        let (meter, began) = (Meter::start(processes, report)?, Instant::now());
+        produce(count)?;
+        let megabytes = (count * batch.len()) as f64 / 1e6;
+        report.push_with(RATE, whose, megabytes / began.elapsed().as_secs_f64(), caveat);
+        let cpu = meter.stop(COST, report)?;
+        report.push_with(COST, whose, cpu.as_secs_f64() * 1e3 / megabytes, caveat);
+        settle()
+    })
 }

@@ -38,9 +38,20 @@ pub enum Caveat {
 #[derive(Debug, Default)]
 struct Cell {
     samples: Samples,
-    /// A round may add several values.
-    rounds: BTreeSet<usize>,
+    /// The rounds and their repetitions. Each may add several values.
+    rounds: BTreeSet<(usize, usize)>,
     caveat: Option<Caveat>,
+}
+
+impl Cell {
+    /// Describes the rounds, and their repetitions if there are any.
+    fn rounds(&self) -> String {
+        let rounds = self.rounds.iter().filter(|(_, repetition)| *repetition == 0).count();
+        match self.rounds.len() / rounds {
+            1 => rounds.to_string(),
+            repetitions => format!("{rounds} × {repetitions}"),
+        }
+    }
 }
 
 /// All rounds of one scenario.
@@ -51,6 +62,8 @@ pub struct Report {
     cells: BTreeMap<(Figure, Whose), Cell>,
     /// The round that is being measured.
     pub round: usize,
+    /// The repetition within the round.
+    repetition: usize,
     /// The figures that could not be measured on this machine, with the reasons.
     skipped: BTreeMap<Figure, String>,
     /// The profile of each CPU time, in a report that collects them. Profiling makes the figures themselves useless.
@@ -75,8 +88,25 @@ impl Report {
         }
         let cell = self.cells.entry((figure, whose)).or_default();
         cell.samples.push(value);
-        cell.rounds.insert(self.round);
+        cell.rounds.insert((self.round, self.repetition));
         cell.caveat = cell.caveat.max(caveat);
+    }
+
+    /// Takes a measurement several times in one round, on a server that has been warmed up once.
+    ///
+    /// # Errors
+    /// When a measurement fails.
+    pub fn repeat(
+        &mut self,
+        times: usize,
+        mut measure: impl FnMut(&mut Report) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        for repetition in 0..times {
+            self.repetition = repetition;
+            measure(self)?;
+        }
+        self.repetition = 0;
+        Ok(())
     }
 
     /// Returns whether Ottla was measured.
@@ -118,9 +148,9 @@ impl Report {
         let [by_kafka, by_floor] = [kafka, floor].map(|peer| {
             Some(value? / peer.filter(|peer| peer.caveat.is_none())?.samples.median()).filter(|ratio| ratio.is_finite())
         });
-        let rounds = match [ottla, kafka].map(|cell| cell.map_or(0, |cell| cell.rounds.len())) {
-            [ours, theirs] if 0 < ours.min(theirs) && ours != theirs => format!("{ours}; Kafka {theirs}"),
-            [ours, theirs] => ours.max(theirs).to_string(),
+        let rounds = match [ottla, kafka].map(|cell| cell.map(Cell::rounds)) {
+            [Some(ours), Some(theirs)] if ours != theirs => format!("{ours}; Kafka {theirs}"),
+            [ours, theirs] => ours.or(theirs).unwrap_or_else(|| "0".to_owned()),
         };
         let [kafka, ottla] = [kafka, ottla].map(|cell| cell.map_or("–".to_owned(), |cell| show(cell, figure.unit)));
         let ratio = by_kafka.map_or("–".to_owned(), |ratio| format!("{ratio:.2}"));
@@ -191,6 +221,21 @@ mod tests {
                     | ≥ 1 ×; **missed: ≤ 1.5 × the floor**; ≤ 2 ms |\n\
                     | the same with a tuned Kafka | 4.00 ms |  | 0.50 |  | 2; Kafka 1 |  |\n";
         assert!(report.table().ends_with(rows), "{}", report.table());
+    }
+
+    #[test]
+    fn repetitions_are_told_apart_from_rounds() {
+        let figure = Figure { name: "cost", unit: "ms", goal: "" };
+        let (mut report, mut value) = (Report::default(), 0.0);
+        let measure = |report: &mut Report| {
+            value += 2.0;
+            report.push(figure, Whose::Kafka, value);
+            Ok(())
+        };
+        report.repeat(3, measure).unwrap();
+        report.push(figure, Whose::Ottla, 1.0);
+        let row = "| cost | 4.00 ms (2.00–6.00) | 1.00 ms | 0.25 |  | 1; Kafka 1 × 3 |  |\n";
+        assert!(report.table().ends_with(row), "{}", report.table());
     }
 
     #[test]

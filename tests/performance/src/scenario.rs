@@ -65,6 +65,8 @@ pub struct Extent {
     pub produced_bytes: usize,
     /// How long the closed-loop and the fixed-rate scenarios run.
     pub seconds: u64,
+    /// How often a warm workload is measured.
+    pub repetitions: usize,
     /// Partitions of the scenario that creates many.
     pub partitions: i32,
     /// How many leaders are killed one after the other.
@@ -278,12 +280,14 @@ pub fn consumed(
     report: &mut Report,
 ) -> Result<()> {
     let caveat = steady::warm(&[server.process_id()], extent, || consume_through(server, topic))?;
-    let (meter, began) = (server.meter(report)?, Instant::now());
-    let bytes = consume_through(server, topic)? as f64 / MB;
-    report.push_with(rate_figure, whose, bytes / began.elapsed().as_secs_f64(), caveat);
-    let cpu = meter.stop(cpu_figure, report)?;
-    report.push_with(cpu_figure, whose, cpu.as_secs_f64() * 1e3 / bytes, caveat);
-    Ok(())
+    report.repeat(extent.repetitions, |report| {
+        let (meter, began) = (server.meter(report)?, Instant::now());
+        let bytes = consume_through(server, topic)? as f64 / MB;
+        report.push_with(rate_figure, whose, bytes / began.elapsed().as_secs_f64(), caveat);
+        let cpu = meter.stop(cpu_figure, report)?;
+        report.push_with(cpu_figure, whose, cpu.as_secs_f64() * 1e3 / bytes, caveat);
+        Ok(())
+    })
 }
 
 /// Warms up on the topic `warm-up`, produces to `topic`, and reports the cost and the rate.
@@ -300,13 +304,15 @@ pub fn produced(
     produce_through(server, topic, batch, batch.len())?;
     let step = || produce_through(server, "warm-up", batch, extent.produced_bytes / 2);
     let caveat = steady::warm(&[server.process_id()], extent, step)?;
-    settle()?;
-    let (meter, began) = (server.meter(report)?, Instant::now());
-    let bytes = produce_through(server, topic, batch, extent.produced_bytes)? as f64 / MB;
-    report.push_with(rate_figure, whose, bytes / began.elapsed().as_secs_f64(), caveat);
-    let cpu = meter.stop(cpu_figure, report)?;
-    report.push_with(cpu_figure, whose, cpu.as_secs_f64() * 1e3 / bytes, caveat);
-    Ok(())
+    report.repeat(extent.repetitions, |report| {
+        settle()?;
+        let (meter, began) = (server.meter(report)?, Instant::now());
+        let bytes = produce_through(server, topic, batch, extent.produced_bytes)? as f64 / MB;
+        report.push_with(rate_figure, whose, bytes / began.elapsed().as_secs_f64(), caveat);
+        let cpu = meter.stop(cpu_figure, report)?;
+        report.push_with(cpu_figure, whose, cpu.as_secs_f64() * 1e3 / bytes, caveat);
+        Ok(())
+    })
 }
 
 /// Writes at least `bytes` with acks=all over two connections, one per partition. Returns the bytes written.
@@ -340,13 +346,15 @@ pub fn consume_through(server: &Server, topic: &str) -> Result<usize> {
 /// Sends the smallest produces, and reports their rate and cost.
 fn requested(whose: Whose, server: &Server, extent: Extent, report: &mut Report) -> Result<()> {
     let caveat = warm_requests(server, extent)?;
-    settle()?;
-    let meter = server.meter(report)?;
-    let (rate, count) = requests_a_second(server, extent)?;
-    let cpu = meter.stop(REQUESTS.0, report)?;
-    report.push_with(REQUESTS.1, whose, rate, caveat);
-    report.push_with(REQUESTS.0, whose, cpu.as_secs_f64() * 1e6 / count as f64, caveat);
-    Ok(())
+    report.repeat(extent.repetitions, |report| {
+        settle()?;
+        let meter = server.meter(report)?;
+        let (rate, count) = requests_a_second(server, extent)?;
+        let cpu = meter.stop(REQUESTS.0, report)?;
+        report.push_with(REQUESTS.1, whose, rate, caveat);
+        report.push_with(REQUESTS.0, whose, cpu.as_secs_f64() * 1e6 / count as f64, caveat);
+        Ok(())
+    })
 }
 
 /// Warms a server up for [`requests_a_second`].
