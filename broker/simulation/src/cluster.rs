@@ -14,6 +14,7 @@ mod copy;
 pub mod groups;
 mod member;
 pub mod mutant;
+mod namesakes;
 mod network;
 pub mod records;
 pub mod scenario;
@@ -299,6 +300,11 @@ impl Cluster {
     /// not expected to have them until it has registered again. Always true if replicas sync before they acknowledge.
     pub fn begin_loss(&mut self, place: usize, syncs: bool) -> bool {
         syncs || self.agreement.begin_loss(self.members[place].id)
+    }
+
+    /// Returns whether all replicas have been in sync since a node last lost records. Any one disk may then be replaced.
+    pub fn is_whole_since_last_loss(&self) -> bool {
+        self.agreement.is_whole_since_last_loss
     }
 
     /// Returns the node, if its process is running and has opened its directories.

@@ -34,6 +34,8 @@ pub(super) struct Agreement {
     partitions: BTreeMap<PartitionIndex, Committed>,
     /// The nodes that may have lost unsynced writes, each with whether the writing process has ended.
     lossy: BTreeMap<i32, bool>,
+    /// Set once all replicas are in sync, until a node may lose records.
+    pub(super) is_whole_since_last_loss: bool,
 }
 
 impl Agreement {
@@ -46,6 +48,7 @@ impl Agreement {
             majority: if layout.voting == Voting::Joining { 1 } else { layout.controllers / 2 + 1 },
             partitions: BTreeMap::new(),
             lossy: BTreeMap::new(),
+            is_whole_since_last_loss: true,
         }
     }
 
@@ -103,6 +106,7 @@ impl Agreement {
         });
         if may_lose {
             self.lossy.insert(node, false);
+            self.is_whole_since_last_loss = false;
         }
         may_lose
     }
@@ -110,6 +114,7 @@ impl Agreement {
     /// Excuses a node's missing records until it runs again.
     pub(super) fn on_disk_lost(&mut self, node: i32) {
         self.lossy.insert(node, true);
+        self.is_whole_since_last_loss = false;
     }
 
     /// Compares all nodes with each other and with what was seen before.
@@ -124,6 +129,15 @@ impl Agreement {
             if is_back && self.lossy.get(&member.id) == Some(&true) {
                 self.lossy.remove(&member.id);
             }
+        }
+        if !self.is_whole_since_last_loss && self.lossy.is_empty() {
+            self.is_whole_since_last_loss = self.newest().is_some_and(|image| {
+                let mut partitions = [TOPIC, OFFSETS]
+                    .into_iter()
+                    .filter_map(|topic| image.topics.by_text(topic))
+                    .flat_map(|topic| topic.partitions.values());
+                partitions.all(|partition| partition.isr.len() == partition.replicas.len())
+            });
         }
         self.check_metadata_log(members)?;
         self.check_partitions(members)

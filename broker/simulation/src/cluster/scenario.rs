@@ -31,6 +31,8 @@ pub enum Trouble {
     HangingDirectory,
     /// A log directory fails all writes until the process ends.
     BrokenDirectory,
+    /// A broker is killed, and gets an empty disk.
+    ReplacedDisk,
     /// A disk is full.
     FullDisk,
     /// The wall clock of a node jumps, back by minutes or forward by hours.
@@ -40,7 +42,8 @@ pub enum Trouble {
 }
 
 impl Trouble {
-    const ALL: [Trouble; 15] = [
+    /// The faults that any layout survives. A controller must not lose its disk.
+    const GENERAL: [Trouble; 15] = [
         Trouble::Kill,
         Trouble::PowerLoss,
         Trouble::Cut,
@@ -71,7 +74,13 @@ pub struct Scenario {
     pub steps: u32,
     /// The enabled faults.
     pub troubles: Vec<Trouble>,
+    /// The feature levels that differ from the defaults.
+    pub features: Vec<(&'static str, i16)>,
 }
+
+/// The levels that decide elections: with eligible leader replicas, without them, before they existed, and without directory ids.
+const ELECTIONS: [&[(&str, i16)]; 4] =
+    [&[], &[("eligible.leader.replicas.version", 0)], &[("metadata.version", 21)], &[("metadata.version", 14)]];
 
 impl Scenario {
     /// Draws a scenario.
@@ -85,11 +94,24 @@ impl Scenario {
             _ => THREE,
         };
         let syncs = random.percent(30);
-        let known = Trouble::ALL.into_iter().filter(|_| random.percent(30));
+        let known = Trouble::GENERAL.into_iter().filter(|_| random.percent(30));
         let mut troubles: Vec<Trouble> = known.collect();
         if troubles.is_empty() {
             troubles.push(Trouble::Kill);
         }
-        Scenario { layout, syncs, steps: 120, troubles }
+        Scenario { layout, syncs, steps: 120, troubles, features: Vec::new() }
+    }
+
+    /// Draws a scenario in which disks are lost, fill up and are replaced. Any 24 successive turns cover all combinations of the
+    /// features that change elections, offsets and transactions.
+    pub fn of_disks(random: &mut Random, turn: u64) -> Scenario {
+        let (controllers, brokers) = [(1, 3), (1, 4), (3, 2)][random.index(3)];
+        let layout = Layout { controllers, brokers, is_combined: false, voting: Voting::Static };
+        let mut troubles = vec![Trouble::ReplacedDisk, Trouble::Kill];
+        troubles.extend([Trouble::FullDisk, Trouble::BrokenDirectory].into_iter().filter(|_| random.percent(50)));
+        troubles.extend(Trouble::GENERAL.into_iter().filter(|_| random.percent(10)));
+        let mut features = ELECTIONS[(turn % 4) as usize].to_vec();
+        features.extend([("group.version", (turn / 4 % 2) as i16), ("transaction.version", (turn / 8 % 3) as i16)]);
+        Scenario { layout, syncs: false, steps: 80, troubles, features }
     }
 }

@@ -2,10 +2,12 @@
 //!
 //! While processes die and the network fails, clients create topics, produce, consume and commit offsets, and an
 //! administrator moves partitions between brokers and disks. Some runs add transactions, a consumer group, a
-//! share group or a compacted topic.
+//! share group or a compacted topic. Others replace disks and recreate a topic, at any feature levels.
 //!
 //! Then the faults stop. Within a time limit every node must serve again and know every acknowledged topic, every
 //! reassignment must complete, every replica must return to sync, and every acknowledged batch must be at its offset.
+
+mod recovery;
 
 use std::collections::BTreeSet;
 
@@ -17,6 +19,7 @@ use super::consumers::{Consumers, GroupTally};
 use super::groups::Commits;
 use super::member::DIRECTORIES;
 use super::mutant::Mutant;
+use super::namesakes::Namesakes;
 use super::records::{Ledger, PARTITIONS};
 use super::scenario::{Scenario, Trouble};
 use super::table::Table;
@@ -26,10 +29,6 @@ use super::{Cluster, Death, NetworkFaults, Voting};
 use crate::broken;
 use crate::model::{Kept, Violation};
 use crate::random::Random;
-
-/// Longest time for a healed cluster to serve again. A restarted broker may have to wait for its old session to expire, and several
-/// elections may fail.
-const SERVED_WITHIN_MS: u64 = 120_000;
 
 /// One seed in this many has a consumer group. It has fewer steps, because each step also runs the group.
 const CONSUMERS_EVERY: u64 = 5;
@@ -46,6 +45,9 @@ const COPIERS_STEPS: u32 = 80;
 
 /// One seed in this many has a share group.
 const WORKERS_EVERY: u64 = 10;
+
+/// One seed in this many loses disks. Successive ones go through all combinations of feature levels.
+const DISKS_EVERY: u64 = 5;
 
 /// Counters of a run. They show that it tested something.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -74,6 +76,10 @@ pub struct Tally {
     pub leaders: u64,
     /// Records that compaction removed.
     pub compacted: u64,
+    /// Disks that were replaced by empty ones.
+    pub replaced: u64,
+    /// Offsets that were looked up after their topic had been recreated.
+    pub outlived: u64,
     /// Virtual time, in milliseconds.
     pub millis: u64,
     /// The checksum of [`Cluster::trace`].
@@ -86,12 +92,15 @@ pub struct Tally {
 /// The first violation.
 pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
     let mut random = Random::new(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x7);
-    let scenario = Scenario::of(&mut random);
+    let loses_disks = seed % DISKS_EVERY == 3;
+    let scenario =
+        if loses_disks { Scenario::of_disks(&mut random, seed / DISKS_EVERY) } else { Scenario::of(&mut random) };
     tracing::info!(?scenario, "begin");
     let mut run = Run {
-        cluster: Cluster::new(scenario.layout, seed),
+        cluster: Cluster::with_features(scenario.layout, seed, &scenario.features),
         commits: (!scenario.syncs).then(Commits::default),
         copiers: None,
+        namesakes: loses_disks.then(|| Namesakes::new(scenario.layout, random.fork())),
         scenario,
         random,
         reported: BTreeSet::new(),
@@ -133,6 +142,7 @@ pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
         run.step(step)?;
         consumers.iter_mut().try_for_each(|consumers| consumers.step(&mut run.cluster))?;
         run.use_table()?;
+        run.use_namesakes()?;
         if let Some(copiers) = &mut run.copiers {
             copiers.step(&mut run.cluster)?;
         }
@@ -165,6 +175,7 @@ struct Run {
     commits: Option<Commits>,
     table: Option<Table>,
     copiers: Option<Copiers>,
+    namesakes: Option<Namesakes>,
     tally: Tally,
 }
 
@@ -261,6 +272,12 @@ impl Run {
         table.act(&mut self.cluster, asked, &mut self.random)
     }
 
+    fn use_namesakes(&mut self) -> Kept {
+        let brokers = self.brokers();
+        let Some(namesakes) = &mut self.namesakes else { return Ok(()) };
+        namesakes.step(&mut self.cluster, brokers.start + self.random.index(brokers.len()))
+    }
+
     /// Injects a fault.
     fn inject(&mut self, trouble: Trouble) -> Kept {
         let (place, other) = (self.random.index(self.cluster.len()), self.random.index(self.cluster.len()));
@@ -304,6 +321,11 @@ impl Run {
                 self.cluster.break_directory(place, directory);
             }
             Trouble::BrokenDirectory => {}
+            Trouble::ReplacedDisk if self.brokers().contains(&place) && self.cluster.is_whole_since_last_loss() => {
+                self.cluster.lose_disk(place);
+                self.tally.replaced += 1;
+            }
+            Trouble::ReplacedDisk => {}
             Trouble::FullDisk => {
                 let disk = self.cluster.disk(place);
                 disk.set_capacity(Some(disk.used() + self.random.below(4000)));
@@ -337,108 +359,6 @@ impl Run {
         self.tally.ends += 1;
     }
 
-    fn heal(&mut self) -> Kept {
-        self.cluster.heal();
-        self.cluster.pass(2000)?; // until the nodes have noticed their disk failures
-        self.cluster.restart_refused();
-        self.cluster.start_all();
-        let serve = |cluster: &Cluster| (0..cluster.len()).all(|place| cluster.serves(place));
-        if !self.cluster.until(SERVED_WITHIN_MS, serve)? {
-            let silent = (0..self.cluster.len()).filter(|place| !self.cluster.serves(*place));
-            let silent: Vec<String> = silent.map(|place| self.cluster.describe(place)).collect();
-            let layout = self.scenario.layout;
-            broken!("{silent:?} of {layout:?} do not serve {SERVED_WITHIN_MS} ms after all trouble ended");
-        }
-        for broker in self.brokers() {
-            // Fenced brokers return with their next heartbeats.
-            let until = self.cluster.now().instant + Duration::from_secs(30);
-            while !self.create(broker, &format!("healed-{broker}"), 10_000)? {
-                if until <= self.cluster.now().instant {
-                    broken!("no topic can be created by asking {broker} of a healed cluster");
-                }
-                self.cluster.pass(500)?;
-            }
-        }
-        self.let_all_vote()?;
-        let completes = |cluster: &Cluster| (0..cluster.len()).all(|place| !Ledger::is_reassigning(cluster, place));
-        if !self.cluster.until(60_000, completes)? {
-            broken!("a partition is still being reassigned a minute after all trouble ended");
-        }
-        self.audit()?;
-        let asked = self.brokers().start;
-        if !self.cluster.until(SERVED_WITHIN_MS, |cluster| Ledger::is_in_sync(cluster, asked))? {
-            broken!("a replica stays out of sync after all trouble ended, although no node reported a failure");
-        }
-        let reported = self.reported.clone();
-        let know_all = |cluster: &Cluster| {
-            let knows = |place| {
-                let image = cluster.image(place)?;
-                Some(reported.iter().all(|topic| image.topics.by_text(topic).is_some()))
-            };
-            (0..cluster.len()).all(|place| knows(place) == Some(true))
-        };
-        if !self.cluster.until(10_000, know_all)? {
-            broken!("a topic is missing whose creation was acknowledged");
-        }
-        Ok(())
-    }
-
-    /// Adds back the controllers that were removed from the voters.
-    fn let_all_vote(&mut self) -> Kept {
-        let until = self.cluster.now().instant + Duration::from_secs(60);
-        for place in 0..self.scenario.layout.controllers {
-            let votes = |cluster: &Cluster| cluster.node(place).is_some_and(|node| node.controller.metrics().is_voter);
-            while !votes(&self.cluster) {
-                if until <= self.cluster.now().instant {
-                    broken!(
-                        "a controller of a healed cluster does not become a voter: {}",
-                        self.cluster.describe(place)
-                    );
-                }
-                self.change_voters(place, true)?;
-                self.cluster.pass(500)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Checks that everything acknowledged is there, and that new records can be written.
-    fn audit(&mut self) -> Kept {
-        let (asked, until) = (self.brokers().start, self.cluster.now().instant + Duration::from_secs(60));
-        for partition in 0..PARTITIONS {
-            while !self.ledger.produce(&mut self.cluster, asked, partition, 5000)? {
-                if until <= self.cluster.now().instant {
-                    broken!("nothing can be produced to partition {partition} of a healed cluster");
-                }
-                self.cluster.pass(200)?;
-            }
-        }
-        while !self.ledger.audit(&mut self.cluster, asked)? {
-            if until <= self.cluster.now().instant {
-                broken!("nothing can be consumed from a healed cluster");
-            }
-            self.cluster.pass(200)?;
-        }
-        while let Some(group) = &mut self.commits
-            && !group.check(&mut self.cluster, asked)?
-        {
-            if until <= self.cluster.now().instant {
-                broken!("nobody coordinates the group of a healed cluster");
-            }
-            self.cluster.pass(200)?;
-        }
-        if let Some(table) = &mut self.table {
-            table.audit(&mut self.cluster, asked, &mut self.random)?;
-            self.tally.compacted = table.removed;
-        }
-        if let Some(copiers) = &mut self.copiers {
-            copiers.audit(&mut self.cluster)?;
-            self.tally.transactions = copiers.committed() as u64;
-        }
-        self.tally.acknowledged = self.ledger.acknowledged;
-        Ok(())
-    }
-
     fn brokers(&self) -> std::ops::Range<usize> {
         let first = if self.scenario.layout.is_combined { 0 } else { self.scenario.layout.controllers };
         first..first + self.scenario.layout.brokers
@@ -459,7 +379,9 @@ impl Run {
         let mut left: Vec<i32> = self.brokers().map(|place| place as i32 + 1).collect();
         let count = 2 + self.random.index(left.len() - 1);
         let to = (0..count).map(|_| left.swap_remove(self.random.index(left.len()))).collect();
-        let to = Some(to).filter(|_| self.random.percent(80));
+        // A cancelled move can take away the second copy of committed records, and a new disk would then lose the first.
+        let to =
+            Some(to).filter(|_| self.random.percent(80) || self.scenario.troubles.contains(&Trouble::ReplacedDisk));
         self.tally.reassigned += u64::from(Ledger::reassign(&mut self.cluster, asked, partition, to)?);
         Ok(())
     }

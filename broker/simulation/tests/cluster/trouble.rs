@@ -25,6 +25,8 @@ struct Sum {
     compacted: u64,
     transactions: u64,
     worked: u64,
+    replaced: u64,
+    outlived: u64,
     broken: Vec<String>,
 }
 
@@ -37,6 +39,8 @@ impl Sum {
                 self.compacted += tally.compacted;
                 self.transactions += tally.transactions;
                 self.worked += tally.worked;
+                self.replaced += tally.replaced;
+                self.outlived += tally.outlived;
             }
             Ok(Err(violation)) => self.broken.push(format!("seed {seed}: {}", violation.0)),
             Err(_) => self.broken.push(format!("seed {seed}: a node panicked")),
@@ -74,6 +78,9 @@ fn a_cluster_in_trouble_forgets_nothing_and_serves_again() {
     assert!(seeds() != SEEDS || 100 < all(|sum| sum.compacted), "compaction did too little");
     println!("{} records acknowledged by share groups", all(|sum| sum.worked));
     assert!(seeds() != SEEDS || 100 < all(|sum| sum.worked), "share groups did too little");
+    let (replaced, outlived) = (all(|sum| sum.replaced), all(|sum| sum.outlived));
+    println!("{replaced} disks replaced, {outlived} offsets looked up after their topic was recreated");
+    assert!(seeds() != SEEDS || (20 < replaced && 50 < outlived), "too few disks or topics were replaced");
 }
 
 #[test]
