@@ -40,6 +40,8 @@ pub struct Authority {
     /// The other `.crt` entries, with their names.
     pub(crate) retired: BTreeMap<String, Vec<Certificate>>,
     pub(crate) previous_key: Option<PrivateKey>,
+    /// The key identifier of a lost `ca.crt`, which its successor must have too.
+    pub(crate) lost_identifier: Option<Vec<u8>>,
     pub(crate) certificate_generation: Option<u32>,
     pub(crate) key_generation: Option<u32>,
     pub(crate) force_renew: bool,
@@ -76,6 +78,7 @@ impl Authority {
             key: private,
             retired,
             previous_key: entry(key, PREVIOUS_KEY, PrivateKey::read)?,
+            lost_identifier: None,
             certificate_generation: generation(certificates, CERTIFICATE_GENERATION),
             key_generation: generation(key, KEY_GENERATION),
             force_renew: certificates.is_set(FORCE_RENEW),
@@ -152,12 +155,15 @@ impl Authority {
         Ok((certificate, key))
     }
 
-    /// Restores the certificates that pods still trust, after the Secret that held them was lost. Skips a certificate
-    /// for the current key: its successor has the same subject, so trusting one means trusting the other.
+    /// Restores the certificates that pods still trust, after the Secret that held them was lost. A certificate for the
+    /// current key gets a successor with its subject and key identifier, so trusting one means trusting the other. Other
+    /// keys of the clients CA are not restored: deleting its Secrets revokes the users' certificates.
     #[must_use]
     pub fn recovering(mut self, trusted: Vec<Certificate>) -> Authority {
         for certificate in trusted {
-            if !self.key.as_ref().is_some_and(|key| certificate.belongs_to(key)) {
+            if self.key.as_ref().is_some_and(|key| certificate.belongs_to(key)) {
+                self.lost_identifier = certificate.key_identifier();
+            } else if self.role == Role::Cluster {
                 self.chain = vec![certificate];
                 self.retire_current();
             }

@@ -166,7 +166,8 @@ impl Authority {
             generation = generation.wrapping_add(1);
         }
         self.key_generation = Some(generation);
-        let identifier = self.chain.first().and_then(crate::Certificate::key_identifier);
+        let identifier =
+            self.chain.first().and_then(crate::Certificate::key_identifier).or(self.lost_identifier.take());
         self.chain = vec![self_signed(&common_name(self.role, generation), identifier, &key, term, now)?];
         let known = self.pods.iter().map(|pod| pod.uses);
         self.certificate_generation = Some(next(self.certificate_generation, known));

@@ -272,16 +272,17 @@ fn keep(
     CaState::Whole(Box::new(authority))
 }
 
-/// Recovers lost cluster CA certificates from the Secrets of the nodes, which still trust them. A new CA without them
+/// Recovers lost CA certificates from the Secrets of the nodes, which still trust them. A new cluster CA without them
 /// would disconnect the nodes from each other. Returns `None` until those Secrets have been read.
 fn recover(authority: Authority, role: Role, cluster: &Cluster, inquiry: &Inquiry<'_>) -> Option<Authority> {
-    if role == Role::Clients || authority.trusted().next().is_some() {
+    if authority.trusted().next().is_some() {
         return Some(authority);
     }
+    let entry = if role == Role::Cluster { names::TRUSTSTORE } else { names::CLIENTS_TRUSTSTORE };
     let mut trusted: Vec<Certificate> = Vec::new();
     for pool in &cluster.pools {
         let secret = stored(inquiry, &names::pool_certificates(&cluster.name, &pool.name))?;
-        let text = secret.ok().and_then(|mut secret| secret.data.remove(names::TRUSTSTORE));
+        let text = secret.ok().and_then(|mut secret| secret.data.remove(entry));
         let certificates = text.and_then(|text| Certificate::read_all(&text).ok()).unwrap_or_default();
         for certificate in certificates {
             if !trusted.contains(&certificate) {

@@ -160,3 +160,26 @@ fn the_renewal_of_an_inherited_authority_locks_nobody_out() {
         openssl.verify(&identity, &String::from_utf8_lossy(&old), HOST, now).expect("the old truststore still works");
     }
 }
+
+#[test]
+fn the_successor_of_a_lost_certificate_has_its_key_identifier() {
+    let (openssl, term) = (OpenSsl::new(), Term::new(365, 30).expect("valid"));
+    openssl.make("ecparam -name prime256v1 -genkey -out ca.key");
+    for (role, name) in [(Role::Cluster, "cluster"), (Role::Clients, "clients")] {
+        let extensions = "-addext basicConstraints=critical,CA:TRUE -addext subjectKeyIdentifier=hash";
+        openssl.make(&format!(
+            "req -x509 -days 20 -key ca.key -subj /O=io.strimzi/CN={name}-ca%v0 {extensions} -out ca.crt"
+        ));
+        let (old, keys) = (openssl.read("ca.crt"), secret("ca", &[("ca.key", openssl.read("ca.key"))]));
+        let (now, settings) =
+            (soon_after(&old), RenewalSettings { term, policy: Policy::default(), window_open: true });
+        let authority = Authority::read(role, &Secret::named("ca-cert"), &keys, Vec::new()).expect("a valid key");
+        let authority = authority.recovering(Certificate::read_all(&old).expect("a certificate"));
+        let renewal = authority.decide_renewal(&settings, now);
+        let renewed = authority.execute(&renewal, term, now, quick_key).expect("it can be renewed");
+        let signer = renewed.signer(now).expect("a usable authority");
+        let identity =
+            signer.issue(&wanted(&[HOST]), quick_key().expect("a key"), term, now).expect("it can be signed");
+        openssl.verify(&identity, &String::from_utf8_lossy(&old), HOST, now).expect("the old truststore still works");
+    }
+}
