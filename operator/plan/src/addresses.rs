@@ -65,6 +65,7 @@ pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, now: Timestam
                 findings.warn(&Subject::Kafka, Reason::ListenerNotOpened, why);
                 continue;
             }
+            keep_hosts(cluster, &mut listener, inquiry.world);
             admission::check(cluster, &listener, inquiry.world, findings);
             let (is_open, lacking) = find_brokers(cluster, &mut listener, inquiry.world);
             let is_in_grace = |missing: &Missing| missing.since.is_none_or(|since| now.0 < since.0 + GRACE_MS);
@@ -153,6 +154,18 @@ fn find_routes(cluster: &Cluster, listener: &mut Listener, inquiry: &Inquiry<'_>
             listener.path,
             listener.kind.name()
         )),
+    }
+}
+
+/// Gives each broker without a host the one of its route. Only a leaving broker can lack a host that the listener needs.
+fn keep_hosts(cluster: &Cluster, listener: &mut Listener, world: &World) {
+    let Some(kind) = listener.kind.route().filter(|kind| *kind != ObjectKind::Route) else { return };
+    for (pool, node) in brokers(cluster) {
+        let name = names::broker_service(&cluster.name, &pool.name, &listener.name, listener.port, node.id);
+        let Some(spec) = world.named(kind, &name).map(|route| &route["spec"]) else { continue };
+        let present = spec["rules"][0]["host"].as_str().or(spec["hostnames"][0].as_str());
+        let entrance = listener.exposure.brokers.entry(node.id).or_default();
+        entrance.host = entrance.host.take().or(present.map(str::to_owned));
     }
 }
 

@@ -54,6 +54,8 @@ pub(super) fn objects(cluster: &Cluster) -> Vec<Object> {
     });
     ways.flat_map(|way| {
         let route = way.listener.kind.route().filter(|_| way.listener.has_routes);
+        // OpenShift generates a missing host. Any other route would get the traffic for all hosts.
+        let route = route.filter(|kind| *kind == ObjectKind::Route || way.entrance.host.is_some());
         let route = route.map(|kind| render_route(cluster, &way, kind));
         std::iter::once(render_service(cluster, &way)).chain(route)
     })

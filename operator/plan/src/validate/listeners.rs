@@ -49,9 +49,8 @@ pub(super) fn read(part: &Place<'_>, pools: &[Pool], world: &World, findings: &m
         findings.refuse(&Subject::Kafka, place.path(), "names no listener");
     }
     check_unique(&asked, findings);
-    let brokers: Vec<&Node> = pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes).collect();
     let template = part.field("template");
-    asked.iter().filter_map(|asked| read_one(asked, &template, &brokers, world, findings)).collect()
+    asked.iter().filter_map(|asked| read_one(asked, &template, pools, world, findings)).collect()
 }
 
 /// Returns the listeners that `spec.kafka.listeners` declares in either form, whether or not they can be opened.
@@ -144,7 +143,7 @@ fn check_unique(asked: &[Asked<'_>], findings: &mut Findings) {
 fn read_one(
     asked: &Asked<'_>,
     template: &Place<'_>,
-    brokers: &[&Node],
+    pools: &[Pool],
     world: &World,
     findings: &mut Findings,
 ) -> Option<Listener> {
@@ -185,13 +184,15 @@ fn read_one(
         return Some(listener);
     }
     listener.peers = read_peers(&peers, findings)?;
-    listener.advertised = read_advertised(asked, brokers, findings);
+    let brokers: Vec<&Node> = pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes).collect();
+    listener.advertised = read_advertised(asked, &brokers, findings);
     if matches!(asked.kind, ListenerType::Internal | ListenerType::ClusterIp) {
         listener.with_service_domain = configuration.field("useServiceDnsDomain").flag().unwrap_or(false);
     }
     if asked.kind != ListenerType::Internal {
         listener.kind = asked.kind;
-        listener.exposure = exposure::read(asked, template, brokers, findings);
+        listener.exposure = exposure::read(asked, template, &brokers, findings);
+        exposure::check_routes(asked, &listener.exposure, pools, findings);
     }
     if asked.has_tls {
         let bootstrap = asked.setting("bootstrap");

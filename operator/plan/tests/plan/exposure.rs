@@ -352,3 +352,36 @@ fn the_source_ranges_for_bootstrapping_do_not_widen_those_of_brokers() {
         assert_eq!(service["spec"]["loadBalancerSourceRanges"], json!([range]), "{name}");
     }
 }
+
+#[test]
+fn a_leaving_broker_keeps_its_host_after_its_entry_is_removed() {
+    for (kind, route) in [("ingress", ObjectKind::Ingress), ("tlsroute", ObjectKind::TlsRoute)] {
+        let brokers = [0, 1].map(|id| json!({"broker": id, "host": format!("b{id}.example.com")}));
+        let hosts =
+            json!({"bootstrap": {"host": "kafka.example.com"}, "parentRefs": [{"name": "g"}], "brokers": brokers});
+        let ((mut kafka, mut pools), mut namespace) = (exposed(kind, &hosts), complete());
+        converge(&mut namespace, &mut kafka, &mut pools);
+        let mut kafka = with(&kafka, "/kafka/listeners/1/configuration/brokers", json!([brokers[0]]));
+        assert_eq!(namespace.plan(&kafka, &pools).status["phase"], "Rejected", "a broker that stays needs a host");
+        pools[0].spec["replicas"] = json!(1);
+        let plan = namespace.reconcile(&mut kafka, &mut pools);
+        assert!(state(&kafka.status) == "Ready" && plan.actions.iter().all(|one| one.target().kind != route), "{plan}");
+        assert_eq!(told(&namespace, "my-cluster-a-1"), "b1.example.com:443");
+        assert_eq!(converge(&mut namespace, &mut kafka, &mut pools), [].into());
+        assert_eq!(namespace.world.of_kind(route).count(), 2);
+    }
+}
+
+#[test]
+fn the_labels_and_annotations_of_a_broker_each_replace_their_template() {
+    let own = json!([{"broker": 0, "labels": {"own": "a"}}, {"broker": 1, "annotations": {"own": "a"}}]);
+    let all = json!({"all": "a"});
+    let configuration = json!({"perBrokerLabelsTemplate": all, "perBrokerAnnotationsTemplate": all, "brokers": own});
+    let ((mut kafka, mut pools), mut namespace) = (exposed("cluster-ip", &configuration), complete());
+    converge(&mut namespace, &mut kafka, &mut pools);
+    let has_template = |id: i32| {
+        let service = namespace.world.named(ObjectKind::Service, &format!("my-cluster-a-out-{id}")).unwrap();
+        ["labels", "annotations"].map(|field| service["metadata"][field]["all"].is_string())
+    };
+    assert_eq!([0, 1].map(has_template), [[false, true], [true, false]]);
+}

@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::{Asked, check_host, filled, known_broker, shared_address};
 use crate::document::{Place, plain_text};
 use crate::finding::{Findings, Subject};
-use crate::model::{Entrance, Exposure, ListenerType, Metadata, Node};
+use crate::model::{Entrance, Exposure, ListenerType, Metadata, Node, Pool};
 use crate::names::{self, Keys};
 use crate::validate::template;
 
@@ -67,9 +67,6 @@ pub(super) fn read(asked: &Asked<'_>, template: &Place<'_>, brokers: &[&Node], f
             findings.refuse(&Subject::Kafka, gateways.path(), why);
         }
     }
-    if kind.route().is_some() {
-        check_routes(asked, &exposure, brokers, findings);
-    }
     exposure
 }
 
@@ -98,8 +95,13 @@ fn read_brokers(asked: &Asked<'_>, brokers: &[&Node], findings: &mut Findings) -
         entrance.host = own.host.or(entrance.host.take());
         (entrance.node_port, entrance.load_balancer_ip) = (own.node_port, own.load_balancer_ip);
         entrance.external_ips = own.external_ips;
-        entrance.metadata.labels.extend(own.metadata.labels);
-        entrance.metadata.annotations.extend(own.metadata.annotations);
+        // As in Strimzi, a broker's own map replaces the template, so that it can leave keys out.
+        if place.field("labels").is_present() {
+            entrance.metadata.labels = own.metadata.labels;
+        }
+        if ["annotations", "dnsAnnotations"].iter().any(|name| place.field(name).is_present()) {
+            entrance.metadata.annotations = own.metadata.annotations;
+        }
     }
     entrances
 }
@@ -137,8 +139,12 @@ fn check_route_host(place: &Place<'_>, text: &str, findings: &mut Findings) -> O
     Some(host)
 }
 
-/// Checks that a routed listener has TLS and hosts, because routes select the broker by the TLS server name.
-fn check_routes(asked: &Asked<'_>, exposure: &Exposure, brokers: &[&Node], findings: &mut Findings) {
+/// Checks that a routed listener has TLS and hosts, because routes select the broker by the TLS server name. A broker
+/// that is leaving needs no host, because it keeps the one of its route.
+pub(super) fn check_routes(asked: &Asked<'_>, exposure: &Exposure, pools: &[Pool], findings: &mut Findings) {
+    if asked.kind.route().is_none() {
+        return;
+    }
     let kind = asked.kind.name();
     let mut refuse = |path: &Path, why: String| findings.refuse(&Subject::Kafka, path, why);
     if !asked.has_tls {
@@ -155,8 +161,9 @@ fn check_routes(asked: &Asked<'_>, exposure: &Exposure, brokers: &[&Node], findi
         let why = format!("is missing: type {kind} needs a host that clients begin with, such as kafka.example.com");
         refuse(configuration.field("bootstrap").field("host").path(), why);
     }
-    let host = |node: &&&Node| exposure.brokers.get(&node.id).and_then(|entrance| entrance.host.as_ref());
-    if let Some(node) = brokers.iter().find(|node| host(node).is_none()) {
+    let host = |node: &Node| exposure.brokers.get(&node.id).and_then(|entrance| entrance.host.as_ref());
+    let mut staying = pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| pool.nodes.iter().take(pool.wanted));
+    if let Some(node) = staying.find(|node| host(node).is_none()) {
         let why = format!(
             "is missing, and broker {} has no host: type {kind} needs one for each, such as broker-{{nodeId}}.example.com",
             node.id

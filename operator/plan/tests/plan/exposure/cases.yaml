@@ -35,7 +35,8 @@ listeners:
     brokers: [{broker: 1, nodePort: 31001, externalIPs: [203.0.113.2], labels: {l: one}, annotations: {a: one}}]
 expected:
   Service kafka-out-bootstrap: nodePort:31000 externalIPs:[203.0.113.1] l:any a:any ipFamilyPolicy:PreferDualStack ipFamilies:[IPv6,IPv4]
-  Service a-out-1: nodePort:31001 externalIPs:[203.0.113.2] l:one a:one id:n1 pod:my-cluster-a-1 publishNotReadyAddresses:true
+  Service a-out-1: nodePort:31001 externalIPs:[203.0.113.2] l:one a:one publishNotReadyAddresses:true
+  Service a-out-0: id:n0 pod:my-cluster-a-0
   status: 10.0.0.1:31000
 ---
 listeners:
