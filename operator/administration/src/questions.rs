@@ -31,6 +31,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         Question::Partitions(access) => Answer::Partitions(partitions(access).await.map_err(text)),
         Question::Assignments(access) => Answer::Assignments(assignments(access).await.map_err(text)),
         Question::Members(access) => Answer::Members(members(access).await.map_err(text)),
+        Question::Quorum(access) => Answer::Members(quorum(access).await.map_err(text)),
         Question::Directories(access) => Answer::Directories(directories(access).await.map_err(text)),
         Question::DefaultQuotas(access) => Answer::DefaultQuotas(default_quotas(access).await.map_err(text)),
         Question::TieredTopics(access) => Answer::TieredTopics(tiered_topics(access).await.map_err(text)),
@@ -44,6 +45,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         | Question::MachineLabel { .. }
         | Question::MachineAddresses(_)
         | Question::MissingMachine(_)
+        | Question::MetricsRules(_)
         | Question::Ports(_)
         | Question::Password(_)
         | Question::PrivateKey { .. } => return None,
@@ -94,21 +96,39 @@ async fn observed_partitions(admin: &mut Admin, topics: &[Topic]) -> Result<Vec<
 async fn members(access: &Access) -> Result<Members, ClientError> {
     let mut admin = connect_for_plan(access).await?;
     let brokers = observed_brokers(&mut admin).await?;
-    let quorum = admin.quorum().await?;
-    let voter = |(id, voter): (NodeId, Voter)| {
-        (id, ObservedVoter { directory: voter.directory, is_caught_up: voter.behind < BEHIND_MAX })
-    };
+    let voters = voters(&mut admin).await?;
     let features = admin.features().await?;
     let metadata_version = features.get(METADATA_VERSION).map(|version| MetadataVersion(version.level));
     let is_dynamic = features.get(KRAFT_VERSION).is_some_and(|version| 0 < version.level);
     Ok(Members {
         brokers,
-        voters: quorum.voters.into_iter().map(voter).collect(),
-        active: quorum.leader,
         metadata_version: metadata_version.and_then(MetadataVersion::name),
         can_cordon: metadata_version.is_some_and(MetadataVersion::has_cordoned_directories),
         is_dynamic,
+        ..voters
     })
+}
+
+/// Returns the voters as the active controller sees them. Each controller is tried, because the others refuse to answer.
+async fn quorum(access: &Access) -> Result<Members, ClientError> {
+    let mut addresses = access.address.split(',').peekable();
+    loop {
+        let address = addresses.next().unwrap_or_default().to_owned();
+        let one = Access { address, credentials: access.credentials.clone() };
+        let answer = async { voters(&mut connect_for_plan(&one).await?).await }.await;
+        if answer.is_ok() || addresses.peek().is_none() {
+            return answer;
+        }
+    }
+}
+
+/// Returns members that consist of the voters and the active controller.
+async fn voters(admin: &mut Admin) -> Result<Members, ClientError> {
+    let quorum = admin.quorum().await?;
+    let voter = |(id, voter): (NodeId, Voter)| {
+        (id, ObservedVoter { directory: voter.directory, is_caught_up: voter.behind < BEHIND_MAX })
+    };
+    Ok(Members { voters: quorum.voters.into_iter().map(voter).collect(), active: quorum.leader, ..Members::default() })
 }
 
 /// Returns the registered brokers.

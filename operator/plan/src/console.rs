@@ -34,6 +34,8 @@ pub const JOURNAL: &str = "__ottla_console_changes";
 pub(crate) const TOKEN_KEY_FILE: &str = "delegation-token-key";
 /// The entry with the password in the Secret of the console's user.
 const PASSWORD: &str = "password";
+/// The entry with the password that the brokers have or are about to get. Brokers cannot compare passwords.
+const ACCEPTED: &str = "accepted-password";
 const TOKEN_KEY: &str = "delegation.token.secret.key";
 /// The value of [`names::CONSOLE_USER`] once all nodes refuse whatever nobody has allowed.
 const GUARDED: &str = "guarded";
@@ -85,7 +87,7 @@ pub struct Publication {
 /// The next step for the entry of a resource in the console's Secret.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Publishing {
-    /// Leave it, because the resource is paused or refused, or the console is not enabled.
+    /// Leave it, because its content is not known or the console is not enabled.
     #[default]
     Keep,
     /// Write it.
@@ -103,7 +105,7 @@ pub(crate) struct UserStep {
     pub(crate) secret: Option<Object>,
     /// The change that brokers need, and the deletion of an unwanted Secret.
     pub(crate) actions: Vec<Action>,
-    /// The removal of the ACLs that protect delegation tokens, which must wait until [`have_restarted`].
+    /// The removal of the ACLs that protect delegation tokens, which must wait until no node has their key.
     pub(crate) after_restarts: Option<Action>,
     pub(crate) publishing: Publishing,
     pub(crate) again_at: Option<Timestamp>,
@@ -265,7 +267,7 @@ pub(crate) fn find_token_key(cluster: &mut Cluster, inquiry: &Inquiry<'_>) {
     let secrets: Vec<_> =
         pools.iter().map(|pool| stored(inquiry, &names::pool_certificates(&cluster.name, pool))).collect();
     let Some(secrets) = secrets.into_iter().collect::<Option<Vec<_>>>() else { return };
-    let known = secrets.into_iter().flatten().find_map(|secret| text_of(secret, TOKEN_KEY_FILE));
+    let known = secrets.into_iter().flatten().find_map(|secret| text_of(&secret, TOKEN_KEY_FILE));
     console.token_key = known.or_else(|| inquiry.password(TOKEN_KEY_FILE));
 }
 
@@ -289,8 +291,8 @@ pub(crate) fn confirm_guard(cluster: &mut Cluster, world: &World) {
     }
 }
 
-/// Decides the next step for the console's user. Brokers cannot compare passwords, so a lost Secret is replaced only
-/// after they have forgotten the old password.
+/// Decides the next step for the console's user. A new password, whether a user has written it or the Secret was lost, is
+/// [accepted](ACCEPTED) only after the brokers have forgotten the old one.
 pub(crate) fn decide(
     cluster: &Cluster,
     settings: &Settings,
@@ -304,7 +306,7 @@ pub(crate) fn decide(
         world::has_our_labels(one, &cluster.name) && world::annotation(one, names::CONSOLE_USER).is_some()
     });
     let name = names::console_secret(&cluster.name);
-    let mut password = console.and_then(|_| text_of(stored(inquiry, &name)?.ok()?, PASSWORD));
+    let (mut password, given) = console.map(|_| passwords(cluster, inquiry)).unwrap_or_default();
     let mut step = UserStep { may_exist: is_recorded || console.is_some(), ..UserStep::default() };
     let mut is_in_force = true;
     // The record is written first, so that the user never exists without it.
@@ -319,7 +321,7 @@ pub(crate) fn decide(
                 let guards = if console.is_none() { rules_that_close_tokens(false) } else { BTreeSet::new() };
                 let late = UserChange { delete: &change.delete & &guards, ..UserChange::default() };
                 change.delete = &change.delete - &guards;
-                password = password.or(new.filter(|_| console.is_some() && !present.has_password));
+                password = password.or(given.or(new).filter(|_| console.is_some() && !present.has_password));
                 step.may_exist = console.is_some() || !is_done;
                 is_in_force = present.has_password;
                 let action = |change: UserChange| {
@@ -354,13 +356,18 @@ pub(crate) fn decide(
     step
 }
 
-/// Returns whether all nodes run with the wanted configuration, and so none has a key for tokens that it no longer sets.
-pub(crate) fn have_restarted(cluster: &Cluster, objects: &[Object], world: &World) -> bool {
-    let hash = |body| world::annotation(body, names::CONFIGURATION_HASH);
-    let wanted: BTreeSet<&str> = objects.iter().filter_map(|object| hash(&object.body["spec"]["template"])).collect();
-    let nodes = cluster.pools.iter().flat_map(|pool| &pool.nodes);
-    let mut pods = nodes.filter_map(|node| world.named(ObjectKind::Pod, &node.pod));
-    pods.all(|pod| hash(pod).is_some_and(|hash| wanted.contains(hash)))
+/// Returns the step for a refused or hibernating cluster. Its user stays as it is, but its CA may get a new key.
+pub(crate) fn republish(cluster: &Cluster, inquiry: &Inquiry<'_>) -> Publishing {
+    let console = cluster.console.as_ref().filter(|_| cluster.console_listener().is_some());
+    let publication = console.and_then(|console| Some(publication(cluster, console, &passwords(cluster, inquiry).0?)));
+    publication.map_or(Publishing::Keep, |publication| Publishing::Set(Box::new(publication)))
+}
+
+/// Returns the password in the Secret of the console's user: first only if it is accepted, and then in any case.
+fn passwords(cluster: &Cluster, inquiry: &Inquiry<'_>) -> (Option<Secret>, Option<Secret>) {
+    let Some(Ok(secret)) = stored(inquiry, &names::console_secret(&cluster.name)) else { return (None, None) };
+    let given = text_of(&secret, PASSWORD);
+    (text_of(&secret, ACCEPTED).filter(|accepted| Some(accepted) == given.as_ref()), given)
 }
 
 /// Returns the deletion of the user's Secret, if it exists. Secrets are not listed, so they are not pruned.
@@ -402,14 +409,16 @@ fn difference(
 }
 
 fn secret(name: String, password: &Secret) -> ottla_pki::Secret {
-    let data = [("username", USER), (PASSWORD, password.reveal())].map(|(entry, text)| (entry.to_owned(), text.into()));
+    let entries = [("username", USER), (PASSWORD, password.reveal()), (ACCEPTED, password.reveal())];
+    let data = entries.map(|(entry, text)| (entry.to_owned(), text.into()));
     ottla_pki::Secret { data: data.into(), ..ottla_pki::Secret::named(name) }
 }
 
-fn text_of(mut secret: ottla_pki::Secret, entry: &str) -> Option<Secret> {
-    let text = String::from_utf8(secret.data.remove(entry)?).ok()?;
-    // Anything else was not generated here, and could break out of a JAAS configuration.
-    (!text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric())).then(|| Secret::new(text))
+fn text_of(secret: &ottla_pki::Secret, entry: &str) -> Option<Secret> {
+    let text = String::from_utf8(secret.data.get(entry)?.clone()).ok()?;
+    // Anything else could break out of a JAAS configuration, or be taken for a placeholder.
+    let is_plain = |byte: u8| byte.is_ascii_graphic() && !b"\"\\$".contains(&byte);
+    (!text.is_empty() && text.bytes().all(is_plain)).then(|| Secret::new(text))
 }
 
 fn publication(cluster: &Cluster, console: &Console, password: &Secret) -> Publication {

@@ -46,7 +46,9 @@ pub(crate) fn safe_changes(cluster: &Cluster, objects: &mut [Object], world: &Wo
 
 /// Restricts the rendered objects, and returns those that must stay as they are for now.
 fn restrict(cluster: &Cluster, objects: &mut [Object], world: &World) -> BTreeSet<ObjectKey> {
-    let (mut held, outdated) = (BTreeSet::new(), outdated_brokers(cluster, objects, world));
+    let (mut held, mut outdated) = (BTreeSet::new(), outdated_nodes(cluster, objects, world));
+    let is_broker = |pod: &Value| world::label(pod, names::BROKER_ROLE) == Some("true");
+    outdated.retain(|name| world.named(ObjectKind::Pod, name).is_some_and(is_broker));
     if cluster.platform.machine().is_some() || outdated.is_empty() {
         return held;
     }
@@ -78,15 +80,12 @@ fn restrict(cluster: &Cluster, objects: &mut [Object], world: &World) -> BTreeSe
     held
 }
 
-/// Returns the names of the brokers' pods that have not started with their wanted configuration.
-fn outdated_brokers(cluster: &Cluster, objects: &[Object], world: &World) -> BTreeSet<String> {
+/// Returns the names of the nodes' pods that have not started with their wanted configuration.
+pub(crate) fn outdated_nodes(cluster: &Cluster, objects: &[Object], world: &World) -> BTreeSet<String> {
     let hash = |body| world::annotation(body, names::CONFIGURATION_HASH);
     let wanted: BTreeSet<&str> = objects.iter().filter_map(|object| hash(&object.body["spec"]["template"])).collect();
-    let is_broker = |pod: &Value| {
-        world::has_our_labels(pod, &cluster.name) && pod["metadata"]["labels"][names::BROKER_ROLE] == "true"
-    };
-    let pods = world.of_kind(ObjectKind::Pod);
-    let outdated = pods.filter(|(_, pod)| is_broker(pod) && hash(pod).is_some_and(|hash| !wanted.contains(hash)));
+    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, &cluster.name));
+    let outdated = pods.filter(|(_, pod)| hash(pod).is_some_and(|hash| !wanted.contains(hash)));
     outdated.map(|(name, _)| name.to_owned()).collect()
 }
 

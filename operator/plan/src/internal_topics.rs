@@ -25,6 +25,7 @@ use crate::plan::{Action, Scope};
 use crate::question::{Assignments, Inquiry, Members, ObservedPartition};
 use crate::reconfigure;
 use crate::removal::INTERVAL_MS;
+use crate::roll::RECOVERY_MS;
 use crate::world::{self, World};
 
 /// The topic setting for the number of replicas that must have a record before it is acknowledged.
@@ -105,6 +106,14 @@ pub(crate) struct ReplicaCount {
 /// Decides the next step for `__consumer_offsets`, `__transaction_state` and `__share_group_state`.
 pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> [ReplicaCount; 3] {
     TOPICS.map(|topic| decide_for(&topic, cluster, inquiry, now))
+}
+
+/// Returns whether restarts wait for the changes to these topics, whose new replicas keep groups available during a restart.
+/// Changes begin when all brokers are ready. One that is still due minutes later is being rejected, and a restart may cure that.
+pub(crate) fn precede_restarts(cluster: &Cluster, world: &World, now: Timestamp) -> bool {
+    let brokers = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
+    let mut pods = brokers.filter_map(|node| world.named(ObjectKind::Pod, &node.pod));
+    pods.any(|pod| now.0 < world::ready_since(pod).0 + RECOVERY_MS)
 }
 
 fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> ReplicaCount {

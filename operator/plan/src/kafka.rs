@@ -218,7 +218,7 @@ fn decide(
     let cluster = &*cluster;
     let mut objects = render::objects(cluster, &certificates, world, settings, now);
     objects.extend(console.secret);
-    let unguarding = console.after_restarts.filter(|_| console::have_restarted(cluster, &objects, world));
+    let unguarding = console.after_restarts.filter(|_| guards::outdated_nodes(cluster, &objects, world).is_empty());
     check(kafka, cluster, &objects, inquiry, findings);
     let changes = guards::safe_changes(cluster, &mut objects, world);
     let (mut actions, mut waits) = (removal.actions, removal.waits);
@@ -250,7 +250,7 @@ fn decide(
     let of_volumes = (volume_removal.moves, volume_removal.occupied);
     decide_for_pods(&mut plan, cluster, &certificates, of_volumes, inquiry, now, findings);
     replacement.add_to(&mut plan);
-    // Last, because after a refusal no further action on the same pod is tried.
+    // Last, so that they hold back no restart.
     plan.actions.extend(quotas.action.into_iter().chain(console.actions).chain(unguarding));
     Plan { issued: certificates.issued, log_levels, console: console.publishing, ..plan }
 }
@@ -268,7 +268,9 @@ fn decide_for_pods(
 ) {
     let world = inquiry.world;
     let gone = plan.waits.iter().filter_map(|wait| if let Wait::Gone(key) = wait { Some(key.clone()) } else { None });
-    let pending = plan.actions.iter().map(Action::target).chain(gone).collect();
+    let is_first = internal_topics::precede_restarts(cluster, world, now);
+    let awaited = plan.actions.iter().filter(|action| is_first || !action.is_for_cluster());
+    let pending = awaited.map(Action::target).chain(gone).collect();
     let loaded = certificates::loaded::decide(cluster, certificates, &pending, inquiry);
     let settings = reconfigure::decide(cluster, inquiry, findings);
     let mut restarts = settings.restarts;

@@ -1,7 +1,7 @@
 //! The `metadata.version` of a cluster, for its status and for comparison with its spec.
 //!
-//! Clusters that Ottla creates have the newest version. An adopted cluster keeps its own until a user raises it, so its
-//! brokers are asked.
+//! Clusters that Ottla creates have the newest version, which their status shows as a bare release. An adopted cluster
+//! keeps its own, and a user can change that of any cluster, so the brokers are asked.
 
 use ottla_crds::Kafka;
 
@@ -18,10 +18,13 @@ use crate::world::{self, World};
 /// The field of the status.
 pub(crate) const FIELD: &str = "kafkaMetadataVersion";
 
-/// Warns if the spec of a cluster that Ottla creates names another version. [`observe`] checks adopted clusters.
+/// The full name of the version that [`METADATA_VERSION`] stands for.
+const NEWEST: &str = "4.4-IV2";
+
+/// Warns if the spec of a cluster that Ottla creates names another version. [`observe`] checks all other clusters.
 pub(crate) fn check(kafka: &Kafka, place: &Place<'_>, world: &World, findings: &mut Findings) {
     if let Some(wanted) = place.text()
-        && !is_inherited(kafka, world)
+        && !has_own_version(kafka, world)
         && !covers(METADATA_VERSION, wanted)
     {
         let message = format!("{} is {wanted}: clusters are made with {METADATA_VERSION}", place.path());
@@ -36,11 +39,12 @@ pub(crate) fn observe<'a>(
     inquiry: &Inquiry<'a>,
     findings: &mut Findings,
 ) -> Option<&'a str> {
-    if !is_inherited(kafka, inquiry.world) {
+    let ask = || inquiry.members(access::to_cluster(kafka.name(), kafka.namespace(), inquiry))?.ok()?.metadata_version;
+    let reported = is_idle.then(ask).flatten();
+    if !has_own_version(kafka, inquiry.world) && reported.is_none_or(|version| version == NEWEST) {
         return Some(METADATA_VERSION);
     }
-    let ask = || inquiry.members(access::to_cluster(kafka.name(), kafka.namespace(), inquiry))?.ok()?.metadata_version;
-    let found = is_idle.then(ask).flatten().or(kafka.status[FIELD].as_str())?;
+    let found = reported.or(kafka.status[FIELD].as_str())?;
     if let Some(wanted) = kafka.spec["kafka"]["metadataVersion"].as_str()
         && !covers(wanted, found)
     {
@@ -53,9 +57,9 @@ pub(crate) fn observe<'a>(
     Some(found)
 }
 
-/// Returns whether the cluster's data comes from Strimzi. After all its claims have been replaced, only the status shows
-/// this: brokers report a full name such as `4.4-IV2`, never a bare release.
-fn is_inherited(kafka: &Kafka, world: &World) -> bool {
+/// Returns whether the cluster's data comes from Strimzi, or it was seen with another version. The status remembers both:
+/// brokers report a full name such as `4.4-IV2`, never a bare release.
+fn has_own_version(kafka: &Kafka, world: &World) -> bool {
     let mut claims = world.of_kind(ObjectKind::PersistentVolumeClaim);
     claims
         .any(|(_, claim)| world::label(claim, names::CLUSTER) == Some(kafka.name()) && adoption::is_from_strimzi(claim))

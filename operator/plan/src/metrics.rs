@@ -18,7 +18,7 @@ use crate::finding::{Findings, Reason, Subject};
 use crate::model::Cluster;
 use crate::names;
 use crate::object::ObjectKind;
-use crate::question::Inquiry;
+use crate::question::{Answer, Inquiry, Question};
 use crate::world::{self, World};
 
 /// The entry of a pool's ConfigMap with the rules, and their file beside a node's configuration.
@@ -42,6 +42,15 @@ pub struct Naming {
     source: Option<(String, Source)>,
     /// The rules that nodes get.
     pub(crate) rules: Option<String>,
+}
+
+/// The result of checking a configuration of the JMX exporter against the nodes' metrics.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CheckedRules {
+    /// The parts that have no effect.
+    warnings: Vec<String>,
+    /// The index and pattern of each rule that matches no metric, or `None` if no rule matches any.
+    unmatched: Option<Vec<(usize, String)>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -92,9 +101,9 @@ pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, findings: &mu
     let mut warn = |reason, text: String| findings.warn(&Subject::Kafka, reason, format!("{path}: {text}"));
     let wanted = match source {
         Source::AllowList(entries) => allow_list(entries).map_err(|why| (Reason::Configuration, why)),
-        Source::Inline(text) => rules(text, "", &mut warn),
+        Source::Inline(text) => rules(cluster, text, "", inquiry, &mut warn),
         Source::External { config_map, key } => match inquiry.config_map_entry(config_map, &[key]) {
-            Ok(text) => rules(text, &format!("in ConfigMap {config_map}, "), &mut warn),
+            Ok(text) => rules(cluster, text, &format!("in ConfigMap {config_map}, "), inquiry, &mut warn),
             Err(why) => Err((Reason::MissingResource, why)),
         },
     };
@@ -120,6 +129,17 @@ pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, findings: &mu
     }
 }
 
+/// Compiles a configuration of the JMX exporter, and tries each rule on the nodes' metrics.
+///
+/// # Errors
+/// If the configuration is invalid.
+pub fn check_rules(text: &str) -> Result<CheckedRules, String> {
+    let rules = Rules::parse(text)?;
+    let unmatched = rules.unmatched(Process::Node);
+    let unmatched = unmatched.map(|all| all.into_iter().map(|(index, pattern)| (index, pattern.to_owned())).collect());
+    Ok(CheckedRules { warnings: rules.warnings().to_vec(), unmatched })
+}
+
 /// Returns when the certificate of each of a cluster's CAs expires, as far as `world` has their Secrets.
 pub fn expiries(cluster: &str, world: &World) -> Vec<(Role, Timestamp)> {
     let expiry = |role| {
@@ -139,13 +159,24 @@ fn allow_list(entries: &[String]) -> Result<Spelling, String> {
     Ok(Spelling::AllowList(list))
 }
 
-/// Checks a configuration of the JMX exporter. `place` begins each message.
-fn rules(text: &str, place: &str, warn: &mut impl FnMut(Reason, String)) -> Result<Spelling, (Reason, String)> {
-    let rules = Rules::parse(text).map_err(|why| (Reason::Configuration, format!("{place}{why}; correct it")))?;
-    for warning in rules.warnings() {
+/// Asks for the check of a configuration of the JMX exporter, and reports its result. `place` begins each message.
+fn rules(
+    cluster: &Cluster,
+    text: &str,
+    place: &str,
+    inquiry: &Inquiry<'_>,
+    warn: &mut impl FnMut(Reason, String),
+) -> Result<Spelling, (Reason, String)> {
+    let question = Question::MetricsRules(text.to_owned());
+    let Some(Answer::MetricsRules(checked)) = inquiry.world.answer(&question) else {
+        inquiry.ask(question);
+        return Ok(in_force(&cluster.name, inquiry.world));
+    };
+    let rules = checked.as_ref().map_err(|why| (Reason::Configuration, format!("{place}{why}; correct it")))?;
+    for warning in &rules.warnings {
         warn(Reason::UnsupportedFields, format!("{place}{warning}"));
     }
-    let Some(unmatched) = rules.unmatched(Process::Node) else {
+    let Some(unmatched) = &rules.unmatched else {
         let text = format!("{place}no rule matches a metric of the nodes, so all are served under their default names");
         warn(Reason::Configuration, text);
         return Ok(Spelling::Default);

@@ -95,7 +95,7 @@ pub const STARTED_WITH: &str = "ottla.io/started-with";
 pub const CONFIGURED: &str = "ottla.io/configured";
 /// Annotation of pods: the labels and annotations that came from the user's resources.
 pub const GIVEN: &str = "ottla.io/given";
-/// Annotation of a pool's ConfigMap: the keys that were ever changed at run time.
+/// Annotation of a pool's ConfigMap and claims: the keys that were ever changed at run time.
 pub const SET_AT_RUN_TIME: &str = "ottla.io/set-at-run-time";
 /// Annotation of claims that outlive their volume's removal: `true` while the claim holds no data.
 pub const EMPTIED: &str = "ottla.io/emptied";

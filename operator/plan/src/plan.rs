@@ -95,7 +95,7 @@ pub enum Action {
         /// The change.
         scaling: Scaling,
     },
-    /// Send a merge patch for one of Strimzi's objects, provided that it is as the plan saw it.
+    /// Send a merge patch for an object that is not rendered, provided that it is as the plan saw it.
     Patch {
         /// The object.
         key: ObjectKey,
@@ -311,6 +311,18 @@ impl Wait {
 }
 
 impl Action {
+    /// Returns whether the action changes the cluster as a whole. Its pod is only a broker that is known to be ready.
+    pub(crate) fn is_for_cluster(&self) -> bool {
+        matches!(
+            self,
+            Action::Configure { scope: Scope::Topic(_), .. }
+                | Action::SetDefaultQuotas { .. }
+                | Action::ChangeUser { .. }
+                | Action::CreateTopic { .. }
+                | Action::Replicate { .. }
+        )
+    }
+
     /// Returns the object that the action changes.
     pub fn target(&self) -> ObjectKey {
         match self {

@@ -3,7 +3,7 @@
 //!
 //! Later steps on the same object are delayed too. Other dependencies are derived from the objects: a StatefulSet
 //! depends on everything that its pods refer to, a pod on its StatefulSet, a certificate on its CA certificate, and
-//! that on the CA's key. All other objects are independent.
+//! that on the CA's key. All other objects are independent, and so are a pod and the cluster-wide steps that name it.
 
 use std::collections::BTreeSet;
 
@@ -26,6 +26,8 @@ pub struct Failure {
     pub delayed: Vec<ObjectKey>,
     /// The number of steps that were not carried out, including the failed one.
     pub steps: usize,
+    /// True if the step was for the whole cluster, so that it delays no other.
+    is_for_cluster: bool,
 }
 
 /// The outcome of a plan's steps so far.
@@ -45,8 +47,8 @@ impl Progress {
             needed.clear();
         }
         let is_in_the_way = |failure: &&mut Failure| {
-            let mut keys = needed.iter().chain([&target]);
-            keys.any(|key| *key == failure.object || failure.delayed.contains(key))
+            let mut keys = needed.iter().chain(Some(&target).filter(|_| !action.is_for_cluster()));
+            !failure.is_for_cluster && keys.any(|key| *key == failure.object || failure.delayed.contains(key))
         };
         match self.failures.iter_mut().find(is_in_the_way) {
             Some(failure) => {
@@ -62,7 +64,8 @@ impl Progress {
 
     /// Records that a step failed.
     pub fn failed(&mut self, action: &Action, reason: Option<String>) {
-        self.failures.push(Failure { object: action.target(), reason, delayed: Vec::new(), steps: 1 });
+        let (object, is_for_cluster) = (action.target(), action.is_for_cluster());
+        self.failures.push(Failure { object, reason, delayed: Vec::new(), steps: 1, is_for_cluster });
     }
 
     /// Returns the number of steps that were not carried out.

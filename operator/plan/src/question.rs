@@ -7,7 +7,8 @@
 //! it ([`World::learn`]) and plans again. A plan with open questions has no actions, so nothing is ever done on a
 //! guess. A new kind of question needs a variant here, a method of [`Inquiry`], and an answer in the shell.
 
-use core::fmt;
+mod display;
+
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +18,7 @@ use ottla_vocabulary::{NodeId, Secret, Uuid};
 use serde_json::Value;
 
 use crate::access::Access;
+use crate::metrics::{self, CheckedRules};
 use crate::object::{Object, ObjectKey};
 use crate::platform::Socket;
 use crate::quotas::Quotas;
@@ -38,6 +40,8 @@ pub enum Question {
     Assignments(Access),
     /// The brokers and voters of the cluster.
     Members(Access),
+    /// The voters of the cluster, from whichever of these controllers is active.
+    Quorum(Access),
     /// The log directories of the broker at this address, with their replicas.
     Directories(Access),
     /// The default quotas of users.
@@ -59,7 +63,7 @@ pub enum Question {
         broker: NodeId,
         /// Where it is reached.
         access: Access,
-        /// The keys.
+        /// The keys. None stands for all.
         keys: BTreeSet<String>,
     },
     /// The value of a machine's label.
@@ -73,6 +77,8 @@ pub enum Question {
     MachineAddresses(String),
     /// Whether this PersistentVolume is tied to a machine that no longer exists.
     MissingMachine(String),
+    /// The result of [`metrics::check_rules`] for this text. It is slow to compute, so the shell remembers it.
+    MetricsRules(String),
     /// The local ports that the machine assigns to these sockets.
     Ports(BTreeSet<Socket>),
     /// A new random password for this purpose.
@@ -97,7 +103,7 @@ pub enum Answer {
     Partitions(Result<Vec<ObservedPartition>, String>),
     /// To [`Question::Assignments`]: the assignments, or why the brokers gave no answer.
     Assignments(Result<Assignments, String>),
-    /// To [`Question::Members`]: the members, or why the brokers gave no answer.
+    /// To [`Question::Members`] and [`Question::Quorum`]: the members, or why the nodes gave no answer.
     Members(Result<Members, String>),
     /// To [`Question::Directories`]: the directories, or why the broker gave no answer.
     Directories(Result<Vec<ObservedDirectory>, String>),
@@ -117,6 +123,8 @@ pub enum Answer {
     MachineAddresses(Result<BTreeMap<String, String>, String>),
     /// To [`Question::MissingMachine`]: that machine, if there is one, or why the volume or the machines cannot be read.
     MissingMachine(Result<Option<String>, String>),
+    /// To [`Question::MetricsRules`]: what the rules match, or why they are invalid.
+    MetricsRules(Result<CheckedRules, String>),
     /// To [`Question::Ports`]: a port for each socket.
     Ports(BTreeMap<Socket, u16>),
     /// To [`Question::PrivateKey`]: a newly generated key.
@@ -434,6 +442,7 @@ impl Question {
             Question::Partitions(_)
                 | Question::Assignments(_)
                 | Question::Members(_)
+                | Question::Quorum(_)
                 | Question::Directories(_)
                 | Question::DefaultQuotas(_)
                 | Question::TieredTopics(_)
@@ -449,7 +458,7 @@ impl Question {
             Question::Object(_) => Some(Answer::Object(None)),
             Question::Partitions(_) => Some(Answer::Partitions(Err(SILENCE.to_owned()))),
             Question::Assignments(_) => Some(Answer::Assignments(Err(SILENCE.to_owned()))),
-            Question::Members(_) => Some(Answer::Members(Err(SILENCE.to_owned()))),
+            Question::Members(_) | Question::Quorum(_) => Some(Answer::Members(Err(SILENCE.to_owned()))),
             Question::Directories(_) => Some(Answer::Directories(Err(SILENCE.to_owned()))),
             Question::TieredTopics(_) => Some(Answer::TieredTopics(Err(SILENCE.to_owned()))),
             Question::DefaultQuotas(_) => Some(Answer::DefaultQuotas(Err(SILENCE.to_owned()))),
@@ -458,34 +467,8 @@ impl Question {
             Question::MachineLabel { .. } => Some(Answer::MachineLabel(Err(ABSENCE.to_owned()))),
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
             Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
+            Question::MetricsRules(text) => Some(Answer::MetricsRules(metrics::check_rules(text))),
             Question::Ports(_) | Question::Password(_) | Question::PrivateKey { .. } => None,
-        }
-    }
-}
-
-impl fmt::Display for Question {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Question::Object(key) => write!(f, "is there a {key}?"),
-            Question::Settings { broker, access, keys } => {
-                let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
-                write!(f, "what are the values of {} on broker {broker} at {access}?", keys.join(", "))
-            }
-            Question::Partitions(access) => {
-                write!(f, "which replicas are in sync, as the brokers at {access} see it?")
-            }
-            Question::Assignments(access) => write!(f, "which partitions are moving, as {access} sees it?"),
-            Question::Members(access) => write!(f, "which brokers and voters exist, as {access} sees it?"),
-            Question::Directories(access) => write!(f, "which replicas are in the log directories of {access}?"),
-            Question::DefaultQuotas(access) => write!(f, "which default quotas do the brokers at {access} have?"),
-            Question::TieredTopics(access) => write!(f, "which topics are tiered, as {access} sees it?"),
-            Question::Login { access, name, .. } => write!(f, "which rights does {name} have, as {access} sees it?"),
-            Question::Password(purpose) => write!(f, "which new password is there for {purpose}?"),
-            Question::MachineLabel { machine, key } => write!(f, "what is the label {key} of node {machine}?"),
-            Question::MachineAddresses(machine) => write!(f, "what are the addresses of node {machine}?"),
-            Question::MissingMachine(volume) => write!(f, "is volume {volume} tied to a node that is gone?"),
-            Question::Ports(sockets) => write!(f, "which {} ports do the nodes get?", sockets.len()),
-            Question::PrivateKey { holder, .. } => write!(f, "which new private key does {holder} get?"),
         }
     }
 }

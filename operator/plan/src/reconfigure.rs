@@ -4,7 +4,7 @@
 //! A pod is annotated with the settings that it started with, and with those that it was given since. If they differ
 //! from the wanted ones, the broker is asked for its current values and sent the difference. A dynamic change stays in
 //! the metadata log and would override the configuration file of a later start, so those keys are recorded and checked
-//! after each start.
+//! after each start. The claims have a copy of the record, for a Kafka that is recreated on them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +21,7 @@ use crate::plan::{Action, Scope};
 use crate::question::{Inquiry, Setting};
 use crate::remove_volume;
 use crate::render;
+use crate::validate;
 use crate::world::{self, World};
 
 /// Settings by key.
@@ -87,6 +88,10 @@ const ALL_DIRECTORIES: &str = "*";
 /// starts.
 pub(crate) const ALWAYS_SET: &str = "min.insync.replicas";
 
+/// Stands in the record for the unknown keys that Strimzi has set, until each broker of the pool has been checked. Strimzi
+/// removes every dynamic setting that its spec omits, so none of them is an administrator's.
+const ANY_KEY: &str = "*";
+
 /// Returns the keys that were ever changed at run time, including those that this plan changes.
 pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSet<String> {
     let of_cluster = changeable(cluster);
@@ -95,8 +100,20 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
     if is_new && !cluster.founding.is_allowed {
         keys.insert(ALWAYS_SET.to_owned()); // the cluster was founded under another configuration
         // Cluster-wide values outlive the pools under which they were set.
-        let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
-        keys.extend(configs.filter(|config| world::has_our_labels(config, &cluster.name)).flat_map(recorded_keys));
+        let kinds = [ObjectKind::ConfigMap, ObjectKind::PersistentVolumeClaim];
+        let records = kinds.into_iter().flat_map(|kind| world.of_kind(kind)).map(|(_, body)| body);
+        keys.extend(records.filter(|body| world::has_our_labels(body, &cluster.name)).flat_map(recorded_keys));
+        let mut claims = world.of_kind(ObjectKind::PersistentVolumeClaim);
+        let is_of_pool = |claim: &str| pool.nodes.iter().any(|node| names::is_claim_of(claim, &node.pod));
+        if claims.any(|(name, claim)| world::is_strimzis(claim) && is_of_pool(name)) {
+            keys.insert(ANY_KEY.to_owned());
+        }
+    }
+    let is_checked = |node: &Node| {
+        world.named(ObjectKind::Pod, &node.pod).is_some_and(|pod| world::annotation(pod, names::CONFIGURED).is_some())
+    };
+    if !pool.is_broker || pool.nodes.iter().all(is_checked) {
+        keys.remove(ANY_KEY);
     }
     if !cluster.upkeep.cordoned.is_empty() {
         // The setting outlives its broker, and any pool may use that broker's id again.
@@ -129,13 +146,16 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Fi
             if present == wanted && is_checked {
                 continue;
             }
-            let keys = wanted.keys().chain(present.keys()).chain(&remembered).cloned().collect();
+            let keys: BTreeSet<String> = wanted.keys().chain(present.keys()).chain(&remembered).cloned().collect();
+            let asked = if keys.contains(ANY_KEY) { BTreeSet::new() } else { keys.clone() };
             let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
-            match inquiry.settings(node.id, access.clone(), keys) {
+            match inquiry.settings(node.id, access.clone(), asked) {
                 None => {}
                 Some(Ok(found)) => {
+                    let (known, others) = found.clone().into_iter().partition(|(key, _)| keys.contains(key));
+                    changes.actions.extend(remove_leftovers(cluster, node, &access, &others));
                     let started_with = annotated(pod, names::STARTED_WITH).unwrap_or_default();
-                    send_settings(node, &access, &wanted, &started_with, found, &mut changes);
+                    send_settings(node, &access, &wanted, &started_with, &known, &mut changes);
                 }
                 Some(Err(why)) => {
                     changes.is_unanswered = true;
@@ -184,6 +204,23 @@ fn cordon(cluster: &Cluster, node: &Departing, inquiry: &Inquiry<'_>, changes: &
     ]);
 }
 
+/// Removes the dynamic values among `found` that a spec could have set.
+fn remove_leftovers(cluster: &Cluster, node: &Node, access: &Access, found: &BTreeMap<String, Setting>) -> Vec<Action> {
+    let is_of_spec = |key: &str| {
+        is_changeable(key) && !catalogue::is_dynamic_only(key) && !validate::is_forbidden(key, &cluster.listeners)
+    };
+    let leftovers = || found.iter().filter(|(key, setting)| setting.is_dynamic && is_of_spec(key));
+    let of_broker = leftovers().filter(|(_, setting)| setting.is_per_broker).map(|(key, _)| key);
+    // A value for one broker may hide one for all.
+    let of_cluster = leftovers().map(|(key, _)| key).filter(|key| is_of_cluster(key));
+    let scopes = [(Scope::Broker(node.id), Vec::from_iter(of_broker)), (Scope::Cluster, of_cluster.collect())];
+    let removal = |(scope, keys): (Scope, Vec<&String>)| {
+        let settings = keys.into_iter().map(|key| (key.clone(), None)).collect();
+        Action::Configure { pod: node.pod.clone(), access: access.clone(), scope, settings }
+    };
+    scopes.into_iter().filter(|(_, keys)| !keys.is_empty()).map(removal).collect()
+}
+
 /// Sends a broker the settings that differ from the wanted values.
 fn send_settings(
     node: &Node,
@@ -206,7 +243,7 @@ fn send_settings(
             changes.restarts.insert(node.pod.clone());
             return;
         }
-        let is_of_cluster = row.update == Update::ClusterWide && layers::listener_key(name).is_none();
+        let is_of_cluster = is_of_cluster(name);
         if is_of_cluster && setting.is_per_broker {
             // Strimzi and administrators set values for single brokers, which would hide the cluster-wide change.
             of_broker.insert(name.clone(), None);
@@ -246,13 +283,18 @@ fn remembered(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSet<String>
     config.map(recorded_keys).unwrap_or_default()
 }
 
-fn recorded_keys(config: &Value) -> BTreeSet<String> {
-    let text = world::annotation(config, names::SET_AT_RUN_TIME);
+fn recorded_keys(object: &Value) -> BTreeSet<String> {
+    let text = world::annotation(object, names::SET_AT_RUN_TIME);
     text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
 }
 
 fn row(key: &str) -> Option<&'static Key> {
     catalogue::broker_key(layers::listener_key(key).map_or(key, |(_, base)| base))
+}
+
+/// Returns whether the operator sets a key for all brokers at once.
+fn is_of_cluster(key: &str) -> bool {
+    layers::listener_key(key).is_none() && row(key).is_some_and(|row| row.update == Update::ClusterWide)
 }
 
 /// Returns whether two strings are the same value of a key.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::Kafka;
 use ottla_vocabulary::{NodeId, Timestamp};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::access::{self, Access};
 use crate::finding::Findings;
@@ -115,6 +115,11 @@ impl Removal {
         cluster.upkeep.cordoned = std::mem::take(&mut self.cordoned);
         self
     }
+}
+
+/// Returns the nodes of deleted pools, for a plan that removes none.
+pub(crate) fn find_departing(cluster: &Cluster, world: &World) -> Vec<Departing> {
+    departing(cluster, &deleted_pools(cluster, world), world)
 }
 
 /// Returns the nodes of deleted pools, by pool.
@@ -253,7 +258,8 @@ fn take_from_pools(
     }
 }
 
-/// Removes the nodes of a deleted pool. They leave together: their StatefulSet is deleted once none of them is needed.
+/// Removes the nodes of a deleted pool. They stop together once none of them is needed. Their StatefulSet outlives them,
+/// because a broker that is not cordoned can get a new topic until it has stopped, and must then return.
 fn release(
     cluster: &Cluster,
     pool: &str,
@@ -266,7 +272,13 @@ fn release(
     let world = inquiry.world;
     let set = names::pool(&cluster.name, pool);
     let config = ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, pool));
+    // On one machine, only the deletion of a StatefulSet stops its nodes.
+    let scalable = world.named(ObjectKind::StatefulSet, &set).filter(|_| cluster.platform.machine().is_none());
+    let is_empty = scalable.map(|body| body["spec"]["replicas"] == 0);
     if nodes.iter().any(|node| needed.contains(&node.id)) {
+        removal
+            .actions
+            .extend((is_empty == Some(true)).then(|| scale(&set, nodes.len(), "its nodes are needed again")));
         removal.held.extend([config, ObjectKind::StatefulSet.named(set)]);
         return;
     }
@@ -283,6 +295,8 @@ fn release(
             };
             removal.actions.extend(running.map(delete));
         }
+        removal.actions.extend((is_empty == Some(false)).then(|| scale(&set, 0, "its nodes stop")));
+        removal.held.extend(scalable.map(|_| ObjectKind::StatefulSet.named(&set)));
         removal.held.insert(config);
         return;
     }
@@ -305,6 +319,12 @@ fn release(
         return;
     };
     nodes.iter().for_each(|node| forget(node, &config, access, removal));
+}
+
+/// Sets the size of the StatefulSet of a deleted pool, which is not rendered.
+fn scale(set: &str, replicas: usize, because: &str) -> Action {
+    let (key, patch) = (ObjectKind::StatefulSet.named(set), json!({"spec": {"replicas": replicas}}));
+    Action::Patch { key, patch, because: because.to_owned() }
 }
 
 /// Returns whether a node's pod is gone and its StatefulSet will not create it again.

@@ -3,6 +3,8 @@
 //! Takes the validated cluster and the world, and returns at most one restart, or else the conditions to wait for. The
 //! StatefulSets use `OnDelete`, so a pod gets the current template only after it is deleted.
 
+mod controllers;
+
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -105,7 +107,7 @@ pub(crate) struct Roll {
 
 /// How long a running but unready pod is left alone: it may be recovering its logs, or only appear to be down. This is
 /// also the interval between restarts of such pods.
-const RECOVERY_MS: i64 = 300_000;
+pub(crate) const RECOVERY_MS: i64 = 300_000;
 
 /// A pod that has to be restarted.
 struct Due<'a> {
@@ -143,7 +145,9 @@ pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs
             roll.again_at = Some(again_at);
             continue;
         }
-        let is_available = check_availability(cluster, &next, is_running, &roll.waits, inquiry);
+        let mut waits = roll.waits.clone();
+        waits.retain(|wait| !(next.pool.is_controller && controllers::may_cause(cluster, wait, world, inputs.now)));
+        let is_available = check_availability(cluster, &next, is_running, &waits, inquiry);
         match is_available.and_then(|()| new_disks::check_copies(cluster, next.pool, next.node, next.pod, inquiry)) {
             Ok(()) => {
                 if new_disks::are_requested(next.pod) {
@@ -275,12 +279,10 @@ pub fn requests_restart(object: &Value) -> bool {
 
 /// Returns the active controller, if several controllers are due for a restart.
 fn active_controller(cluster: &Cluster, due: &[Due<'_>], inquiry: &Inquiry<'_>) -> Option<NodeId> {
-    let controllers = due.iter().filter(|due| due.pool.is_controller && world::is_ready(due.pod));
-    if controllers.count() < 2 {
+    if due.iter().filter(|due| due.pool.is_controller && world::is_ready(due.pod)).count() < 2 {
         return None;
     }
-    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
-    inquiry.members(access)?.ok()?.active
+    controllers::quorum(cluster, inquiry)?.ok()?.active
 }
 
 /// Returns the latest time at which a running pod became unready.
@@ -352,9 +354,8 @@ fn check_quorum(
     if !next.pool.is_controller || cluster.controller_count() < 2 {
         return Ok(());
     }
-    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
     let pod = next.node.pod.clone();
-    let members = match inquiry.members(access) {
+    let members = match controllers::quorum(cluster, inquiry) {
         None => return Err(None),
         Some(Err(_)) if is_running => return Ok(()),
         Some(Err(why)) => return Err(Some(Wait::Brokers(pod, why.to_owned()))),

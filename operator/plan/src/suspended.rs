@@ -10,6 +10,7 @@ use crate::accepted;
 use crate::access;
 use crate::addresses;
 use crate::certificates::{self, Certificates};
+use crate::console;
 use crate::difference;
 use crate::document::Document;
 use crate::finding::{Findings, Reason, Subject};
@@ -22,6 +23,7 @@ use crate::parts;
 use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
 use crate::racks;
+use crate::removal;
 use crate::settings::{KeyPattern, Settings};
 use crate::status;
 use crate::validate;
@@ -73,9 +75,9 @@ pub(crate) fn decide_renewal(
 }
 
 impl Renewal {
-    /// Adds the steps that write Secrets and record what pods have loaded. No pod is restarted.
+    /// Adds the steps that write Secrets, record what pods have loaded, and tell the console. No pod is restarted.
     pub(crate) fn add_to(self, plan: &mut Plan, inquiry: &Inquiry<'_>) {
-        let Renewal { cluster, certificates } = self;
+        let Renewal { mut cluster, certificates } = self;
         let writes = difference::changes(&certificates.secrets, inquiry.world).actions;
         let pending = writes.iter().map(Action::target).collect();
         let loaded = certificates::loaded::decide(&cluster, &certificates, &pending, inquiry);
@@ -88,6 +90,9 @@ impl Renewal {
         plan.issued = certificates.issued;
         plan.again_at = certificates.due_at;
         status::update_certificates(&mut plan.status, &cluster);
+        cluster.departing = removal::find_departing(&cluster, inquiry.world);
+        console::confirm_guard(&mut cluster, inquiry.world);
+        plan.console = console::republish(&cluster, inquiry);
     }
 }
 

@@ -34,7 +34,7 @@ use ottla_vocabulary::Uuid;
 use serde_json::{Value, json};
 
 pub use authorization::manages_acls;
-pub(crate) use config::judge;
+pub(crate) use config::{is_forbidden, judge};
 pub(crate) use ids::{configured as configured_pods, made as pods_made, started as started_nodes};
 pub(crate) use listeners::declared as declared_listeners;
 pub use listeners::read_peer;

@@ -35,6 +35,7 @@ mod leader;
 mod logging;
 mod members;
 mod metrics;
+mod metrics_rules;
 mod observe;
 mod owner;
 mod passes;

@@ -20,6 +20,7 @@ use crate::compact::CompactAny;
 use crate::error::{Attempt, Error};
 use crate::keys::Keys;
 use crate::kubernetes;
+use crate::metrics_rules;
 use crate::owner::{self, Owner, Reference};
 
 /// The API versions of StrimziPodSet, which depend on Strimzi's release.
@@ -112,6 +113,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
         Question::Partitions(_)
         | Question::Assignments(_)
         | Question::Members(_)
+        | Question::Quorum(_)
         | Question::Directories(_)
         | Question::DefaultQuotas(_)
         | Question::TieredTopics(_)
@@ -136,6 +138,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             Err(error) if !error.is_answer() => return Err(error),
             machine => Answer::MissingMachine(machine.map_err(|error| error.to_string())),
         },
+        Question::MetricsRules(text) => Answer::MetricsRules(metrics_rules::check(text).await),
         Question::Password(_) => Answer::Password(ottla_vocabulary::Secret::new(ottla_pki::random_password()?)),
         Question::Ports(_) => unreachable!("pods have ports of their own"),
         Question::PrivateKey { holder, size } => {

@@ -132,6 +132,7 @@ impl Documents {
             }
             for question in std::mem::take(&mut plan.questions) {
                 match question.unanswered() {
+                    Some(answer @ Answer::MetricsRules(_)) => world.learn(question, answer),
                     Some(answer) => {
                         writeln!(unanswered, "#   {question}")?;
                         world.learn(question, answer);

@@ -210,9 +210,12 @@ fn what_is_planned_is_admitted_and_nothing_is_left_to_be_written_afterwards() {
             if plan.questions.is_empty() {
                 return plan;
             }
-            // All objects are known, so the only questions are for new keys.
+            // Only new keys have no answer offline.
             let key = || Answer::PrivateKey(PrivateKey::sample().expect("there are random numbers"));
-            plan.questions.into_iter().for_each(|question| world.learn(question, key()));
+            for question in plan.questions {
+                let answer = question.unanswered().unwrap_or_else(key);
+                world.learn(question, answer);
+            }
         };
         let mut first = plan(World::default());
         if first.actions.is_empty() {

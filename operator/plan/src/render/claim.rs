@@ -16,6 +16,7 @@ use crate::model::{Cluster, Node, Pool, Volume, VolumeSource};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
 use crate::quantity;
+use crate::reconfigure;
 use crate::world::{self, World};
 
 /// Renders the claim templates of a pool.
@@ -46,6 +47,7 @@ pub(crate) fn templates(cluster: &Cluster, pool: &Pool) -> Vec<PersistentVolumeC
 /// Renders the patches for existing claims: labels, annotations, size, and attributes class.
 pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Object> {
     let mut objects = Vec::new();
+    let keys_set = reconfigure::keys_set(cluster, pool, world);
     for node in &pool.nodes {
         for volume in &pool.storage.volumes {
             let VolumeSource::Claim { size, attributes_class, delete_claim, .. } = &volume.source else { continue };
@@ -57,6 +59,9 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Obj
                 (all_labels(cluster, pool), all_annotations(cluster, pool, node, *delete_claim));
             if pool.is_controller && volume.id == pool.storage.metadata_volume() {
                 annotations.insert(names::FOUNDED.to_owned(), founding::mark(&cluster.founding).to_owned());
+            }
+            if !keys_set.is_empty() {
+                annotations.insert(names::SET_AT_RUN_TIME.to_owned(), serde_json::json!(keys_set).to_string());
             }
             if world::annotation(present, names::EMPTIED).is_some() {
                 annotations.insert(names::EMPTIED.to_owned(), "false".to_owned());

@@ -224,7 +224,8 @@ fn is_inapplicable(key: &str) -> bool {
     catalogue::broker_key(base).is_some_and(|row| matches!(row.support, Support::NoEffect(_)))
 }
 
-fn is_forbidden(key: &str, listeners: &[Listener]) -> bool {
+/// Returns whether the operator manages a key, so that users may not set it.
+pub(crate) fn is_forbidden(key: &str, listeners: &[Listener]) -> bool {
     let of_listener = |listener: &Listener| {
         key.strip_prefix(&listener.prefix()).is_some_and(|rest| ALLOWED_OF_LISTENERS.contains(&rest))
     };

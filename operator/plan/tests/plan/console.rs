@@ -231,3 +231,33 @@ fn no_topic_is_closed_if_only_the_nodes_know_whether_it_is_open() {
     assert_eq!(Vec::from_iter(rights(&namespace)), ["Describe DelegationToken *", "DescribeTokens User *"]);
     assert!(!published(&namespace, &kafka).is_guarded);
 }
+
+#[test]
+fn a_password_that_a_user_writes_reaches_the_brokers_before_the_console() {
+    let (mut namespace, mut kafka) = enabled(&authorized());
+    let patch = json!({"data": {"password": k8s_openapi::ByteString(b"my-own_1".to_vec())}});
+    namespace.act(&Action::Patch { key: ObjectKind::Secret.named(SECRET), patch, because: String::new() });
+    crash_after_any_action("a user's password", &namespace, &kafka, &[]);
+    for _ in 0..5 {
+        if let Publishing::Set(publication) = namespace.reconcile(&mut kafka, &mut []).console {
+            assert!(
+                publication.properties["kafka.sasl.jaas.config"].contains(namespace.console_password.as_ref().unwrap())
+            );
+        }
+    }
+    assert_eq!(namespace.console_password.as_deref(), Some("my-own_1"));
+    assert!(published(&namespace, &kafka).properties["kafka.sasl.jaas.config"].contains("my-own_1"));
+}
+
+#[test]
+fn the_console_learns_a_new_key_of_the_ca_while_the_kafka_is_rejected() {
+    let (mut namespace, kafka) = enabled(&authorized());
+    let (mut expected, mut kafka) = (published(&namespace, &kafka), with(&kafka, "/kafka/listeners", json!("many")));
+    let (key, annotation) = (ObjectKind::Secret.named("my-cluster-cluster-ca"), ottla_pki::FORCE_REPLACE);
+    namespace.act(&Action::Annotate { key, annotation, value: Some("true".to_owned()) });
+    namespace.converge(&mut kafka, &mut []);
+    let trusted = String::from_utf8(namespace.entry(NODES, "ca.crt")).unwrap();
+    let old = expected.properties.insert("kafka.ssl.truststore.certificates".to_owned(), trusted.clone());
+    assert!(old != Some(trusted) && kafka.status["phase"] == "Rejected");
+    assert_eq!(published(&namespace, &kafka), expected);
+}

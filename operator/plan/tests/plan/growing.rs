@@ -252,7 +252,7 @@ fn a_cluster_that_has_grown_without_transactions_stops_asking_for_their_topic() 
     let (mut namespace, mut kafka) = built(&smallest());
     scale(&mut namespace, &mut kafka, 3);
     let plan = plan_kafka(&kafka, &[], &namespace.world, &namespace.settings, namespace.now());
-    assert_eq!(plan.questions, []);
+    assert!(matches!(plan.questions[..], [ottla_plan::Question::Members(_)]), "{:?}", plan.questions);
     assert_eq!(namespace.partitions.iter().map(|partition| partition.replicas.len()).collect::<Vec<_>>(), [3, 3, 3]);
 }
 
@@ -277,5 +277,25 @@ fn assert_follows_the_brokers(partition: &str) {
         scale(&mut namespace, &mut kafka, brokers);
         let partition = &namespace.partitions[0];
         assert_eq!((partition.replicas.len(), partition.in_sync_min), (brokers, minimum));
+    }
+}
+
+#[test]
+fn a_rejected_change_to_an_internal_topic_delays_restarts_only_for_a_while() {
+    let (mut namespace, kafka) = built(&smallest());
+    let (name, replicas) = ("__consumer_offsets-0".to_owned(), vec![NodeId(0)]);
+    namespace.partitions.push(ObservedPartition { name, in_sync: replicas.clone(), replicas, in_sync_min: 1 });
+    namespace.rejects_moves = true;
+    let mut kafka = with(&kafka, "/kafka/replicas", json!(3));
+    (0..5).for_each(|_| drop(namespace.reconcile(&mut kafka, &mut [])));
+    let ready = json!({"type": "Ready", "status": "True", "lastTransitionTime": "2026-01-01T00:00:00Z"});
+    namespace.set_status(ObjectKind::Pod.named("my-cluster-kafka-2"), json!({"conditions": [ready]}));
+    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-kafka-0"), ottla_plan::names::MANUAL_ROLLING_UPDATE);
+    namespace.act(&Action::Annotate { key: key.clone(), annotation, value: Some("true".to_owned()) });
+    for (clock, is_restarted) in [(0, false), (300_000, true)] {
+        namespace.clock = clock;
+        let plan = namespace.reconcile(&mut kafka, &mut []);
+        assert!(plan.actions.iter().any(|action| matches!(action, Action::Replicate { .. })), "{plan}");
+        assert_eq!(!ottla_plan::roll::requests_restart(namespace.world.get(&key).unwrap()), is_restarted, "{plan}");
     }
 }

@@ -72,6 +72,15 @@ fn rules_that_match_nothing_are_named() {
 }
 
 #[test]
+fn a_plan_leaves_the_check_of_rules_to_the_shell() {
+    let (mut namespace, plain) = built(&smallest());
+    store(&mut namespace, RULES);
+    let kafka = with(&plain, "/kafka/metricsConfig", exporter());
+    let plan = ottla_plan::plan_kafka(&kafka, &[], &namespace.world, &namespace.settings, namespace.now());
+    assert!(plan.questions.contains(&ottla_plan::Question::MetricsRules(RULES.to_owned())), "{plan}");
+}
+
+#[test]
 fn an_invalid_allow_list_leaves_the_previous_one_in_force() {
     let reporter = |entry| json!({"type": "strimziMetricsReporter", "values": {"allowList": ["a.*", entry]}});
     let (namespace, kafka) = built(&with(&smallest(), "/kafka/metricsConfig", reporter("b")));

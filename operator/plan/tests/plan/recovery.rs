@@ -189,3 +189,16 @@ fn a_cluster_that_was_being_adopted_returns_with_its_voters_and_its_user() {
     let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-b-3").unwrap();
     assert_eq!((state(&kafka.status).as_str(), &pod["spec"]["securityContext"]["runAsUser"]), ("Ready", &json!(1001)));
 }
+
+#[test]
+fn a_recreated_kafka_loses_the_settings_of_its_old_spec_and_keeps_an_administrators() {
+    let (mut namespace, kafka) = built(&smallest());
+    namespace.converge(&mut with(&kafka, "/kafka/config", json!({"log.retention.ms": 5000})), &mut []);
+    namespace.dynamic.insert((None, "log.retention.bytes".to_owned()), "7".to_owned());
+    let others = namespace.world.iter().map(|(key, _)| key.clone());
+    for key in Vec::from_iter(others.filter(|key| key.kind != ObjectKind::PersistentVolumeClaim)) {
+        namespace.world.remove(&key);
+    }
+    namespace.converge(&mut again(&kafka), &mut []);
+    assert_eq!(Vec::from_iter(namespace.dynamic.keys()), [&(None, "log.retention.bytes".to_owned())]);
+}

@@ -369,3 +369,23 @@ fn a_broker_is_cordoned_before_it_stops_and_its_id_is_usable_again() {
         assert_eq!(namespace.cordoned(), [].into());
     }
 }
+
+/// A broker cannot be cordoned before `metadata.version` 4.3.
+#[test]
+fn a_broker_that_got_a_new_topic_as_it_stopped_returns_and_hands_it_on() {
+    let mut pools = vec![pool("a", 1, &json!(["controller", "broker"])), pool("b", 1, &json!(["broker"]))];
+    let (namespace, kafka) = built_of(&mut pools);
+    for mut fewer in [vec![pools[0].clone(), pool("b", 0, &json!(["broker"]))], pools[..1].to_vec()] {
+        let (mut namespace, mut kafka) = (namespace.clone(), kafka.clone());
+        while pods(&namespace).len() == 2 {
+            namespace.reconcile(&mut kafka, &mut fewer);
+        }
+        namespace.dynamic.clear();
+        namespace.partitions.push(partition("late-0", &[1]));
+        namespace.reconcile(&mut kafka, &mut fewer);
+        assert_eq!(pods(&namespace).len(), 2, "with {} pools", fewer.len());
+        namespace.converge(&mut kafka, &mut fewer);
+        assert_eq!((pods(&namespace).len(), namespace.brokers.len()), (1, 1));
+        assert_eq!(namespace.partitions[0].replicas, [NodeId(0)]);
+    }
+}

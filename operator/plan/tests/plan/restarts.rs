@@ -329,6 +329,26 @@ fn no_controller_is_restarted_while_the_others_are_no_majority_and_the_active_on
 }
 
 #[test]
+fn controllers_restart_once_brokers_have_been_down_for_longer_than_a_start_takes() {
+    let mut pools = [pool("b", 1, &json!(["broker"])), pool("c", 3, &json!(["controller"]))];
+    let (mut namespace, kafka) = built_of(&mut pools);
+    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-c-2"), ottla_plan::names::MANUAL_ROLLING_UPDATE);
+    namespace.act(&Action::Annotate { key, annotation, value: Some("true".to_owned()) });
+    namespace.unsettle("my-cluster-b-0");
+    namespace.silence = Some("no broker is ready".to_owned());
+    let count = |namespace: &Namespace| restarts(&[namespace.plan(&kafka, &pools)]);
+    assert_eq!(count(&namespace), 0);
+    namespace.clock = 300_000;
+    assert_eq!(count(&namespace), 1);
+    namespace.lagging.insert(NodeId(3));
+    assert_eq!(count(&namespace), 0, "the quorum needs it");
+    namespace.lagging.clear();
+    namespace.unsettle("my-cluster-c-3");
+    namespace.clock = 600_000;
+    assert_eq!(count(&namespace), 0, "another controller is down");
+}
+
+#[test]
 fn a_node_that_is_down_holds_back_other_pools_while_its_stateful_set_is_replaced() {
     let mut pools = [pool("a", 1, &json!(["controller", "broker"])), pool("b", 1, &json!(["broker"]))];
     let (mut namespace, kafka) = built_of(&mut pools);

@@ -127,3 +127,13 @@ fn each_warning_is_a_condition_and_what_is_not_needed_is_none() {
         ]
     );
 }
+
+#[test]
+fn the_metadata_version_follows_a_change_by_hand() {
+    let (mut namespace, mut kafka) = built(&smallest());
+    for (reported, shown) in [("4.4-IV2", "4.4"), ("4.3-IV0", "4.3-IV0"), ("4.4-IV2", "4.4-IV2")] {
+        namespace.metadata_version = Some(reported);
+        namespace.converge(&mut kafka, &mut []);
+        assert_eq!(kafka.status["kafkaMetadataVersion"], shown);
+    }
+}

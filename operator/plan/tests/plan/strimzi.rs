@@ -118,6 +118,24 @@ fn the_status_follows_the_metadata_version_of_an_adopted_cluster_even_on_openshi
 }
 
 #[test]
+fn dynamic_settings_of_strimzi_that_the_spec_omits_are_removed_once() {
+    let mut cluster = Strimzi::new();
+    let broker = Some(NodeId(3));
+    let kept = (broker, "leader.replication.throttled.rate");
+    let set = [(None, "log.retention.ms"), (broker, "log.retention.ms"), (broker, "message.max.bytes"), kept];
+    cluster.namespace.dynamic.extend(set.map(|(scope, key)| ((scope, key.to_owned()), "7".to_owned())));
+    cluster.ask("confirm");
+    cluster.namespace.has_static_quorum = false;
+    cluster.ask("confirm");
+    assert_eq!(Vec::from_iter(cluster.namespace.dynamic.keys().map(|(scope, key)| (*scope, key.as_str()))), [kept]);
+
+    cluster.namespace.dynamic.insert((None, "log.retention.ms".to_owned()), "8".to_owned());
+    cluster.namespace.world.remove(&ObjectKind::Pod.named("my-cluster-b-3"));
+    cluster.ask("confirm");
+    assert_eq!(cluster.namespace.dynamic.len(), 2, "this one is an administrator's");
+}
+
+#[test]
 fn a_node_that_does_not_start_stops_the_adoption_and_can_be_returned() {
     let mut cluster = Strimzi::new();
     cluster.is_ottla_broken = true;

@@ -82,6 +82,14 @@ impl Namespace {
         Setting { value: value.or(row.default.text().map(str::to_owned)), is_dynamic: dynamic.is_some(), is_per_broker }
     }
 
+    /// Returns the settings that a broker has from its file or from the metadata log.
+    pub(super) fn all_settings(&self, broker: NodeId, access: &ottla_plan::Access) -> BTreeMap<String, Setting> {
+        let pod = access.address.split('.').next().expect("an address begins with the pod");
+        let keys = self.files[pod].keys().chain(self.dynamic.keys().map(|(_, key)| key));
+        let known = keys.filter(|key| ottla_config::catalogue::broker_key(key).is_some());
+        known.map(|key| (key.clone(), self.setting(broker, pod, key))).collect()
+    }
+
     /// Returns the log directories of a pod, with their replicas.
     pub(super) fn directories(&self, pod: &str) -> Vec<ObservedDirectory> {
         let file = &self.files[pod];

@@ -134,6 +134,8 @@ pub struct Namespace {
     pub console_password: Option<String>,
     /// The objects for which the API server rejects writes, with the reasons.
     pub refused: BTreeMap<ObjectKey, String>,
+    /// Whether brokers reject new replicas for internal topics.
+    pub rejects_moves: bool,
     /// The partitions of its brokers.
     pub partitions: Vec<ObservedPartition>,
     /// The log directory of each replica, by pod and partition, in tests that need it.
@@ -195,10 +197,9 @@ impl Namespace {
                 None => Ok(self.partitions.clone()),
             }),
             Question::Assignments(_) => Answer::Assignments(self.silence.clone().map_or(Ok(self.assignments()), Err)),
-            Question::Members(_) => Answer::Members(match &self.silence {
-                Some(why) => Err(why.clone()),
-                None => Ok(self.members()),
-            }),
+            Question::Members(_) => Answer::Members(self.silence.clone().map_or_else(|| Ok(self.members()), Err)),
+            Question::Quorum(_) => Answer::Members(Ok(self.members())),
+            Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::metrics::check_rules(text)),
             Question::DefaultQuotas(_) => {
                 Answer::DefaultQuotas(self.silence.clone().map_or(Ok(self.default_quotas.clone()), Err))
             }
@@ -214,6 +215,9 @@ impl Namespace {
                 Some(why) => Err(why.clone()),
                 None => Ok(self.directories(access.address.split('.').next().expect("an address begins with the pod"))),
             }),
+            Question::Settings { broker, access, keys } if keys.is_empty() => {
+                Answer::Settings(self.silence.clone().map_or_else(|| Ok(self.all_settings(*broker, access)), Err))
+            }
             Question::Settings { access, keys, .. } if keys.iter().all(|key| key.contains(".fingerprint")) => {
                 Answer::Settings(self.silence.clone().map_or_else(|| self.fingerprints(access, keys), Err))
             }
@@ -259,8 +263,9 @@ impl Namespace {
             if !progress.may(&plan.objects, action) {
                 continue;
             }
-            match self.refused.get(&action.target()) {
-                Some(why) => progress.failed(action, Some(why.clone())),
+            let is_rejected = self.rejects_moves && matches!(action, Action::Replicate { .. });
+            match self.refused.get(&action.target()).cloned().or(is_rejected.then(|| "no".to_owned())) {
+                Some(why) => progress.failed(action, Some(why)),
                 None => self.act(action),
             }
         }
