@@ -8,6 +8,7 @@
 //! and `api` writes changes and looks up pods.
 
 mod api;
+mod backoff;
 mod discovery;
 mod document;
 pub mod local;

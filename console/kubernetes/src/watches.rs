@@ -18,6 +18,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::api::ApiServer;
+use crate::backoff::Growing;
 use crate::discovery::{self, Policy, Publications};
 use crate::document::{self, Document};
 use crate::store::{Clusters, Contents, Items, Store};
@@ -79,7 +80,7 @@ pub async fn watch_with(
         let api = document::api(&client, source.namespace.as_deref(), &source.resource);
         let config = source.config.clone();
         let watches = anew_after_errors(move || watcher::watcher(api.clone(), config.clone()));
-        watches.default_backoff().map(move |news| (number, news)).boxed()
+        watches.backoff(Growing::default()).map(move |news| (number, news)).boxed()
     };
     let (later, first): (Vec<_>, Vec<_>) =
         (0..sources.len()).partition(|&number| sources[number].resource.kind == "Event");

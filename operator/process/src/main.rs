@@ -11,6 +11,7 @@
 //! [`apply`] and [`report`]. [`run`] starts everything.
 
 mod apply;
+mod backoff;
 mod balancer;
 mod binding;
 mod clusters;

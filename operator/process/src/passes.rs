@@ -15,6 +15,7 @@ use ottla_crds::Kind;
 use ottla_crds::resource::Marker;
 use tokio::time::{Instant, sleep_until};
 
+use crate::backoff::Growing;
 use crate::clusters::{Clusters, Key, Link};
 use crate::compact::CompactResource;
 use crate::context::Context;
@@ -67,7 +68,7 @@ pub(crate) async fn run<C: Reconciler>(
 ) {
     let api = kubernetes::resources::<CompactResource<C::Kind>>(&context.watch_client, namespace);
     // Watch unlabelled resources too, so that removing the label is not mistaken for a deletion.
-    let events = wake::log_errors(watcher(api, watcher::Config::default()).default_backoff());
+    let events = wake::log_errors(watcher(api, watcher::Config::default()).backoff(Growing::default()));
     let events = events.inspect_ok(|event| {
         if let Event::Apply(resource) | Event::InitApply(resource) | Event::Delete(resource) = event {
             context.metrics.on_watched(C::Kind::KIND, resource);

@@ -12,6 +12,7 @@ use kube::runtime::watcher::{Config, Event};
 use kube::runtime::{WatchStreamExt, watcher};
 use ottla_crds::Kind;
 
+use crate::backoff::Growing;
 use crate::compact::CompactAny;
 use crate::context::Context;
 use crate::metrics::Present;
@@ -85,7 +86,8 @@ impl Source {
         let label_selector = context.settings.selector.clone().filter(|_| self.kind.runs_clients());
         let config = Config { label_selector, ..Config::default() }.page_size(RESOURCES_PER_PAGE);
         let api = kubernetes::of_kind(&context.watch_client, self.namespace.as_deref(), self.kind);
-        let events = wake::log_errors(watcher(api, config).default_backoff().inspect_err(move |_| failures.note()));
+        let events =
+            wake::log_errors(watcher(api, config).backoff(Growing::default()).inspect_err(move |_| failures.note()));
         let events = events.filter_map(|event| future::ready(event.ok().map(|event| News::Event(Box::new(event)))));
         let (Source { kind, namespace }, (tell, missing)) = (self.clone(), mpsc::unbounded());
         let available = async move {

@@ -15,6 +15,7 @@ use kube::{Client, Resource, ResourceExt};
 use ottla_crds::Kind;
 use ottla_plan::{ObjectKind, names};
 
+use crate::backoff::Growing;
 use crate::compact::{CompactKafka, CompactPool};
 use crate::context::Context;
 use crate::kubernetes;
@@ -100,7 +101,7 @@ where
     K::DynamicType: std::hash::Hash + Eq + Clone + Send + Sync,
 {
     let mut listed = Vec::new();
-    let events = events.default_backoff().reflect(writer).inspect_err(move |_| failures.note());
+    let events = events.backoff(Growing::default()).reflect(writer).inspect_err(move |_| failures.note());
     let changes = events.map_ok(move |event| {
         let shown = match event {
             Event::Init => {
@@ -157,6 +158,14 @@ mod tests {
     use super::*;
     use kube::runtime::reflector::ObjectRef;
     use serde_json::json;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_list_that_keeps_failing_is_repeated_less_and_less_often() {
+        let attempts = (0..5).flat_map(|_| [Ok(Event::<CompactPool>::Init), Err(watcher::Error::NoResourceVersion)]);
+        let start = tokio::time::Instant::now();
+        assert_eq!(cached(stream::iter(attempts), reflector::store().1, Failures::default()).count().await, 0);
+        assert!(20 < start.elapsed().as_secs(), "{:?}", start.elapsed());
+    }
 
     #[tokio::test]
     async fn a_change_wakes_nobody_before_the_store_shows_it() {

@@ -1,0 +1,35 @@
+//! The delay before a failed watch starts again.
+
+use std::time::Duration;
+
+use kube::runtime::utils::Backoff;
+use kube::runtime::watcher::DefaultBackoff;
+use tokio::time::Instant;
+
+/// A watch that fails only after this time has worked meanwhile, so its delay starts again from the shortest.
+const HEALTHY: Duration = Duration::from_secs(30);
+
+/// The delays of kube's own backoff, which only time resets. Any event resets kube's, and a watch announces even a list
+/// that fails with an event.
+#[derive(Default)]
+pub(crate) struct Growing {
+    delays: DefaultBackoff,
+    resumed_at: Option<Instant>,
+}
+
+impl Iterator for Growing {
+    type Item = Duration;
+
+    fn next(&mut self) -> Option<Duration> {
+        if self.resumed_at.is_some_and(|at| HEALTHY <= at.elapsed()) {
+            self.delays.reset();
+        }
+        let delay = self.delays.next()?;
+        self.resumed_at = Some(Instant::now() + delay);
+        Some(delay)
+    }
+}
+
+impl Backoff for Growing {
+    fn reset(&mut self) {}
+}
