@@ -4,14 +4,14 @@
 //!
 //! A resource may hold almost anything. One that is nested too deeply for the parser would break the list that contains
 //! it, and with it the watch of all others. So values beyond a depth limit are dropped, which [`CompactResource::is_within_depth_limit`]
-//! reports. Managed fields are skipped for the same reason.
+//! reports. Managed fields are skipped for the same reason, except for the name of another operator that writes the status.
 
 use core::marker::PhantomData;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use k8s_openapi::NamespaceResourceScope;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta, Time};
 use kube::Resource;
 use kube::core::DynamicResourceScope;
 use ottla_crds::resource::{
@@ -20,9 +20,11 @@ use ottla_crds::resource::{
 use ottla_crds::shallow::Content;
 use ottla_crds::{CustomResource, Kind, WorkerResource};
 use ottla_plan::names;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
+use crate::kubernetes::FIELD_MANAGER;
 use crate::owner::{self, Reference};
 
 /// A cached Kafka.
@@ -40,7 +42,8 @@ pub(crate) type CompactAccess = CompactResource<OfKafkaAccess>;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(bound = "", from = "Delivered")]
 pub(crate) struct CompactResource<K: Marker> {
-    /// Omits the annotations of topics and users, and the labels of topics. `marks` has the relevant ones.
+    /// Omits the annotations of topics and users, and the labels of topics. `marks` has the relevant ones. Has managed
+    /// fields only for a topic or user whose conditions another operator has written last.
     metadata: ObjectMeta,
     marks: Marks,
     /// JSON text, which takes a fraction of the memory of a parsed value; `None` for null.
@@ -92,6 +95,8 @@ impl<K: Marker> From<Delivered> for CompactResource<K> {
                 is_unmanaged: has(names::MANAGED, "false"),
             };
             metadata.labels = Some(labels).filter(|labels| K::KIND == Kind::KafkaUser && !labels.is_empty());
+        } else {
+            metadata.managed_fields = None;
         }
         let text = |value: &Value| (!value.is_null()).then(|| value.to_string().into_boxed_str());
         CompactResource {
@@ -263,6 +268,26 @@ impl Resource for CompactAny {
     }
 }
 
+/// The part of an entry of the managed fields that shows who has written the conditions.
+#[derive(Deserialize)]
+struct Manager {
+    manager: Option<String>,
+    #[serde(default, rename = "fieldsV1")]
+    fields: ManagedFields,
+}
+
+#[derive(Default, Deserialize)]
+struct ManagedFields {
+    #[serde(default, rename = "f:status")]
+    status: ManagedStatus,
+}
+
+#[derive(Default, Deserialize)]
+struct ManagedStatus {
+    #[serde(rename = "f:conditions")]
+    conditions: Option<IgnoredAny>,
+}
+
 fn metadata<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectMeta, D::Error> {
     #[derive(Deserialize)]
     #[serde(rename_all = "camelCase")]
@@ -277,12 +302,18 @@ fn metadata<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectMeta, D:
         finalizers: Option<Vec<String>>,
         creation_timestamp: Option<Time>,
         deletion_timestamp: Option<Time>,
+        managed_fields: Option<Vec<Manager>>,
     }
     let metadata = Metadata::deserialize(deserializer)?;
     let mut annotations = metadata.annotations;
     // This is a second copy of the whole resource, and the operator never reads it.
     annotations.iter_mut().for_each(|all| drop(all.remove("kubectl.kubernetes.io/last-applied-configuration")));
+    let mut managers = metadata.managed_fields.into_iter().flatten();
+    let other =
+        managers.find(|one| one.fields.status.conditions.is_some() && one.manager.as_deref() != Some(FIELD_MANAGER));
     Ok(ObjectMeta {
+        managed_fields: other
+            .map(|one| vec![ManagedFieldsEntry { manager: one.manager, ..ManagedFieldsEntry::default() }]),
         name: metadata.name,
         namespace: metadata.namespace,
         uid: metadata.uid,

@@ -44,6 +44,8 @@ pub(crate) struct State {
     pub(crate) secrets: BTreeMap<String, Value>,
     /// The name of a Secret that must not be read.
     pub(crate) forbidden_secret: Option<&'static str>,
+    /// A namespace in which every request is denied.
+    pub(crate) forbidden_namespace: Option<&'static str>,
     /// Fixed answers by method and path, such as `GET kafkaconnects/c`. They take precedence.
     pub(crate) fixed: BTreeMap<String, Value>,
     /// Requests by method and kind, such as `PATCH kafkatopics/status`.
@@ -223,6 +225,7 @@ impl State {
 
     fn serve(&mut self, method: &Method, namespace: Option<&str>, path: &[&str], body: &Value) -> Option<Value> {
         match (method.as_str(), path) {
+            _ if namespace.is_some() && namespace == self.forbidden_namespace => forbidden(),
             ("GET", ["kafkatopics" | "kafkausers"]) => {
                 let is_listed = |topic: &&Value| namespace.is_none_or(|name| topic["metadata"]["namespace"] == name);
                 let items: Vec<&Value> = self.resources.values().filter(is_listed).collect();

@@ -34,7 +34,7 @@ use crate::context::{Context, WRITES_MAX, now};
 use crate::error::{Attempt, Error};
 use crate::members::{Batch, Done, GRACE, Member};
 use crate::passes::{self, Reconciler, Shared, lock};
-use crate::unserved::{Served, served};
+use crate::unserved::{Served, is_abandoned, served};
 use crate::{finalizer, report};
 
 /// The lower bound of the periodic reconciliation interval.
@@ -106,7 +106,7 @@ impl Reconciler for Topics {
             }
         };
         let is_free = self.explain_unserved(&key, link.as_deref(), tasks, &mut verdicts).await;
-        let may_go = |topic: &CompactTopic| is_free && topic.meta().deletion_timestamp.is_some();
+        let may_go = |topic: &CompactTopic| is_free && is_abandoned(&topic.resource(), now());
         let next = self.conclude(verdicts, None, self.context.settings.full_interval, began, may_go).await;
         let gone = if again.is_some() { gone } else { Vec::new() };
         Done { key, memory, next, gone, again }

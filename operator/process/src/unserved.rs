@@ -1,11 +1,13 @@
 //! Explains why no cluster of this operator serves a KafkaTopic or KafkaUser.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kube::api::ListParams;
 use ottla_crds::CustomResource;
 use ottla_crds::resource::Marker;
 use ottla_plan::names;
+use ottla_vocabulary::Timestamp;
 
 use crate::clusters::{Key, Link, Part};
 use crate::compact::CompactKafka;
@@ -18,14 +20,27 @@ use crate::settings::Scope;
 /// could be premature.
 pub(crate) const SETTLING: Duration = Duration::from_secs(15);
 
+/// How long another operator has to react to a deletion. Strimzi's reconciles every resource within two minutes.
+const REACTION_MS: i64 = 300_000;
+
 /// Who serves the topics or users that name a cluster.
 pub(crate) enum Served {
     /// It is too early to tell.
     NotYet,
     /// Perhaps another operator.
     Elsewhere,
-    /// No operator, for this reason. `is_certain` means that no other operator could serve them either.
+    /// No cluster, for this reason. `is_certain` means that no other operator of Ottla could serve them either.
     Nowhere { why: String, is_certain: bool },
+    /// The same, except that the cluster may be in a namespace that cannot be read.
+    Unseen { why: String, is_certain: bool },
+}
+
+/// The result of looking for a Kafka resource.
+#[derive(Debug, PartialEq)]
+enum Search {
+    Found,
+    /// It is in none of the namespaces that can be read. These are the others.
+    NotFound(Vec<String>),
 }
 
 impl Part {
@@ -63,15 +78,32 @@ pub(crate) async fn served(context: &Context, part: Part, key: &Key, link: Optio
     if context.since_start() < SETTLING {
         return Ok(Served::NotYet);
     }
-    match exists(context, part, namespace, cluster).await? {
-        true => Ok(Served::Elsewhere),
-        false => nowhere(
-            format!(
-                "there is no Kafka {cluster} in the namespace {namespace}: create it, or correct the label {}",
-                names::CLUSTER
-            ),
-            true,
-        ),
+    Ok(search(context, part, namespace, cluster).await?.served(namespace, cluster))
+}
+
+/// Returns whether the finalizer of a deleted resource that no cluster serves may be removed. A standalone operator of
+/// Strimzi needs it to delete the topic, and reports on the deletion if that fails.
+pub(crate) fn is_abandoned<K: Marker>(resource: &CustomResource<K>, now: Timestamp) -> bool {
+    let Some(deleted) = &resource.metadata.deletion_timestamp else { return false };
+    let has_reacted = resource.status["observedGeneration"].as_i64() == resource.metadata.generation;
+    !is_of_strimzi(resource) || (!has_reacted && deleted.0.as_millisecond() + REACTION_MS <= now.0)
+}
+
+impl Search {
+    fn served(self, namespace: &str, cluster: &str) -> Served {
+        let Search::NotFound(unread) = self else { return Served::Elsewhere };
+        let missing = format!(
+            "there is no Kafka {cluster} in the namespace {namespace}: create it, or correct the label {}",
+            names::CLUSTER
+        );
+        if unread.is_empty() {
+            return Served::Nowhere { why: missing, is_certain: true };
+        }
+        let denied = format!("the operator may not list Kafka resources in {}: grant that", unread.join(", "));
+        match unread.iter().any(|other| other == namespace) {
+            true => Served::Unseen { why: denied, is_certain: false },
+            false => Served::Unseen { why: format!("{missing}; {denied}"), is_certain: true },
+        }
     }
 }
 
@@ -79,9 +111,10 @@ impl Served {
     /// Returns the reason to write into a resource's status. Returns `None` if that could overwrite the status from
     /// another operator.
     pub(crate) fn why_not<K: Marker>(&self, resource: &CustomResource<K>) -> Option<&str> {
-        let Served::Nowhere { why, is_certain } = self else { return None };
-        let may_write =
-            resource.metadata.deletion_timestamp.is_none() && (*is_certain || has_no_foreign_status(resource));
+        let (Served::Nowhere { why, is_certain } | Served::Unseen { why, is_certain }) = self else { return None };
+        let may_write = resource.metadata.deletion_timestamp.is_none()
+            && !is_of_strimzi(resource)
+            && (*is_certain || has_no_foreign_status(resource));
         may_write.then_some(why)
     }
 
@@ -90,7 +123,7 @@ impl Served {
         matches!(self, Served::NotYet).then_some(SETTLING)
     }
 
-    /// Returns whether no operator serves the resources, so that the finalizer of a deleted one may be removed.
+    /// Returns whether it is known that no cluster serves the resources.
     pub(crate) fn is_unserved(&self) -> bool {
         matches!(self, Served::Nowhere { .. })
     }
@@ -102,12 +135,18 @@ fn has_no_foreign_status<K: Marker>(resource: &CustomResource<K>) -> bool {
     first.is_null() || first["reason"] == "NotServed"
 }
 
-/// Returns whether a Kafka resource of this name exists in `namespace`, or exists elsewhere and watches `namespace`.
-async fn exists(context: &Context, part: Part, namespace: &str, cluster: &str) -> Result<bool, Error> {
+/// Returns whether an operator other than Ottla's has written the conditions. Strimzi's standalone operators serve topics
+/// and users without any Kafka resource.
+fn is_of_strimzi<K: Marker>(resource: &CustomResource<K>) -> bool {
+    resource.metadata.managed_fields.is_some()
+}
+
+/// Looks for a Kafka resource of this name that is in `namespace`, or elsewhere and watches `namespace`.
+async fn search(context: &Context, part: Part, namespace: &str, cluster: &str) -> Result<Search, Error> {
     let attempt = || format!("look for a Kafka {cluster}");
     let named = ListParams::default().fields(&format!("metadata.name={cluster}"));
-    let namespaces: Vec<Option<&str>> = match &context.settings.scope {
-        Scope::All => vec![None],
+    let namespaces: BTreeSet<Option<&str>> = match &context.settings.scope {
+        Scope::All => BTreeSet::from([None]),
         Scope::Some(served) => served.iter().map(String::as_str).chain([namespace]).map(Some).collect(),
     };
     let (_, controller) = part.words();
@@ -117,21 +156,28 @@ async fn exists(context: &Context, part: Part, namespace: &str, cluster: &str) -
         let sections = [&spec["entityOperator"][controller], &spec[controller]];
         kafka.namespace() == namespace || sections.iter().any(|section| section["watchedNamespace"] == namespace)
     };
+    let mut unread = Vec::new();
     for namespace in namespaces {
         let api = kubernetes::resources::<CompactKafka>(&context.client, namespace);
-        if api.list(&named).await.attempt(attempt)?.items.iter().any(could_serve) {
-            return Ok(true);
+        match (api.list(&named).await, namespace) {
+            (Ok(found), _) if found.items.iter().any(could_serve) => return Ok(Search::Found),
+            (Ok(_), _) => {}
+            (Err(error), Some(namespace)) if kubernetes::is_denial(&error) => unread.push(namespace.to_owned()),
+            (Err(error), _) => return Err(error).attempt(attempt),
         }
     }
-    Ok(false)
+    Ok(Search::NotFound(unread))
 }
 
 #[cfg(test)]
 mod tests {
+    use ottla_crds::KafkaTopic;
     use serde_json::json;
 
     use super::*;
+    use crate::compact::CompactTopic;
     use crate::fake_api::Server;
+    use crate::kubernetes::FIELD_MANAGER;
 
     #[tokio::test]
     async fn a_cluster_of_the_same_name_counts_only_if_it_watches_the_namespace() {
@@ -146,8 +192,48 @@ mod tests {
         ] {
             let metadata = json!({"name": "my-cluster", "namespace": home});
             server.state().kafkas = vec![json!({"metadata": metadata, "spec": {"entityOperator": operators}})];
-            let found = exists(&context, Part::Topics, "a", "my-cluster").await.unwrap();
-            assert_eq!(found, expected, "{home} {operators}");
+            let found = search(&context, Part::Topics, "a", "my-cluster").await.unwrap();
+            assert_eq!(found == Search::Found, expected, "{home} {operators}");
+        }
+    }
+
+    /// Returns a ready topic whose conditions `manager` has written.
+    fn topic(manager: &str, deleted: Option<&str>, observed: i64) -> KafkaTopic {
+        let managers = json!([
+            {"manager": "kubectl", "fieldsV1": {"f:spec": {}}},
+            {"manager": "earlier", "fieldsV1": {"f:status": {"f:topicId": {}}}},
+            {"manager": manager, "fieldsV1": {"f:status": {".": {}, "f:conditions": {}}}},
+        ]);
+        let metadata = json!({"name": "t", "generation": 2, "deletionTimestamp": deleted, "managedFields": managers});
+        let status = json!({"conditions": [{"type": "Ready", "status": "True"}], "observedGeneration": observed});
+        serde_json::from_value::<CompactTopic>(json!({"metadata": metadata, "status": status})).unwrap().resource()
+    }
+
+    #[tokio::test]
+    async fn a_namespace_that_cannot_be_read_keeps_no_status_from_the_others() {
+        let server = Server::start().await;
+        let mut context = server.context();
+        context.settings.scope = Scope::Some(["a", "b"].map(str::to_owned).into());
+        server.state().forbidden_namespace = Some("b");
+        let served = search(&context, Part::Topics, "a", "c").await.unwrap().served("a", "c");
+        let why = served.why_not(&topic(FIELD_MANAGER, None, 2)).unwrap();
+        assert!(why.starts_with("there is no Kafka c") && why.contains("may not list Kafka resources in b"), "{why}");
+        assert!(!served.is_unserved(), "the cluster may be there");
+    }
+
+    #[test]
+    fn a_standalone_operator_keeps_its_status_and_its_finalizer_unless_it_is_gone() {
+        let served = Search::NotFound(Vec::new()).served("a", "c");
+        let is_written = |manager| served.why_not(&topic(manager, None, 2)).is_some();
+        assert_eq!([FIELD_MANAGER, "fabric8"].map(is_written), [true, false]);
+        for (manager, observed, now, expected) in [
+            (FIELD_MANAGER, 1, 0, true),
+            ("fabric8", 1, REACTION_MS - 1, false),
+            ("fabric8", 1, REACTION_MS, true),
+            ("fabric8", 2, REACTION_MS, false),
+        ] {
+            let deleted = topic(manager, Some("1970-01-01T00:00:00Z"), observed);
+            assert_eq!(is_abandoned(&deleted, Timestamp(now)), expected, "{manager} {observed} {now}");
         }
     }
 }
