@@ -1316,12 +1316,18 @@ spec:
                       type: string
                   type: object
                 type: array
+              groupId:
+                description: the group with which the servers run
+                type: string
               labelSelector:
                 type: string
               observedGeneration:
                 type: integer
               replicas:
                 type: integer
+              topic:
+                description: the topic with which the servers run
+                type: string
               url:
                 description: address of the API
                 type: string

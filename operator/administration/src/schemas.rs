@@ -49,9 +49,14 @@ pub async fn reconcile(
     statuses
 }
 
-/// Returns whether a Schema with this status should be tried again soon.
-pub fn is_waiting(status: &Value) -> bool {
-    has_reason(status, REGISTRY_NOT_READY) || has_reason(status, ottla_plan::finding::Reason::MissingResource.name())
+/// Returns whether a Schema with this status waits for an answer from its registry.
+pub fn is_unanswered(status: &Value) -> bool {
+    has_reason(status, REGISTRY_NOT_READY)
+}
+
+/// Returns whether a Schema with this status waits for its ConfigMap, or for an entry of it.
+pub fn lacks_config_map(status: &Value) -> bool {
+    has_reason(status, ottla_plan::finding::Reason::MissingResource.name())
 }
 
 fn has_reason(status: &Value, reason: &str) -> bool {

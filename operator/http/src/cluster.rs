@@ -1,6 +1,8 @@
 //! Connects a registry to the Kafka that its label names: chooses a listener, trusts its certificates, and renders the
 //! KafkaUser that the registry logs in as. See decision 0078.
 
+mod doubt;
+
 use ottla_connect_plan::model::{Authentication, Properties, SecretEntry};
 use ottla_connect_plan::validate::WORKERS;
 use ottla_crds::{Kafka, Kind, ServerResource};
@@ -14,6 +16,7 @@ use ottla_plan::{Object, ObjectKind, is_up_to_date, names, parts};
 use serde_json::{Value, json};
 
 use crate::model::{Attachment, Servers};
+use crate::plan::Inputs;
 
 const SCRAM: &str = "scram-sha-512";
 /// The types of authentication for which the operator can create credentials.
@@ -37,12 +40,12 @@ pub fn kafka_of(resource: &ServerResource) -> Option<&str> {
 /// Completes the connection of the servers, if their label names a cluster.
 pub(crate) fn attach(
     servers: &mut Servers,
-    kafka: Option<&Kafka>,
+    inputs: &Inputs<'_>,
     inquiry: &Inquiry<'_>,
     findings: &mut Findings,
 ) -> Attached {
     let Some(wanted) = servers.role.attachment.take() else { return Attached::default() };
-    let Some(kafka) = kafka else {
+    let Some(kafka) = inputs.kafka else {
         let message = format!(
             "the label {} names the Kafka {}, which does not exist in this namespace; create it, or correct the label",
             names::CLUSTER,
@@ -51,13 +54,25 @@ pub(crate) fn attach(
         findings.refuse_as(WORKERS, Reason::MissingResource, message);
         return Attached::default();
     };
-    let (own, of_callers) = match choose(&wanted, kafka) {
+    let has_policies = inputs.settings.network_policies && inputs.world.platform.machine().is_none();
+    let doubt = |listener: &ClientListener| doubt::about(listener, servers, has_policies);
+    // A doubt must not move a registry that runs, perhaps to a listener without TLS.
+    let in_use = inputs.resource.status["bootstrapServers"].as_str();
+    let is_in_use = |listener: &ClientListener| in_use.is_some() && listener.bootstrap.as_deref() == in_use;
+    let (own, of_callers) = match choose(&wanted, kafka, |one| !is_in_use(one) && doubt(one).is_some()) {
         Ok(chosen) => chosen,
         Err(message) => {
             findings.refuse_as(WORKERS, Reason::MissingResource, message);
             return Attached::default();
         }
     };
+    if let Some(why) = doubt(&own).filter(|_| wanted.listener.is_none()) {
+        let message = format!(
+            "the registry uses listener {} of Kafka {}, although {why}; set spec.listener to confirm it, or to choose another",
+            own.name, wanted.kafka
+        );
+        findings.warn(WORKERS, Reason::Configuration, message);
+    }
     let user_type = USER_TYPES.into_iter().find(|kind| wanted.authentication.is_none() && own.accepts(Some(kind)));
     let user = user_type.map(|kind| render_user(servers, &wanted, kafka, kind));
     let is_closed = |listener: &&ClientListener| {
@@ -90,12 +105,17 @@ pub(crate) fn attach(
 
 /// Returns the listener for the registry itself, and the one that checks the logins of its callers. The error says what
 /// to change.
-fn choose(wanted: &Attachment, kafka: &Kafka) -> Result<(ClientListener, Option<ClientListener>), String> {
+fn choose(
+    wanted: &Attachment,
+    kafka: &Kafka,
+    is_doubtful: impl Fn(&ClientListener) -> bool,
+) -> Result<(ClientListener, Option<ClientListener>), String> {
     let (mut all, cluster) = (ClientListener::all(kafka), &wanted.kafka);
     all.sort_by_key(|one| {
         (
             wanted.listener.as_ref() != Some(&one.name),
             !one.is_internal,
+            is_doubtful(one),
             !one.has_tls,
             one.authentication.is_none(),
             one.name.clone(),

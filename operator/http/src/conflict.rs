@@ -7,6 +7,7 @@ use ottla_connect_plan::validate::{Address, WORKERS, precedes};
 use ottla_crds::{Kind, ServerResource};
 use ottla_plan::document::Document;
 use ottla_plan::finding::{Findings, Reason};
+use ottla_plan::status::condition;
 
 use crate::cluster::kafka_of;
 use crate::validate::storage;
@@ -16,28 +17,55 @@ pub(crate) fn check(resource: &ServerResource, others: &[&ServerResource], findi
     if resource.kind != Kind::SchemaRegistry || resource.spec["replicas"] == 0 {
         return;
     }
-    let ((topic, group), cluster) = (storage_of(resource), Address::new(&brokers(resource), resource.namespace()));
-    for other in others.iter().filter(|other| other.kind == resource.kind && precedes(other, resource)) {
-        // A pause or a refusal keeps a resource from being scaled down.
-        let runs = other.spec["replicas"] != 0 || other.status["replicas"].as_i64().is_some_and(|count| 0 < count);
+    let (wanted, cluster) = (storage_of(resource), Address::new(&brokers(resource), resource.namespace()));
+    let is_other = |other: &&&ServerResource| {
+        other.kind == resource.kind && (other.namespace(), other.name()) != (resource.namespace(), resource.name())
+    };
+    for other in others.iter().filter(is_other) {
         let used = format!("{},{}", brokers(other), other.status["bootstrapServers"].as_str().unwrap_or_default());
-        if !runs || !cluster.is_same_cluster(&Address::new(&used, other.namespace())) {
+        if !cluster.is_same_cluster(&Address::new(&used, other.namespace())) {
             continue;
         }
-        let (their_topic, their_group) = storage_of(other);
-        let harm = match (topic == their_topic, group == their_group) {
-            (true, false) => "two leaders would give different schemas the same id",
-            (false, true) => "one leader would write the changes of both to its own topic",
-            _ => continue,
-        };
-        let message = format!(
-            "spec.topic and spec.groupId must both differ from those of another registry on the same Kafka, or both be equal \
-             (got {topic} and {group}, and SchemaRegistry {}/{} has {their_topic} and {their_group}): {harm}; change one",
-            other.namespace(),
-            other.name()
-        );
-        return findings.refuse_as(WORKERS, Reason::ResourceConflict, message);
+        for (their_topic, their_group) in claims(other, resource, &wanted) {
+            let (topic, group) = &wanted;
+            let harm = match (*topic == their_topic, *group == their_group) {
+                (true, false) => "two leaders would give different schemas the same id",
+                (false, true) => "one leader would write the changes of both to its own topic",
+                _ => continue,
+            };
+            let message = format!(
+                "spec.topic and spec.groupId must both differ from those of another registry on the same Kafka, or both be equal \
+                 (got {topic} and {group}, and SchemaRegistry {}/{} has {their_topic} and {their_group}): {harm}; change one",
+                other.namespace(),
+                other.name()
+            );
+            return findings.refuse_as(WORKERS, Reason::ResourceConflict, message);
+        }
     }
+}
+
+/// Returns the topics and groups for which `resource` must yield to `other`: those of its spec if it takes precedence, and
+/// those with which its servers run. A pause or a refusal keeps the two apart.
+fn claims(other: &ServerResource, resource: &ServerResource, wanted: &(String, String)) -> Vec<(String, String)> {
+    let (is_first, asked) = (precedes(other, resource), storage_of(other));
+    let is_held = condition(&other.status, "ReconciliationPaused").is_some()
+        || condition(&other.status, "NotReady").is_some_and(|why| why["reason"] != Reason::ResourceConflict.name());
+    // Two registries that act as one and change together would wait for each other.
+    let follows = asked == *wanted && !is_held;
+    let is_new = running(resource).as_ref() != Some(wanted);
+    let present = running(other).filter(|_| (is_first || is_new) && !follows);
+    let runs = other.spec["replicas"] != 0 || has_servers(other);
+    (is_first && runs).then_some(asked).into_iter().chain(present).collect()
+}
+
+/// Returns the topic and the group with which the servers of a registry were last started.
+fn running(resource: &ServerResource) -> Option<(String, String)> {
+    let [topic, group] = ["topic", "groupId"].map(|field| resource.status[field].as_str().map(str::to_owned));
+    topic.zip(group).filter(|_| has_servers(resource))
+}
+
+fn has_servers(resource: &ServerResource) -> bool {
+    resource.status["replicas"].as_i64().is_some_and(|count| 0 < count)
 }
 
 /// Returns the topic and the group. Each resource reports its own errors.

@@ -8,6 +8,7 @@
 //! - `validate` builds the `model` from a KafkaBridge or a SchemaRegistry, and `conflict` compares registries.
 //! - `cluster` connects a registry to the Kafka that its label names.
 //! - `configuration` builds the files that a server reads, `render` the objects, and `status` the report.
+//! - `slot` keeps the files of old servers apart from those of new ones.
 //! - [`schema`] decides the calls that register one Schema.
 
 pub mod plan;
@@ -18,6 +19,7 @@ mod configuration;
 mod conflict;
 mod model;
 mod render;
+mod slot;
 mod status;
 mod validate;
 

@@ -3,10 +3,11 @@
 //!
 //! On Kubernetes a Deployment replaces outdated pods. On a machine the plan restarts them one at a time.
 
+use ottla_config::Properties;
 use ottla_connect_plan::names::{Names, WORKER_GROUP};
 use ottla_connect_plan::references::{self, References};
 use ottla_connect_plan::trouble::{self, Trouble};
-use ottla_connect_plan::validate::WORKERS;
+use ottla_connect_plan::validate::{Address, WORKERS};
 use ottla_connect_plan::{WantedWorker, inspect, roll};
 use ottla_crds::{Kafka, ServerResource};
 use ottla_pki::CryptoError;
@@ -19,8 +20,9 @@ use ottla_plan::{Action, Object, ObjectKind, Plan, Progress, Settings, Wait, Wor
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
-use crate::configuration::{self, CERTIFICATE_FILE, TOKEN_FILE};
+use crate::configuration::{self, CERTIFICATE_FILE, PROPERTIES_FILE, TOKEN_FILE};
 use crate::model::Servers;
+use crate::slot::{self, Slot};
 use crate::status::{self, Report};
 use crate::{cluster, conflict, render, validate};
 
@@ -166,7 +168,7 @@ fn decide(
     findings: &mut Findings,
 ) -> (ServersPlan, Option<Trouble>) {
     let Inputs { world, settings, .. } = *inputs;
-    let attached = cluster::attach(servers, inputs.kafka, inquiry, findings);
+    let attached = cluster::attach(servers, inputs, inquiry, findings);
     let (servers, mut objects) = (&*servers, Vec::from_iter(attached.user));
     if attached.awaited.is_some() || !findings.refusals.is_empty() {
         inspect::check(&servers.workload(), &objects, None, inquiry, findings);
@@ -179,19 +181,21 @@ fn decide(
     if let Some(machine) = world.platform.machine() {
         inquiry.need_ports(render::missing_ports(servers, machine));
     }
+    inquiry.object(&ObjectKind::Deployment.named(servers.names().component()));
     let token = token(inputs, servers, inquiry, findings);
     let mut references = References::new(inquiry);
     let configuration = configuration::build(servers, token.as_deref(), &world.platform, &mut references, findings);
     references.report(findings);
-    let template = render::pod_template(servers, &configuration, settings);
+    let slot = Slot::choose(servers.names(), &configuration.fingerprint, world);
+    let template = render::pod_template(servers, &configuration, slot, settings);
     let must_stop = has_other_storage(servers, &template, world);
     let started = if must_stop { 0 } else { servers.replicas };
-    objects.extend(render::objects(servers, &configuration, &template, started, settings));
+    objects.extend(render::objects(servers, &configuration, &template, started, world, settings));
     inspect::check(&servers.workload(), &objects, None, inquiry, findings);
 
     let difference::Changes { mut actions, mut waits } = difference::changes(&objects, world);
     if must_stop {
-        waits.push(Wait::WorkersStopped("the topic or the group has changed".to_owned()));
+        waits.push(Wait::WorkersStopped("the cluster, the topic or the group has changed".to_owned()));
     } else if world.platform.machine().is_some() {
         let (restart, awaited) = roll::decide_restart(&servers.workload(), &template, actions.is_empty(), world);
         actions.extend(restart);
@@ -214,14 +218,28 @@ fn decide(
     (planned, status::trouble_of_pods(servers, &template, world, inputs.now))
 }
 
-/// Returns whether servers with another topic or group still exist. They must end before new ones start: see
+/// Returns whether servers with another cluster, topic or group still exist. They must end before new ones start: see
 /// [`conflict`]. Besides, one Service would answer from two topics.
 fn has_other_storage(servers: &Servers, template: &Value, world: &World) -> bool {
-    let deployment = world.named(ObjectKind::Deployment, &servers.names().component());
-    let pods = roll::pods(servers.names(), world).into_iter().map(|(_, pod)| pod).filter(|pod| !status::has_ended(pod));
+    let differs = |pod: &Value, key: &str| world::annotation(pod, key) != world::annotation(template, key);
     // The old template counts too, because Kubernetes may create a pod from it at any time.
-    let mut old = pods.chain(deployment.map(|deployment| &deployment["spec"]["template"]));
-    old.any(|pod| world::annotation(pod, WORKER_GROUP) != world::annotation(template, WORKER_GROUP))
+    let mut old = slot::pods(servers.names(), world).chain(slot::template(servers.names(), world));
+    old.any(|pod| {
+        differs(pod, WORKER_GROUP)
+            || (differs(pod, names::CONFIGURATION_HASH) && has_other_cluster(servers, pod, world))
+    })
+}
+
+/// Returns whether a pod of a registry was configured with brokers that have no address in common with the wanted ones.
+fn has_other_cluster(servers: &Servers, pod: &Value, world: &World) -> bool {
+    let config = world.get(&Slot::of_pod(servers.names(), pod).config(servers.names()));
+    let file = config.and_then(|config| Properties::parse(config["data"][PROPERTIES_FILE].as_str()?).ok());
+    let Some(used) = file.as_ref().and_then(|file| file.get("kafkastore.bootstrap.servers")) else { return false };
+    let wanted = &servers.role.connection.bootstrap_servers;
+    let [old, new] = [used, wanted.as_str()].map(|text| Address::new(text, &servers.namespace));
+    // The file has other placeholders than the spec, and only the servers resolve them.
+    let is_unknown = used.contains("${") && wanted.contains("${");
+    used != wanted.as_str() && !is_unknown && !old.is_same_cluster(&new)
 }
 
 /// Returns the operator's token, if the servers are a registry with a login. It is generated once.
@@ -229,7 +247,11 @@ fn token(inputs: &Inputs<'_>, servers: &Servers, inquiry: &Inquiry<'_>, findings
     if servers.is_bridge() || !servers.role.has_login {
         return None;
     }
-    let stored = references::stored(servers.names().credentials(), inquiry).remove(TOKEN_FILE);
+    // Old servers without a login may still have slot 0.
+    let own = servers.names();
+    let slots = slot::template(own, inquiry.world).map(|template| Slot::of_pod(own, template));
+    let mut slots = slots.into_iter().chain([Slot::default()]);
+    let stored = slots.find_map(|slot| references::stored(slot.secret(own).name, inquiry).remove(TOKEN_FILE));
     let stored = stored.and_then(|bytes| String::from_utf8(bytes).ok()).filter(|token| !token.is_empty());
     let refuse = |error| {
         let message = format!("spec.http.authentication: no token for the operator could be generated: {error}");
@@ -268,5 +290,18 @@ fn prune(servers: &Servers, objects: &[Object], inquiry: &Inquiry<'_>) -> Vec<Ac
     let is_ours = |body: &Value| {
         world::label(body, names::NAME) == Some(&component) && world::is_owned_by(body, &servers.owner.uid)
     };
-    difference::prune(objects, is_ours, inquiry.world)
+    let (own, unwanted) = (servers.names(), difference::prune(objects, is_ours, inquiry.world));
+    let step = |action: Action| {
+        let target = action.target();
+        let slot = Slot::of_config(own, &target.name).filter(|_| target.kind == ObjectKind::ConfigMap);
+        let Some(slot) = slot else { return Some(action) };
+        if slot.is_used(own, inquiry.world) {
+            return None;
+        }
+        // Secrets cannot be listed, so a slot's goes before the ConfigMap that leads to it.
+        let key = slot.secret(own);
+        let secret = inquiry.object(&key).filter(|secret| is_ours(secret));
+        Some(secret.map_or(action, |secret| Action::Delete { key, uid: world::uid(secret).to_owned() }))
+    };
+    unwanted.into_iter().filter_map(step).collect()
 }

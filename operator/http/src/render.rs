@@ -19,11 +19,12 @@ use ottla_connect_plan::{WantedWorker, names};
 use ottla_plan::model::Metadata;
 use ottla_plan::names::{self as shared, Keys};
 use ottla_plan::platform::{Machine, Platform, Socket};
-use ottla_plan::{Object, ObjectKind, Settings, fingerprint, parts};
+use ottla_plan::{Object, ObjectKind, Settings, World, fingerprint, parts};
 use serde_json::{Value, json};
 
 use crate::configuration::{self, Configuration, POD_IP, PROPERTIES_FILE};
 use crate::model::{MANAGEMENT_PORT_NAME, Servers, management_port};
+use crate::slot::Slot;
 
 const HEALTH: Health = Health { port: MANAGEMENT_PORT_NAME, liveness: "/healthy", readiness: "/ready" };
 /// How long a deleted pod goes on accepting connections, because Services and proxies learn of its end only afterwards.
@@ -31,7 +32,7 @@ const HEALTH: Health = Health { port: MANAGEMENT_PORT_NAME, liveness: "/healthy"
 const DRAIN_SECONDS: i64 = 3;
 
 /// Renders the pod template, with the fingerprints by which outdated pods are recognized.
-pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, settings: &Settings) -> Value {
+pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, slot: Slot, settings: &Settings) -> Value {
     let workload = servers.workload();
     let base = workload.container(servers.image.as_ref().unwrap_or(&settings.http_image), HEALTH, settings);
     let mut variables = Vec::from_iter((!servers.is_bridge()).then(|| pod_variable(POD_IP, "status.podIP")));
@@ -46,7 +47,8 @@ pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, set
         lifecycle: drain(servers),
         ..base
     };
-    let spec = json!(workload.pod_spec(container, Extras::default(), settings));
+    let mut spec = json!(workload.pod_spec(container, Extras::default(), settings));
+    slot.mount(servers.names(), &mut spec);
     let given = workload.given_metadata();
     let revision = fingerprint::of_value(&json!([spec, configuration.fingerprint, given]));
     let Metadata { mut labels, mut annotations } = given;
@@ -66,10 +68,12 @@ pub(crate) fn objects(
     configuration: &Configuration,
     template: &Value,
     started: i32,
+    world: &World,
     settings: &Settings,
 ) -> Vec<Object> {
     let workload = servers.workload();
-    let mut objects = workload.pod_inputs(&configuration.files, &Keys::new(), &configuration.credentials);
+    let inputs = workload.pod_inputs(&configuration.files, &Keys::new(), &configuration.credentials);
+    let mut objects = Slot::of_pod(workload.names, template).fill(workload.names, inputs, world);
     objects.push(api_service(servers));
     objects.extend(servers.is_bridge().then(|| peers_service(servers)));
     objects.extend(servers.role.callers.clone().map(|callers| policy(servers, callers, settings)));

@@ -10,7 +10,7 @@ use ottla_connect_plan::validate::WORKERS;
 use ottla_crds::ServerResource;
 use ottla_plan::finding::Findings;
 use ottla_plan::status::{condition, dated, unready, warnings};
-use ottla_plan::{ObjectKind, Plan, World, names, world};
+use ottla_plan::{ObjectKind, Plan, Wait, World, names, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -62,6 +62,10 @@ pub(crate) fn of_servers(report: &Report<'_>) -> Value {
     if !brokers.is_empty() {
         status["url"] = json!((0 < servers.replicas).then(|| url(servers, world)));
         status["bootstrapServers"] = json!((!servers.is_bridge()).then_some(brokers));
+        let are_old_running = plan.waits.iter().any(|wait| matches!(wait, Wait::WorkersStopped(_)));
+        if let Some((topic, group)) = servers.role.storage.as_ref().filter(|_| !are_old_running) {
+            (status["topic"], status["groupId"]) = (json!(topic), json!(group));
+        }
     }
     status.as_object_mut().expect("a status is an object").retain(|_, value| !value.is_null());
     status

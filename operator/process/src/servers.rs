@@ -42,6 +42,8 @@ struct Servers<'a> {
     queue: RefCell<Queue>,
     /// The result of the last pass over each registry: its API, unless it cannot be asked.
     apis: RefCell<BTreeMap<Reference, Option<RegistryApi>>>,
+    /// The registries whose Schemas wait for nothing but ConfigMaps. An event removes the entry, which is `None` during a pass.
+    awaited: RefCell<BTreeMap<Reference, Option<schemas::Awaited>>>,
 }
 
 /// Reconciles the resources in the namespaces of `caches` until `stop` completes. `woken` yields the resources whose
@@ -58,7 +60,7 @@ pub(crate) async fn run(
     let mut news = stream::select_all(sources.iter().map(watch));
     let resources = Arc::new(Mutex::new(Resources::new(&sources)));
     resources::count(context, &resources, &KINDS);
-    let servers = Servers { context, caches, resources, queue: RefCell::default(), apis: RefCell::default() };
+    let servers = Servers::new(context, caches, resources);
     let (mut stop, mut passes) = (std::pin::pin!(stop), FuturesUnordered::new());
     loop {
         // Which of two conflicting registries may run is known only once all have been listed.
@@ -81,7 +83,12 @@ pub(crate) async fn run(
     let _ = timeout(STOP_MAX, passes.collect::<()>()).await;
 }
 
-impl Servers<'_> {
+impl<'a> Servers<'a> {
+    fn new(context: &'a Context, caches: Caches, resources: Arc<Mutex<Resources>>) -> Servers<'a> {
+        let (queue, apis, awaited) = Default::default();
+        Servers { context, caches, resources, queue, apis, awaited }
+    }
+
     fn on_change(&self, Change { id, versions }: &Change) {
         if let Some(latest) = versions.last() {
             self.context.metrics.on_watched(id.kind, &latest.0);
@@ -196,6 +203,9 @@ impl Servers<'_> {
     }
 
     fn wake(&self, id: &Reference, part: Part) {
+        if part == Part::Api {
+            self.awaited.borrow_mut().remove(id);
+        }
         self.queue.borrow_mut().schedule(Item { cluster: id.clone(), part }, Instant::now());
     }
 

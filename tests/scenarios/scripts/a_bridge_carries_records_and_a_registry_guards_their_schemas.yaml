@@ -68,7 +68,9 @@ schemaregistry/schemas:
   - lastTransitionTime: …
     status: 'True'
     type: Ready
+  groupId: schema-registry
   labelSelector: strimzi.io/cluster=schemas,strimzi.io/kind=SchemaRegistry,strimzi.io/name=schemas-registry
   observedGeneration: 3
   replicas: 1
+  topic: _schemas
   url: …

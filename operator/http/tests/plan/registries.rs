@@ -1,10 +1,11 @@
 //! A registry whose label names its Kafka: the listener that it gets, its user, and the operator's own login.
 
 use ottla_crds::{Kafka, Kind, ServerResource};
+use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use ottla_plan::ObjectKind;
 use serde_json::{Value, json};
 
-use crate::support::{CERTIFICATE, Namespace, assert_state, ready, resource};
+use crate::support::{CERTIFICATE, NOW, Namespace, assert_state, ready, resource};
 
 /// Returns a namespace with a Kafka. Each listener is named after its type of authentication, and all but `none` use TLS.
 fn with_kafka(listeners: &[&str], has_users: bool, has_acls: bool) -> Namespace {
@@ -112,7 +113,7 @@ fn the_user_has_only_the_rights_of_a_registry_and_goes_when_no_pod_needs_it() {
 
     registry.spec["bootstrapServers"] = json!("elsewhere:9092");
     let has_user = |namespace: &mut Namespace, registry: &mut ServerResource| {
-        (0..2).for_each(|_| drop(namespace.reconcile(registry)));
+        (0..3).for_each(|_| drop(namespace.reconcile(registry)));
         namespace.world.named(ObjectKind::KafkaUser, "my-registry").is_some()
     };
     assert!(has_user(&mut namespace, &mut registry));
@@ -141,6 +142,18 @@ fn the_operators_token_is_generated_once_and_is_only_in_the_secret() {
     let token = planned.api.as_ref().unwrap().token.clone().unwrap();
     assert_eq!(namespace.plan(&registry).api, planned.api);
     assert!(!format!("{planned:?}{}", planned.plan).contains(&token));
+}
+
+#[test]
+fn the_token_is_kept_while_old_servers_without_a_login_run() {
+    let (mut namespace, mut registry) =
+        (with_kafka(&["scram-sha-512"], true, true), resource(Kind::SchemaRegistry, json!({})));
+    start(&mut namespace, &mut registry);
+    namespace.start_pod("first", ready());
+    registry.spec["http"] = json!({"authentication": {"type": "basic", "allowPlaintext": true}});
+    let first = namespace.reconcile(&mut registry).api;
+    let second = namespace.reconcile(&mut registry);
+    assert!(second.plan.actions.is_empty() && second.api == first, "{}", second.plan);
 }
 
 #[test]
@@ -175,20 +188,104 @@ fn registries_of_one_cluster_share_both_topic_and_group_or_neither() {
 }
 
 #[test]
-fn servers_of_another_group_end_before_new_ones_start() {
-    let (mut namespace, mut registry) =
-        (with_kafka(&["none"], false, false), resource(Kind::SchemaRegistry, json!({})));
-    let properties = start(&mut namespace, &mut registry);
-    assert!(properties.contains("listeners=http://:8081"), "pods may have only IPv6 addresses:\n{properties}");
-    namespace.start_pod("first", ready());
-    registry.spec["groupId"] = json!("other");
-    let mut replicas = |namespace: &mut Namespace| {
-        assert_eq!(namespace.reconcile(&mut registry).api, None);
-        namespace.get(ObjectKind::Deployment, "my-registry")["spec"]["replicas"].clone()
-    };
-    assert_eq!([replicas(&mut namespace), replicas(&mut namespace)], [0, 0]);
-    namespace.world.remove(&ObjectKind::Pod.named("first"));
-    assert_eq!(replicas(&mut namespace), 1);
+fn servers_of_another_group_or_cluster_end_before_new_ones_start() {
+    for (field, value, meanwhile) in
+        [("groupId", "other", 0), ("bootstrapServers", "other:9092", 0), ("bootstrapServers", "more:9092,none:9092", 1)]
+    {
+        let (mut namespace, mut registry) =
+            (with_kafka(&["none"], false, false), resource(Kind::SchemaRegistry, json!({})));
+        let properties = start(&mut namespace, &mut registry);
+        assert!(properties.contains("listeners=http://:8081"), "pods may have only IPv6 addresses:\n{properties}");
+        namespace.start_pod("first", ready());
+        registry.spec[field] = json!(value);
+        for _ in 0..2 {
+            assert_eq!(namespace.reconcile(&mut registry).api.is_some(), 0 < meanwhile, "{value}");
+            assert_eq!(namespace.get(ObjectKind::Deployment, "my-registry")["spec"]["replicas"], meanwhile, "{value}");
+            assert_eq!(registry.status["groupId"], "schema-registry");
+        }
+        namespace.world.remove(&ObjectKind::Pod.named("first"));
+        namespace.reconcile(&mut registry);
+        assert_eq!(namespace.get(ObjectKind::Deployment, "my-registry")["spec"]["replicas"], 1);
+    }
+}
+
+#[test]
+fn a_registry_whose_change_is_held_back_still_claims_the_group_of_its_servers() {
+    let pause = [("strimzi.io/pause-reconciliation".to_owned(), "true".to_owned())];
+    for (is_paused, port, is_refused) in [(true, 8081, true), (false, 8082, true), (false, 8081, false)] {
+        let (mut theirs, mut other) = (with_kafka(&["none"], false, false), resource(Kind::SchemaRegistry, json!({})));
+        other.metadata.name = Some("running".to_owned());
+        theirs.reconcile(&mut other);
+        theirs.start_pod("first", ready());
+        theirs.reconcile(&mut other);
+        other.spec = json!({"groupId": "g", "http": {"port": port}});
+        other.metadata.annotations = is_paused.then(|| pause.clone().into());
+        if is_refused {
+            theirs.reconcile(&mut other);
+        }
+        let mut namespace = Namespace { other: Some(other), ..with_kafka(&["none"], false, false) };
+        let mut registry = resource(Kind::SchemaRegistry, json!({"groupId": "g"}));
+        namespace.reconcile(&mut registry);
+        let state = if is_refused { "NotReady ResourceConflict" } else { "NotReady Creating" };
+        assert_state(&registry.status, state, "");
+    }
+}
+
+#[test]
+fn a_listener_that_may_keep_the_servers_out_is_the_last_choice_and_moves_no_registry() {
+    let peers = |peer: Value| json!({"networkPolicyPeers": [peer]});
+    let own = json!({"matchLabels": {"strimzi.io/name": "my-registry"}});
+    let home =
+        json!({"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "In", "values": ["streams"]}]});
+    let certificate =
+        json!({"brokerCertChainAndKey": {"secretName": "server", "certificate": "tls.crt", "key": "tls.key"}});
+    for (fields, fits) in [
+        (peers(json!({"podSelector": own})), true),
+        (peers(json!({"podSelector": {}, "namespaceSelector": home})), true),
+        (peers(json!({"podSelector": {"matchLabels": {"app": "shop"}}})), false),
+        (peers(json!({"namespaceSelector": {"matchLabels": {"team": "a"}}})), false),
+        (peers(json!({"ipBlock": {"cidr": "10.0.0.0/8"}})), false),
+        (json!({"configuration": certificate}), false),
+    ] {
+        for is_running in [false, true] {
+            let (mut namespace, mut registry) =
+                (with_kafka(&["scram-sha-512", "tls"], true, true), resource(Kind::SchemaRegistry, json!({})));
+            if is_running {
+                start(&mut namespace, &mut registry);
+            }
+            let listener = &mut namespace.kafka.as_mut().unwrap().spec["kafka"]["listeners"][0];
+            listener.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+            if is_running {
+                namespace.reconcile(&mut registry);
+            } else {
+                start(&mut namespace, &mut registry);
+            }
+            let status = &registry.status;
+            assert_eq!(status["bootstrapServers"] == "scram-sha-512:9092", fits || is_running, "{fields} {status}");
+            assert_eq!(status.to_string().contains("set spec.listener to confirm"), !fits && is_running, "{status}");
+        }
+    }
+}
+
+#[test]
+fn a_listeners_own_certificate_fits_if_it_names_the_bootstrap_host_and_has_its_issuer() {
+    let (term, key) = (Term::new(365, 30).unwrap(), PrivateKey::sample);
+    let authority = Authority::read(Role::Cluster, &Secret::named("a"), &Secret::named("b"), Vec::new()).unwrap();
+    let authority = authority.execute(&Renewal::Create, term, NOW, key).unwrap();
+    for (name, has_issuer, fits) in
+        [("*.streams.svc", true, true), ("*.streams.svc", false, false), ("other", true, false)]
+    {
+        let wanted = Wanted { common_name: "kafka".to_owned(), names: [name.parse().unwrap()].into() };
+        let own = authority.signer(NOW).unwrap().issue(&wanted, key().unwrap(), term, NOW).unwrap().chain[0].pem();
+        let chain = if has_issuer { own + &authority.truststore() } else { own };
+        let mut namespace = with_kafka(&["scram-sha-512", "tls"], true, true);
+        let kafka = namespace.kafka.as_mut().unwrap();
+        kafka.spec["kafka"]["listeners"][0]["configuration"] = json!({"brokerCertChainAndKey": {}});
+        kafka.status["listeners"][0] =
+            json!({"name": "scr", "bootstrapServers": "c.streams.svc:9092", "certificates": [chain]});
+        let properties = start(&mut namespace, &mut resource(Kind::SchemaRegistry, json!({})));
+        assert_eq!(properties.contains("servers=c.streams.svc:9092"), fits, "{name} {has_issuer}");
+    }
 }
 
 #[test]

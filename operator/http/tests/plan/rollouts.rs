@@ -57,7 +57,48 @@ fn a_changed_password_restarts_the_servers_but_a_renewed_certificate_or_a_log_le
     bridge.spec["logging"] = json!({"type": "inline", "loggers": {"rootLogger.level": "DEBUG"}});
     assert_eq!(changed(&mut namespace, &mut bridge), [ObjectKind::ConfigMap]);
     namespace.secret("my-user", &[("password", "second")]);
-    assert_eq!(changed(&mut namespace, &mut bridge), [ObjectKind::Secret, ObjectKind::Deployment]);
+    assert_eq!(
+        changed(&mut namespace, &mut bridge),
+        [ObjectKind::ConfigMap, ObjectKind::Secret, ObjectKind::Deployment]
+    );
+}
+
+#[test]
+fn an_old_server_keeps_its_files_until_it_has_ended() {
+    let (mut namespace, mut bridge) = running();
+    let files = |namespace: &Namespace, suffix: &str| {
+        let [config, secret] = ["config", "credentials"].map(|name| format!("my-bridge-{name}{suffix}"));
+        [(ObjectKind::ConfigMap, config), (ObjectKind::Secret, secret)]
+            .map(|(kind, name)| namespace.world.named(kind, &name).map(|body| body["data"].clone()))
+    };
+    let (old, template) = (files(&namespace, ""), namespace.get(ObjectKind::Deployment, "my-bridge"));
+    let change = |namespace: &mut Namespace, bridge: &mut ServerResource, password: &str| {
+        namespace.secret("my-user", &[("password", password)]);
+        bridge.spec["authentication"]["username"] = json!(if password == "first" { "u" } else { password });
+        (0..4).for_each(|_| drop(namespace.reconcile(bridge)));
+    };
+    change(&mut namespace, &mut bridge, "wrong");
+    namespace.start_pod("second", json!({}));
+    assert_eq!(files(&namespace, ""), old);
+    let pod = namespace.get(ObjectKind::Pod, "second").to_string();
+    assert!(pod.contains("my-bridge-config-1") && pod.contains("my-bridge-credentials-1"), "{pod}");
+
+    change(&mut namespace, &mut bridge, "first");
+    assert_eq!(namespace.get(ObjectKind::Deployment, "my-bridge"), template, "the old server is current again");
+    namespace.world.remove(&ObjectKind::Pod.named("second"));
+    change(&mut namespace, &mut bridge, "first");
+    assert_eq!(files(&namespace, "-1"), [None, None]);
+
+    change(&mut namespace, &mut bridge, "right");
+    namespace.start_pod("second", ready());
+    let mut first = namespace.get(ObjectKind::Pod, "first");
+    first["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
+    namespace.put(ObjectKind::Pod.named("first"), first);
+    change(&mut namespace, &mut bridge, "right");
+    assert_eq!(files(&namespace, ""), old);
+    namespace.world.remove(&ObjectKind::Pod.named("first"));
+    change(&mut namespace, &mut bridge, "right");
+    assert!(files(&namespace, "") == files(&namespace, "-1") && namespace.plan(&bridge).plan.is_settled());
 }
 
 #[test]
@@ -76,6 +117,7 @@ fn a_generation_is_observed_only_once_its_pods_have_replaced_the_others() {
     let mut evicted = namespace.get(ObjectKind::Pod, "first");
     evicted["status"] = json!({"phase": "Failed"});
     namespace.put(ObjectKind::Pod.named("first"), evicted);
+    namespace.reconcile(&mut bridge); // refreshes the files that it had mounted
     assert!(namespace.reconcile(&mut bridge).plan.is_settled());
     assert_eq!(bridge.status["observedGeneration"], 2);
 }

@@ -128,7 +128,8 @@ impl Supervisor {
                 true => schemas::reconcile(api, &own, &world, now).await,
                 false => own.iter().map(|resource| schema::without_registry(resource, now())).collect(),
             };
-            let delay = if api.is_some() && statuses.iter().any(schemas::is_waiting) { RETRY } else { IDLE };
+            // A missing ConfigMap arrives with the manifests, whose change makes all Schemas due.
+            let delay = if api.is_some() && statuses.iter().any(schemas::is_unanswered) { RETRY } else { IDLE };
             self.schemas_due.insert(key, (Instant::now() + delay, api.cloned()));
             for (place, status) in places.into_iter().zip(statuses) {
                 self.state.report(&mut self.manifests.schemas[place], status);

@@ -27,6 +27,10 @@ pub struct ClientListener {
     has_scram: bool,
     /// Whether it is of type `internal`.
     pub is_internal: bool,
+    /// Its `networkPolicyPeers`. None admits everybody.
+    pub peers: Vec<Value>,
+    /// Whether it presents a certificate of the user's.
+    pub has_own_certificate: bool,
 }
 
 impl ClientListener {
@@ -50,8 +54,11 @@ impl ClientListener {
             let lists = mechanisms.elements().into_iter().chain([mechanisms]).filter_map(|place| place.text());
             let has_scram =
                 is_sasl && lists.flat_map(|list| list.split(',')).any(|name| name.trim() == "SCRAM-SHA-512");
+            let peers = asked.place.field("networkPolicyPeers").peek().and_then(Value::as_array);
             ClientListener {
                 has_scram,
+                peers: peers.cloned().unwrap_or_default(),
+                has_own_certificate: asked.place.field("configuration").field("brokerCertChainAndKey").is_present(),
                 name: asked.name,
                 has_tls: asked.has_tls,
                 protocol: Listener::protocol_with(asked.has_tls, is_sasl),

@@ -1,0 +1,53 @@
+//! Finds reasons why a registry may be unable to use a listener. These are doubts only: another NetworkPolicy may admit the
+//! servers, and the operator knows neither their addresses nor the labels of their namespace.
+
+use ottla_pki::{Certificate, Name};
+use ottla_plan::binding::ClientListener;
+use ottla_plan::names::{self, Keys};
+use serde_json::Value;
+
+use crate::model::Servers;
+
+/// Returns why the servers may not get through to a listener. `has_policies` is false if its peers have no effect.
+pub(super) fn about(listener: &ClientListener, servers: &Servers, has_policies: bool) -> Option<&'static str> {
+    if has_policies && !listener.peers.is_empty() && !listener.peers.iter().any(|peer| admits(peer, servers)) {
+        return Some("its networkPolicyPeers may not admit the registry's pods");
+    }
+    (listener.has_own_certificate && !can_be_verified(listener))
+        .then_some("its own certificate may lack the name of the bootstrap Service, or its issuer")
+}
+
+fn admits(peer: &Value, servers: &Servers) -> bool {
+    let mut of_pods = servers.workload().given_metadata().labels;
+    of_pods.extend(servers.names().labels());
+    let of_namespace = names::keys([("kubernetes.io/metadata.name", &servers.namespace)]);
+    peer["ipBlock"].is_null()
+        && selects(&peer["namespaceSelector"], &of_namespace)
+        && selects(&peer["podSelector"], &of_pods)
+}
+
+/// Returns whether a selector matches an object that has at least these labels. An absent selector does.
+fn selects(selector: &Value, labels: &Keys) -> bool {
+    let has = |key: &str, value: &Value| labels.get(key).is_some_and(|own| value == own);
+    let holds = |expression: &Value| {
+        let key = expression["key"].as_str().unwrap_or_default();
+        match expression["operator"].as_str() {
+            Some("In") => expression["values"].as_array().into_iter().flatten().any(|value| has(key, value)),
+            Some("Exists") => labels.contains_key(key),
+            _ => false,
+        }
+    };
+    selector["matchLabels"].as_object().into_iter().flatten().all(|(key, value)| has(key, value))
+        && selector["matchExpressions"].as_array().into_iter().flatten().all(holds)
+}
+
+/// Returns whether the chain in a listener's status has the issuer of its first certificate, and that names the bootstrap host.
+fn can_be_verified(listener: &ClientListener) -> bool {
+    let chain = Certificate::read_all(listener.certificates.as_bytes()).unwrap_or_default();
+    let host = listener.bootstrap.as_deref().and_then(|list| list.split(',').next()?.rsplit_once(':'));
+    let Some((own, (host, _))) = chain.first().zip(host) else { return false };
+    let wildcard = host.split_once('.').map(|(_, domain)| format!("*.{domain}")).unwrap_or_default();
+    let is_named =
+        [host, wildcard.as_str()].iter().any(|text| text.parse::<Name>().is_ok_and(|name| own.names.contains(&name)));
+    is_named && chain.iter().any(|issuer| own.is_signed_by(issuer))
+}
