@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail, ensure};
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_plan::adoption::{self, ADOPT, Preview};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Answer, Object, ObjectKind, Question, Settings, World, names, world};
+use ottla_plan::{Answer, Object, ObjectKind, Question, Settings, World, metrics, names, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::json;
 
@@ -53,9 +53,14 @@ fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<Pre
             return Ok(preview);
         }
         for question in preview.questions {
-            let Question::Object(key) = &question else { bail!("only the operator can answer this: {question}") };
-            let found = Object::observed(kubectl.get(&[&resource(key.kind), "--", &key.name])?);
-            world.learn(question, Answer::Object(found));
+            let answer = match &question {
+                Question::Object(key) => {
+                    Answer::Object(Object::observed(kubectl.get(&[&resource(key.kind), "--", &key.name])?))
+                }
+                Question::MetricsRules(text) => Answer::MetricsRules(metrics::check_rules(text)),
+                _ => bail!("only the operator can answer this: {question}"),
+            };
+            world.learn(question, answer);
         }
     }
     bail!("the check still has questions after {ROUNDS_MAX} rounds; report this as a bug")
