@@ -103,6 +103,7 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
         let kinds = [ObjectKind::ConfigMap, ObjectKind::PersistentVolumeClaim];
         let records = kinds.into_iter().flat_map(|kind| world.of_kind(kind)).map(|(_, body)| body);
         keys.extend(records.filter(|body| world::has_our_labels(body, &cluster.name)).flat_map(recorded_keys));
+        keys.remove(ANY_KEY); // a claim that no node uses keeps it forever
         let mut claims = world.of_kind(ObjectKind::PersistentVolumeClaim);
         let is_of_pool = |claim: &str| pool.nodes.iter().any(|node| names::is_claim_of(claim, &node.pod));
         if claims.any(|(name, claim)| world::is_strimzis(claim) && is_of_pool(name)) {
