@@ -6,11 +6,11 @@ use kube::runtime::utils::Backoff;
 use kube::runtime::watcher::DefaultBackoff;
 use tokio::time::Instant;
 
-/// A watch that fails only after this time has worked meanwhile, so its delay starts again from the shortest.
+/// A watch that has run this long without an error counts as healthy, and its next delay is the shortest again.
 const HEALTHY: Duration = Duration::from_secs(30);
 
-/// The delays of kube's own backoff, which only time resets. Any event resets kube's, and a watch announces even a list
-/// that fails with an event.
+/// kube's default backoff, reset by time instead of by events. A watch emits an event before every list, even one that
+/// fails, so the default never grows.
 #[derive(Default)]
 pub(crate) struct Growing {
     delays: DefaultBackoff,

@@ -122,7 +122,7 @@ async fn quorum(access: &Access) -> Result<Members, ClientError> {
     }
 }
 
-/// Returns members that consist of the voters and the active controller.
+/// Returns the voters and the active controller. All other fields have their defaults.
 async fn voters(admin: &mut Admin) -> Result<Members, ClientError> {
     let quorum = admin.quorum().await?;
     let voter = |(id, voter): (NodeId, Voter)| {

@@ -298,7 +298,7 @@ fn prune(servers: &Servers, objects: &[Object], inquiry: &Inquiry<'_>) -> Vec<Ac
         if slot.is_used(own, inquiry.world) {
             return None;
         }
-        // Secrets cannot be listed, so a slot's goes before the ConfigMap that leads to it.
+        // Secrets cannot be listed, so a slot's Secret is deleted first, while its ConfigMap still reveals the slot.
         let key = slot.secret(own);
         let secret = inquiry.object(&key).filter(|secret| is_ours(secret));
         Some(secret.map_or(action, |secret| Action::Delete { key, uid: world::uid(secret).to_owned() }))

@@ -157,7 +157,7 @@ fn find_routes(cluster: &Cluster, listener: &mut Listener, inquiry: &Inquiry<'_>
     }
 }
 
-/// Gives each broker without a host the one of its route. Only a leaving broker can lack a host that the listener needs.
+/// Takes a broker's missing host from its existing route. Only a leaving broker can lack a host that the listener needs.
 fn keep_hosts(cluster: &Cluster, listener: &mut Listener, world: &World) {
     let Some(kind) = listener.kind.route().filter(|kind| *kind != ObjectKind::Route) else { return };
     for (pool, node) in brokers(cluster) {

@@ -363,7 +363,7 @@ pub(crate) fn republish(cluster: &Cluster, inquiry: &Inquiry<'_>) -> Publishing 
     publication.map_or(Publishing::Keep, |publication| Publishing::Set(Box::new(publication)))
 }
 
-/// Returns the password in the Secret of the console's user: first only if it is accepted, and then in any case.
+/// Returns the password in the Secret of the console's user twice: if it is [accepted](ACCEPTED), and unconditionally.
 fn passwords(cluster: &Cluster, inquiry: &Inquiry<'_>) -> (Option<Secret>, Option<Secret>) {
     let Some(Ok(secret)) = stored(inquiry, &names::console_secret(&cluster.name)) else { return (None, None) };
     let given = text_of(&secret, PASSWORD);

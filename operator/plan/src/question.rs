@@ -63,7 +63,7 @@ pub enum Question {
         broker: NodeId,
         /// Where it is reached.
         access: Access,
-        /// The keys. None stands for all.
+        /// The keys. An empty set asks for all keys.
         keys: BTreeSet<String>,
     },
     /// The value of a machine's label.

@@ -88,7 +88,7 @@ const ALL_DIRECTORIES: &str = "*";
 /// starts.
 pub(crate) const ALWAYS_SET: &str = "min.insync.replicas";
 
-/// Stands in the record for the unknown keys that Strimzi has set, until each broker of the pool has been checked. Strimzi
+/// The placeholder for the unknown keys that Strimzi has set, recorded until each broker of the pool has been checked. Strimzi
 /// removes every dynamic setting that its spec omits, so none of them is an administrator's.
 const ANY_KEY: &str = "*";
 

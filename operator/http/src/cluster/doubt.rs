@@ -41,7 +41,7 @@ fn selects(selector: &Value, labels: &Keys) -> bool {
         && selector["matchExpressions"].as_array().into_iter().flatten().all(holds)
 }
 
-/// Returns whether the chain in a listener's status has the issuer of its first certificate, and that names the bootstrap host.
+/// Returns whether the first certificate in a listener's status names the bootstrap host, and its issuer is in the chain.
 fn can_be_verified(listener: &ClientListener) -> bool {
     let chain = Certificate::read_all(listener.certificates.as_bytes()).unwrap_or_default();
     let host = listener.bootstrap.as_deref().and_then(|list| list.split(',').next()?.rsplit_once(':'));

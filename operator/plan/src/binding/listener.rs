@@ -27,9 +27,9 @@ pub struct ClientListener {
     has_scram: bool,
     /// Whether it is of type `internal`.
     pub is_internal: bool,
-    /// Its `networkPolicyPeers`. None admits everybody.
+    /// Its `networkPolicyPeers`. An empty list admits everybody.
     pub peers: Vec<Value>,
-    /// Whether it presents a certificate of the user's.
+    /// True if the listener presents a certificate that the user provides.
     pub has_own_certificate: bool,
 }
 

@@ -140,7 +140,7 @@ fn check_route_host(place: &Place<'_>, text: &str, findings: &mut Findings) -> O
 }
 
 /// Checks that a routed listener has TLS and hosts, because routes select the broker by the TLS server name. A broker
-/// that is leaving needs no host, because it keeps the one of its route.
+/// that is leaving needs no host, because its existing route has one.
 pub(super) fn check_routes(asked: &Asked<'_>, exposure: &Exposure, pools: &[Pool], findings: &mut Findings) {
     if asked.kind.route().is_none() {
         return;
