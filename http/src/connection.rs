@@ -74,7 +74,7 @@ pub(crate) async fn serve(listener: Arc<Listener>, place: Place, socket: TcpStre
 async fn shake_hands(tls: &Tls, link: &Link, socket: TcpStream) -> Option<(Box<dyn Socket>, Option<Arc<str>>)> {
     link.wait();
     link.hold(HANDSHAKE_BYTES);
-    if !link.set.has_room() {
+    if !link.set.has_room(link) {
         link.set.on_limit(Limit::BufferedBytes);
         return None;
     }
@@ -110,7 +110,7 @@ async fn receive_head(stream: &mut Stream, link: &Link) -> Result<(), End> {
         }
         searched = head.len().saturating_sub(2);
         link.hold(stream.unread.capacity());
-        if !link.set.has_room() {
+        if !link.set.has_room(link) {
             return Err(End::Refused(Limit::BufferedBytes));
         }
         let received = timeout_at(deadline, stream.receive()).await;

@@ -1,10 +1,12 @@
 //! The open connections of a listener, and the two things that they compete for: places and memory.
 //!
 //! When either runs out, the connections that have waited longest for their clients are closed. A connection whose
-//! request is being handled is never closed. Requests only update atomics; the table is locked when a connection opens or
-//! closes, and under pressure.
+//! request is being handled is closed only for an address that has fewer. Requests only update their own link and atomics;
+//! the table is locked when a connection opens or closes, and under pressure.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use std::sync::{Arc, OnceLock};
@@ -17,6 +19,7 @@ use tokio::task::{AbortHandle, JoinHandle};
 use tokio::time::Instant;
 
 use crate::counters::{Counters, Limit};
+use crate::fair::{Caller, Shares};
 use crate::limits::Limits;
 
 /// A client that has held memory for less time than this is not slow, and is not disconnected to free it.
@@ -36,6 +39,10 @@ pub(crate) struct ConnectionSet {
     pub(crate) limits: Limits,
     pub(crate) counters: Arc<Counters>,
     links: Mutex<BTreeMap<u64, Arc<Link>>>,
+    /// The number of connections from each address.
+    addresses: Mutex<Shares>,
+    /// The bytes that each caller held at the last search.
+    holders: Mutex<Shares>,
     next_id: AtomicU64,
     places: Arc<Semaphore>,
     held_bytes: AtomicUsize,
@@ -49,6 +56,9 @@ pub(crate) struct Link {
     pub(crate) set: Arc<ConnectionSet>,
     /// Whether a request has begun whose response is not written yet.
     pub(crate) is_serving: AtomicBool,
+    /// The sender of the latest request. A proxy uses one connection for many.
+    pub(crate) caller: Mutex<Caller>,
+    address: Caller,
     /// When the connection began to wait for its client, in microseconds since the start of the set.
     waiting_since: AtomicU64,
     held_bytes: AtomicUsize,
@@ -72,6 +82,8 @@ impl ConnectionSet {
             limits,
             counters,
             links: Mutex::default(),
+            addresses: Mutex::default(),
+            holders: Mutex::default(),
             next_id: AtomicU64::new(0),
             places: Arc::new(Semaphore::new(limits.connections_max)),
             held_bytes: AtomicUsize::new(0),
@@ -80,10 +92,11 @@ impl ConnectionSet {
         }
     }
 
-    /// Returns a place for a new connection, or `None` if all connections have requests in progress.
-    pub(crate) async fn admit(self: &Arc<Self>) -> Option<Place> {
+    /// Returns a place for a new connection, or `None` if no other connection has to give way.
+    pub(crate) async fn admit(self: &Arc<Self>, address: IpAddr) -> Option<Place> {
+        let address = Caller::at(address);
         let mut permit = Arc::clone(&self.places).try_acquire_owned().ok();
-        if permit.is_none() && self.close_longest_waiting() {
+        if permit.is_none() && (self.close_longest_waiting(Some(address)) || self.close_busy(address)) {
             let freed = tokio::time::timeout(CLOSE_WAIT_MAX, Arc::clone(&self.places).acquire_owned()).await;
             permit = freed.ok().and_then(Result::ok);
         }
@@ -94,20 +107,30 @@ impl ConnectionSet {
         let link = Arc::new(Link {
             set: Arc::clone(self),
             is_serving: AtomicBool::new(false),
+            caller: Mutex::new(address),
+            address,
             waiting_since: AtomicU64::new(self.now()),
             held_bytes: AtomicUsize::new(0),
             task: OnceLock::new(),
         });
         let id = self.next_id.fetch_add(1, Relaxed);
         self.links.lock().insert(id, Arc::clone(&link));
+        self.addresses.lock().add(address, 1);
         self.counters.connections.fetch_add(1, Relaxed);
         Some(Place { link, id, _permit: permit })
     }
 
-    /// Closes the hundredth of the connections that have waited longest, so that a flood does not cause a search for
-    /// each new connection. Returns whether there was any.
-    pub(crate) fn close_longest_waiting(&self) -> bool {
-        let waiting = self.waiting(|_| true);
+    /// Closes the connections that have waited longest, first those of the address with the most. It closes a hundredth of
+    /// all, so that a flood does not cause a search for each new connection. Returns whether there was any.
+    pub(crate) fn close_longest_waiting(&self, newcomer: Option<Caller>) -> bool {
+        let (mut waiting, now) = (self.waiting(|_| true), self.now());
+        {
+            let addresses = self.addresses.lock();
+            // A flood must not close the connections of others before they have sent their requests.
+            let is_spared = |link: &Link| newcomer.is_some_and(|newcomer| addresses.is_richer(newcomer, link.address));
+            waiting.retain(|(since, link)| since + SLOW_MICROS <= now || !is_spared(link));
+            waiting.sort_by_cached_key(|(_, link)| Reverse(addresses.of(link.address)));
+        }
         for (_, link) in waiting.iter().take(self.limits.connections_max.div_ceil(100)) {
             link.close();
             self.on_limit(Limit::Connections);
@@ -115,8 +138,21 @@ impl ConnectionSet {
         !waiting.is_empty()
     }
 
-    /// Returns whether the memory in use is within its limit, after disconnecting slow clients if it is not.
-    pub(crate) fn has_room(&self) -> bool {
+    /// Closes the newest connection of the address with the most, if the newcomer has fewer. Returns whether it did.
+    fn close_busy(&self, newcomer: Caller) -> bool {
+        let loser = {
+            let links = self.links.lock();
+            let id = self.addresses.lock().displace(newcomer, links.iter().map(|(id, link)| (link.address, *id)));
+            id.map(|id| Arc::clone(&links[&id]))
+        };
+        let Some(link) = loser else { return false };
+        link.close();
+        self.on_limit(Limit::Connections);
+        true
+    }
+
+    /// Returns whether there is memory for a connection's caller, after disconnecting slow clients if there is too little.
+    pub(crate) fn has_room(&self, asking: &Link) -> bool {
         let fits = |bytes_max| self.held_bytes.load(Relaxed) <= bytes_max;
         let bytes_max = self.limits.buffered_bytes_max;
         if fits(bytes_max) {
@@ -132,8 +168,12 @@ impl ConnectionSet {
                 link.close();
                 self.on_limit(Limit::BufferedBytes);
             }
+            let mut shares = Shares::default();
+            self.links.lock().values().for_each(|link| shares.add(*link.caller.lock(), link.held_bytes.load(Relaxed)));
+            *self.holders.lock() = shares;
         }
-        fits(bytes_max)
+        let caller = *asking.caller.lock();
+        fits(bytes_max) || self.holders.lock().is_crowded_out(caller, self.held_bytes.load(Relaxed), bytes_max)
     }
 
     /// Closes each connection as soon as it has no request in progress, and returns when none is left.
@@ -217,6 +257,7 @@ impl Drop for Place {
     fn drop(&mut self) {
         self.link.hold(0);
         self.link.set.links.lock().remove(&self.id);
+        self.link.set.addresses.lock().remove(self.link.address, 1);
         self.link.set.counters.connections.fetch_sub(1, Relaxed);
     }
 }

@@ -14,7 +14,7 @@ use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Frame, Incoming, SizeHint};
-use hyper::header::{CONNECTION, HeaderValue, RETRY_AFTER};
+use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, StatusCode};
@@ -25,6 +25,7 @@ use tokio::sync::oneshot;
 use crate::connection::Connection;
 use crate::connection_set::Link;
 use crate::counters::Limit;
+use crate::fair::Caller;
 use crate::message::{Body, Once, Request, Response, Route, Upgrade, error};
 use crate::stream::Stream;
 
@@ -56,6 +57,8 @@ struct State {
     is_last: bool,
     /// Whether a body is being received or a handler is running.
     is_handling: bool,
+    /// Whether a stream of server-sent events has begun since the last flush.
+    has_begun_events: bool,
     /// The number of requests whose response hyper does not have completely.
     open: usize,
     /// Those who wait for responses that hyper has completely.
@@ -103,8 +106,9 @@ pub(crate) async fn run(connection: &Arc<Connection>, stream: Stream) -> Outcome
 }
 
 impl Progress {
-    /// Records that the socket has taken everything that was written so far.
-    pub(crate) fn on_flush(&self, link: &Link) {
+    /// Records that the socket has taken everything that was written so far. Returns whether a stream of server-sent
+    /// events has just begun.
+    pub(crate) fn on_flush(&self, link: &Link) -> bool {
         let mut state = self.0.lock();
         for written in state.written.drain(..) {
             // The handler may have lost interest.
@@ -116,6 +120,7 @@ impl Progress {
         if state.open == 0 {
             link.is_serving.store(false, Relaxed);
         }
+        std::mem::take(&mut state.has_begun_events)
     }
 }
 
@@ -145,6 +150,8 @@ impl Exchange {
             let mut state = self.progress.0.lock();
             (state.is_handling, state.upgrade) = (false, upgrade);
             state.is_last |= response.headers().get(CONNECTION).is_some_and(|value| value == "close");
+            state.has_begun_events |=
+                response.headers().get(CONTENT_TYPE).is_some_and(|value| value == "text/event-stream");
         }
         Ok(response.map(|body| {
             self.body = body;
@@ -157,6 +164,7 @@ async fn handle(connection: &Connection, request: hyper::Request<Incoming>) -> R
     let Connection { listener, link, client, subject } = connection;
     let server = &listener.server;
     let (head, body) = request.into_parts();
+    *link.caller.lock() = Caller::behind(client.ip(), &head.headers, "");
     let body = match receive_body(link, body).await {
         Ok(body) => body,
         Err((status, message)) => {
@@ -189,7 +197,7 @@ async fn receive_body(link: &Link, mut body: Incoming) -> Result<Bytes, (StatusC
     if (limits.body_bytes_max as u64) < announced {
         return refuse(Limit::BodyBytes, &format!(" (got {announced})"));
     }
-    if !link.set.has_room() {
+    if !link.set.has_room(link) {
         return refuse(Limit::BufferedBytes, "");
     }
     if body.is_end_stream() {
@@ -207,7 +215,7 @@ async fn receive_body(link: &Link, mut body: Incoming) -> Result<Bytes, (StatusC
             }
             whole.extend_from_slice(&chunk);
             link.hold(REQUEST_BYTES + whole.capacity());
-            if !link.set.has_room() {
+            if !link.set.has_room(link) {
                 return refuse(Limit::BufferedBytes, "");
             }
         }

@@ -5,7 +5,7 @@
 //! here: routes, which handlers match on [`Request::segments`].
 //!
 //! Reading order: `message`, `limits`, `server`, `connection`, `exchange`, `stream`, `connection_set`; then `tls`, `cors`,
-//! `counters`, [`login`] and `peers`; and for a whole program [`program`], `keys` and [`management`].
+//! `counters`, [`fair`], [`login`] and `peers`; and for a whole program [`program`], `keys` and [`management`].
 //!
 //! ```no_run
 //! use ottla_http::{Request, Server, StatusCode, Stop, bind, response};
@@ -22,6 +22,7 @@ mod connection_set;
 mod cors;
 mod counters;
 mod exchange;
+pub mod fair;
 mod keys;
 mod limits;
 pub mod login;

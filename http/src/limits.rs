@@ -5,15 +5,15 @@ use std::time::Duration;
 /// The limits of one listener.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// At this number a new connection replaces those that have waited longest for their clients. If it had to wait
-    /// instead, idle connections could lock everybody out.
+    /// At this number a new connection replaces those that have waited longest for their clients, or else one of the
+    /// address with the most. If it had to wait instead, one client could lock everybody out.
     pub connections_max: usize,
     /// The size of a request line with its headers.
     pub head_bytes_max: usize,
     /// The size of a request's body.
     pub body_bytes_max: usize,
     /// The memory of all handshakes, requests and responses in progress. Beyond it, slow clients are disconnected, and
-    /// if that does not help, new requests get 503.
+    /// if that does not help, new requests get 503. Those of other callers still pass if one caller holds nearly all.
     pub buffered_bytes_max: usize,
     /// How long a connection may be open without a request.
     pub idle_time_max: Duration,
@@ -21,7 +21,7 @@ pub struct Limits {
     pub head_time_max: Duration,
     /// The time for the body of a request.
     pub body_time_max: Duration,
-    /// How long a client may accept nothing of a response.
+    /// How long a client may accept nothing of a response. Server-sent events must also be acknowledged within this time.
     pub write_stall_max: Duration,
     /// How long requests in progress may take once the server stops.
     pub stop_time_max: Duration,

@@ -8,8 +8,11 @@
 mod credentials;
 mod listener;
 mod settings;
+#[cfg(test)]
+mod tests;
 mod verify;
 
+use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -18,12 +21,12 @@ use hyper::StatusCode;
 use hyper::header::{AUTHORIZATION, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
 use ottla_endpoint::Endpoint;
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use self::credentials::{Credentials, Fingerprint};
 pub use self::listener::SaslListener;
 pub use self::settings::LoginSettings;
+use crate::fair::{Caller, Shares, Turns};
 use crate::message::{Request, Response, error};
 
 /// After this time a session is checked again in the background, and after twice this time before its next use. So a
@@ -33,10 +36,12 @@ const RECHECK_AFTER: Duration = Duration::from_secs(30);
 const OUTAGE_MAX: Duration = Duration::from_secs(15 * 60);
 /// How long a session is kept without a request.
 const IDLE_MAX: Duration = Duration::from_secs(5 * 60);
-/// The number of sessions. At this limit a new one replaces the one that has been idle longest.
+/// The number of sessions. At this limit a new one replaces the longest idle one of the user with the most.
 const SESSIONS_MAX: usize = 1024;
 /// The number of first logins in progress. Each costs milliseconds of hashing here, and a connection to a broker.
 const CHECKS_MAX: usize = 16;
+/// The number of logins that wait for a turn, which is enough for all clients of a large application to start at once.
+const WAITING_MAX: usize = 4096;
 /// The time limit for a login, including the wait for its turn.
 const CHECK_TIME_MAX: Duration = Duration::from_secs(10);
 
@@ -72,13 +77,15 @@ pub struct Logins<Clients> {
     own: Arc<Session<Clients>>,
     new_clients: Box<dyn Fn(&Endpoint) -> Clients + Send + Sync>,
     sessions: Mutex<HashMap<Fingerprint, Entry<Clients>>>,
-    checks: Semaphore,
+    checks: Turns,
     /// The turns of callers that have a session, which a flood of wrong passwords must not use up.
-    rechecks: Semaphore,
+    rechecks: Turns,
 }
 
 struct Entry<Clients> {
     session: Arc<Session<Clients>>,
+    /// The caller that has logged in.
+    caller: Caller,
     used: Instant,
     /// When the last check ended.
     checked: Instant,
@@ -89,6 +96,11 @@ struct Entry<Clients> {
 }
 
 impl<Clients> Session<Clients> {
+    /// Returns the caller of one of this session's requests. Without a login, only its address tells it from others.
+    pub fn caller(&self, request: &Request) -> Caller {
+        if self.is_own { Caller::anonymous(request, "") } else { Caller::named(request, &self.principal) }
+    }
+
     /// Makes sure that a peer recognizes the caller in a request that is forwarded.
     pub fn vouch(&self, request: &mut Request) {
         if let Some(delegation) = &self.delegation {
@@ -107,7 +119,8 @@ impl<Clients: Send + Sync + 'static> Logins<Clients> {
         let clients = new_clients(&own);
         let own =
             Arc::new(Session { principal: String::new(), is_own: true, endpoint: own, clients, delegation: None });
-        let (new_clients, [checks, rechecks]) = (Box::new(new_clients), [CHECKS_MAX; 2].map(Semaphore::new));
+        let (new_clients, [checks, rechecks]) =
+            (Box::new(new_clients), [CHECKS_MAX; 2].map(|count| Turns::new(count, WAITING_MAX)));
         let logins = Arc::new(Logins { settings, own, new_clients, sessions: Mutex::default(), checks, rechecks });
         tokio::spawn(end_idle_sessions(Arc::downgrade(&logins)));
         logins
@@ -123,15 +136,20 @@ impl<Clients: Send + Sync + 'static> Logins<Clients> {
         if let Some(session) = self.recent(fingerprint) {
             return Ok(session);
         }
-        let turns = if self.sessions.lock().contains_key(&fingerprint) { &self.rechecks } else { &self.checks };
+        let principal = credentials.principal();
+        let proven = Caller::named(request, &principal);
+        let is_known = self.sessions.lock().contains_key(&fingerprint);
+        let (turns, caller) =
+            if is_known { (&self.rechecks, proven) } else { (&self.checks, Caller::anonymous(request, &principal)) };
         let checking = async {
-            let _turn = turns.acquire().await;
+            let busy = |why| LoginFailure::Unavailable(format!("the login was not checked: {why}"));
+            let _turn = turns.take(caller).await.map_err(busy)?;
             // Another request may have logged in meanwhile.
             match self.recent(fingerprint) {
                 Some(session) => Ok(session),
                 None => match self.recheck(fingerprint).await {
                     Some(session) => Ok(session),
-                    None => self.log_in(fingerprint, credentials).await,
+                    None => self.log_in(fingerprint, credentials, proven).await,
                 },
             }
         };
@@ -208,6 +226,7 @@ impl<Clients: Send + Sync + 'static> Logins<Clients> {
         &self,
         fingerprint: Fingerprint,
         credentials: Credentials,
+        caller: Caller,
     ) -> Result<Arc<Session<Clients>>, LoginFailure> {
         let verify::Verified { principal, endpoint, delegation, lifetime } =
             Box::pin(verify::verify(credentials, &self.settings, &self.own.endpoint)).await?;
@@ -215,12 +234,12 @@ impl<Clients: Send + Sync + 'static> Logins<Clients> {
         let session = Arc::new(Session { principal, is_own: false, endpoint, clients, delegation });
         let (mut sessions, now) = (self.sessions.lock(), Instant::now());
         if SESSIONS_MAX <= sessions.len()
-            && let Some(oldest) = sessions.iter().min_by_key(|(_, entry)| entry.used).map(|(oldest, _)| *oldest)
+            && let Some(loser) = least_needed(&sessions)
         {
-            sessions.remove(&oldest);
+            sessions.remove(&loser);
         }
         let renew_at = lifetime.map(|lifetime| now + lifetime / 2);
-        let entry = Entry { session, used: now, checked: now, is_checking: false, accepted: now, renew_at };
+        let entry = Entry { session, caller, used: now, checked: now, is_checking: false, accepted: now, renew_at };
         Ok(Arc::clone(&sessions.entry(fingerprint).or_insert(entry).session))
     }
 }
@@ -229,6 +248,14 @@ impl<Clients> std::fmt::Debug for Logins<Clients> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Logins").field("settings", &self.settings).finish_non_exhaustive()
     }
+}
+
+/// Returns the longest idle session of the user with the most. One user can have any number of tokens.
+fn least_needed<Clients>(sessions: &HashMap<Fingerprint, Entry<Clients>>) -> Option<Fingerprint> {
+    let mut shares = Shares::default();
+    sessions.values().for_each(|entry| shares.add(entry.caller, 1));
+    let loser = sessions.iter().min_by_key(|(_, entry)| (Reverse(shares.of(entry.caller)), entry.used));
+    loser.map(|(fingerprint, _)| *fingerprint)
 }
 
 async fn end_idle_sessions<Clients>(logins: Weak<Logins<Clients>>) {

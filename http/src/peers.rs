@@ -22,6 +22,7 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 
+use crate::fair::FORWARDED_FOR;
 use crate::message::{Body, Request, Response, upgrade};
 use crate::stream::Socket;
 use crate::tls::{Tls, peer_config};
@@ -95,7 +96,7 @@ impl Peers {
         Peers { trust: Trust::Fixed(tls.config()), kept: Mutex::default() }
     }
 
-    /// Forwards a client's request with its headers. The caller adds its own mark against loops, and
+    /// Forwards a client's request with its headers and its address. The caller adds its own mark against loops, and
     /// [the caller's credentials](crate::login::Session::vouch).
     ///
     /// # Errors
@@ -108,6 +109,8 @@ impl Peers {
         *outgoing.uri_mut() = request.uri.path_and_query().cloned().map(Uri::from).unwrap_or_default();
         (*outgoing.method_mut(), *outgoing.headers_mut()) = (request.method, request.headers);
         outgoing.headers_mut().remove(header::CONTENT_LENGTH);
+        let client = HeaderValue::try_from(request.client.ip().to_string()).expect("an address is ASCII");
+        outgoing.headers_mut().append(FORWARDED_FOR, client);
         self.send(to, outgoing, wait_max).await
     }
 

@@ -145,13 +145,13 @@ async fn accept(listener: &Arc<Listener>, socket: TcpListener, connections: &Arc
     loop {
         match socket.accept().await {
             Ok((stream, client)) => {
-                let Some(place) = connections.admit().await else { continue };
+                let Some(place) = connections.admit(client.ip()).await else { continue };
                 let link = Arc::clone(&place.link);
                 link.set_task(&tokio::spawn(connection::serve(Arc::clone(listener), place, stream, client)));
             }
             Err(error) => {
                 tracing::warn!("cannot accept an HTTP connection: {error}");
-                connections.close_longest_waiting();
+                connections.close_longest_waiting(None);
                 tokio::time::sleep(ACCEPT_PAUSE).await;
             }
         }

@@ -8,7 +8,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 
+use rustix::net::sockopt::set_tcp_user_timeout;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
 use tokio::time::Sleep;
 
 use crate::connection_set::Link;
@@ -16,9 +18,27 @@ use crate::counters::Limit;
 use crate::exchange::{BUFFER_BYTES_MAX, Progress};
 
 /// A plaintext or TLS socket.
-pub(crate) trait Socket: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
+pub(crate) trait Socket: AsyncRead + AsyncWrite + Send + Sync + Unpin {
+    fn tcp(&self) -> &TcpStream;
+}
 
-impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> Socket for T {}
+impl Socket for TcpStream {
+    fn tcp(&self) -> &TcpStream {
+        self
+    }
+}
+
+impl Socket for tokio_rustls::server::TlsStream<TcpStream> {
+    fn tcp(&self) -> &TcpStream {
+        self.get_ref().0
+    }
+}
+
+impl Socket for tokio_rustls::client::TlsStream<TcpStream> {
+    fn tcp(&self) -> &TcpStream {
+        self.get_ref().0
+    }
+}
 
 /// A client's connection, as an [upgrade](crate::upgrade) gets it. Writes fail if the client stops reading. Reads have no
 /// time limit.
@@ -112,7 +132,11 @@ impl AsyncWrite for Stream {
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let outcome = Pin::new(&mut self.socket).poll_flush(context);
         ready!(self.limit(context, outcome))?;
-        self.progress.on_flush(&self.link);
+        if self.progress.on_flush(&self.link) {
+            // Events have no replies, so only TCP can notice a client that has vanished. By default it takes 15 minutes.
+            let millis = i32::try_from(self.link.set.limits.write_stall_max.as_millis()).unwrap_or(i32::MAX);
+            set_tcp_user_timeout(self.socket.tcp(), millis.unsigned_abs())?;
+        }
         Poll::Ready(Ok(()))
     }
 

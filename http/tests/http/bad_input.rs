@@ -6,7 +6,7 @@ use std::time::Duration;
 use ottla_http::Limits;
 use tokio::io::AsyncWriteExt;
 
-use crate::rig::{LARGE_BYTES, PATIENCE, Rig, read_until, rest};
+use crate::rig::{LARGE_BYTES, PATIENCE, Rig, read_until, rest, socket};
 
 const SHORT: Duration = Duration::from_millis(200);
 /// Longer than a test waits, so that a time limit cannot be what ends a connection.
@@ -113,7 +113,7 @@ async fn slow_clients_give_up_their_memory_to_others() {
 }
 
 #[tokio::test]
-async fn a_new_connection_replaces_an_idle_one_and_never_a_busy_one() {
+async fn a_new_connection_replaces_an_idle_one_and_never_a_busy_one_of_its_address() {
     let mut rig = Rig::limited(Limits { connections_max: 4, ..without_time_limits() });
     let mut busy = vec![rig.send("GET /wait HTTP/1.1\r\n\r\n").await];
     rig.next_event().await;
@@ -135,4 +135,36 @@ async fn a_new_connection_replaces_an_idle_one_and_never_a_busy_one() {
         read_until(stream, "waited.").await;
     }
     assert!(rig.ask(GET).await.ends_with("a()."));
+}
+
+#[tokio::test]
+async fn an_address_with_all_connections_gives_one_up_for_another() {
+    let mut rig = Rig::limited(Limits { connections_max: 3, ..without_time_limits() });
+    let mut busy = Vec::new();
+    for _ in 0..3 {
+        busy.push(rig.send("GET /wait HTTP/1.1\r\n\r\n").await);
+        assert_eq!(rig.next_event().await, "began");
+    }
+    assert!(rest(&mut rig.send_from(socket(2), GET).await).await.ends_with("a()."));
+    assert_eq!(rest(&mut busy[2]).await, "");
+}
+
+#[tokio::test]
+async fn a_caller_that_holds_all_memory_leaves_room_for_others() {
+    let mut rig = Rig::limited(Limits { buffered_bytes_max: 1_000_000, ..without_time_limits() });
+    let head = |path: &str, host: u8| format!("PUT {path} HTTP/1.0\r\nx-forwarded-for: 192.0.2.{host}\r\n");
+    let _unread = rig.send(&format!("{}\r\n", head("/large", 1))).await;
+    assert_eq!(rig.next_event().await, "began");
+    assert!(rig.ask(&format!("{}\r\n", head("/a", 2))).await.ends_with("a()."), "a caller behind the same proxy");
+    assert!(rest(&mut rig.send_from(socket(2), GET).await).await.ends_with("a()."));
+}
+
+#[tokio::test]
+async fn a_stream_of_events_ends_if_its_client_does_not_acknowledge_them() {
+    let rig = Rig::limited(Limits { write_stall_max: SHORT, ..without_time_limits() });
+    let small = socket(1);
+    small.set_recv_buffer_size(1024).unwrap();
+    let stream = rig.send_from(small, "GET /events HTTP/1.1\r\n\r\n").await;
+    stream.readable().await.unwrap();
+    rig.await_connections(0).await;
 }

@@ -9,7 +9,7 @@ use ottla_http::{
     header, response, upgrade, when_written,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 
@@ -65,7 +65,11 @@ impl Rig {
 
     /// Connects and sends bytes.
     pub(crate) async fn send(&self, text: &str) -> TcpStream {
-        let mut stream = TcpStream::connect(self.origin.authority()).await.unwrap();
+        self.send_from(socket(1), text).await
+    }
+
+    pub(crate) async fn send_from(&self, socket: TcpSocket, text: &str) -> TcpStream {
+        let mut stream = socket.connect(self.origin.authority().parse().unwrap()).await.unwrap();
         stream.write_all(text.as_bytes()).await.unwrap();
         stream
     }
@@ -89,6 +93,13 @@ impl Rig {
     }
 }
 
+/// Returns a client's socket at one of the addresses of loopback.
+pub(crate) fn socket(host: u8) -> TcpSocket {
+    let socket = TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, host], 0).into()).unwrap();
+    socket
+}
+
 async fn respond(request: Request, gate: Arc<Semaphore>, events: mpsc::UnboundedSender<&'static str>) -> Response {
     let ok = |body: Body| response(StatusCode::OK, "text/plain", body);
     match request.uri.path() {
@@ -105,6 +116,11 @@ async fn respond(request: Request, gate: Arc<Semaphore>, events: mpsc::Unbounded
                 Bytes::from(chunk)
             }
         }))),
+        "/events" => {
+            // More than a small socket receives, and less than the server's socket takes.
+            let events = futures::stream::iter([Bytes::from(vec![b':'; 12_000])]).chain(futures::stream::pending());
+            response(StatusCode::OK, "text/event-stream", Body::stream(events))
+        }
         "/large" => {
             let mut response = ok(vec![b'x'; LARGE_BYTES].into());
             let written = when_written(&mut response);
