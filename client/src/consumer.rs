@@ -3,18 +3,21 @@
 //! Each consumer has a task that fetches ahead, so [`Consumer::next`] is cancel-safe: it can be used in
 //! `tokio::select!` without losing records. The task ends when the consumer is dropped.
 //!
-//! Memory is bounded by one fetch response per broker, plus the records of two batches.
+//! Memory is bounded by one fetch response per broker, plus the records of two batches. A [`MemoryPool`] bounds it for
+//! many consumers together.
 
 pub(crate) mod batches;
 pub(crate) mod fetch;
 mod legacy;
+pub(crate) mod memory;
 pub(crate) mod offsets;
 mod reader;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_vocabulary::{Offset, Timestamp, TopicId};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -24,6 +27,8 @@ use crate::error::ClientError;
 use crate::leaders::Leaders;
 use crate::metadata::Missing;
 use crate::record::Record;
+use memory::Memory;
+pub use memory::MemoryPool;
 use reader::{Progress, Reader};
 
 /// The settings of a [`Consumer`].
@@ -125,6 +130,9 @@ pub struct Consumer {
     settings: ConsumerSettings,
     starts: BTreeMap<PartitionName, Start>,
     positions: Offsets,
+    /// The topic to which each position belongs.
+    topic_ids: BTreeMap<PartitionName, TopicId>,
+    memory: Memory,
     progress: mpsc::Receiver<Result<Progress, ClientError>>,
     /// The reader's task, which ends when this is dropped.
     _reader: JoinSet<()>,
@@ -181,6 +189,26 @@ impl Consumer {
         settings: &ConsumerSettings,
         starts: BTreeMap<PartitionName, Start>,
     ) -> Consumer {
+        Consumer::start_with(bootstrap, settings, starts, Memory::default(), BTreeMap::new())
+    }
+
+    /// Like [`Consumer::start`], within a pool of memory.
+    pub fn start_in_pool(
+        bootstrap: &[String],
+        settings: &ConsumerSettings,
+        starts: BTreeMap<PartitionName, Start>,
+        pool: Arc<dyn MemoryPool>,
+    ) -> Consumer {
+        Consumer::start_with(bootstrap, settings, starts, Memory(Some(pool)), BTreeMap::new())
+    }
+
+    pub(crate) fn start_with(
+        bootstrap: &[String],
+        settings: &ConsumerSettings,
+        starts: BTreeMap<PartitionName, Start>,
+        memory: Memory,
+        topic_ids: BTreeMap<PartitionName, TopicId>,
+    ) -> Consumer {
         // One batch waits here while the caller handles another.
         let (sender, progress) = mpsc::channel(1);
         let known = starts.iter().filter_map(|(name, start)| match start {
@@ -189,10 +217,14 @@ impl Consumer {
         });
         let positions = known.collect();
         let mut reader = JoinSet::new();
-        reader.spawn(Reader::new(bootstrap, settings.clone(), starts.clone(), sender).run());
+        reader.spawn(
+            Reader::new(bootstrap, settings.clone(), starts.clone(), sender, memory.clone())
+                .of_topics(&topic_ids)
+                .run(),
+        );
         let leaders = Leaders::new(bootstrap, settings.connection.clone());
         let (bootstrap, settings) = (bootstrap.to_vec(), settings.clone());
-        Consumer { bootstrap, leaders, settings, starts, positions, progress, _reader: reader }
+        Consumer { bootstrap, leaders, settings, starts, positions, topic_ids, memory, progress, _reader: reader }
     }
 
     /// Waits for the next records, which belong to one partition and are in order. The result is empty if the position
@@ -205,6 +237,11 @@ impl Consumer {
     /// records of the other partitions, and of this one once it recovers.
     pub async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         let progress = self.progress.recv().await.expect("the reader runs for as long as the consumer lives")?;
+        if let Some(id) = progress.topic_id
+            && self.topic_ids.get(&progress.partition) != Some(&id)
+        {
+            self.topic_ids.insert(progress.partition.clone(), id);
+        }
         self.positions.insert(progress.partition, progress.next);
         Ok(progress.records)
     }
@@ -223,11 +260,18 @@ impl Consumer {
     /// Continues at these offsets. Partitions that are not read are ignored. A seek discards what was fetched ahead, and
     /// reconnects.
     pub fn seek(&mut self, offsets: &Offsets) {
+        self.topic_ids.retain(|name, _| !offsets.contains_key(name));
+        self.refetch(offsets);
+    }
+
+    /// Like [`Consumer::seek`], to offsets that this consumer has read. They do not apply to a topic that was recreated since.
+    pub fn refetch(&mut self, offsets: &Offsets) {
         let mut starts = self.assignment();
         for (name, start) in &mut starts {
             *start = offsets.get(name).map_or(*start, |offset| Start::At(*offset));
         }
-        *self = Consumer::start(&self.bootstrap, &self.settings, starts);
+        let topic_ids = std::mem::take(&mut self.topic_ids);
+        *self = Consumer::start_with(&self.bootstrap, &self.settings, starts, self.memory.clone(), topic_ids);
     }
 
     /// Returns the current end offsets of the partitions.

@@ -21,7 +21,8 @@ pub(crate) mod offsets;
 pub(crate) mod range;
 mod subscription;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_vocabulary::Offset;
@@ -30,12 +31,14 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::admin::members::PartitionName;
-use crate::consumer::{Consumer, ConsumerSettings, Offsets};
+use crate::consumer::memory::Memory;
+use crate::consumer::{Consumer, ConsumerSettings, MemoryPool, Offsets};
 use crate::error::ClientError;
 use crate::record::Record;
 use coordinator::Coordinator;
 use member::{Command, Member, Role};
-pub use subscription::Subscription;
+use subscription::Selection;
+pub use subscription::{Subscription, TopicSelector};
 
 /// The settings of a [`GroupConsumer`].
 #[derive(Clone, Debug)]
@@ -107,6 +110,7 @@ impl Default for GroupSettings {
 pub struct GroupConsumer {
     bootstrap: Vec<String>,
     settings: ConsumerSettings,
+    memory: Memory,
     /// Reads the assigned partitions.
     consumer: Option<Consumer>,
     /// The first unhandled record of the last batch, as set by `stop_before`.
@@ -138,6 +142,26 @@ impl GroupConsumer {
         group: &str,
         topics: Subscription,
     ) -> GroupConsumer {
+        GroupConsumer::start(bootstrap, settings, group, Selection::Given(topics))
+    }
+
+    /// Like [`GroupConsumer::join`], with the topics that a selector chooses.
+    pub fn select(
+        bootstrap: &[String],
+        settings: GroupSettings,
+        group: &str,
+        selector: Arc<dyn TopicSelector>,
+    ) -> GroupConsumer {
+        GroupConsumer::start(bootstrap, settings, group, Selection::By(selector))
+    }
+
+    /// Makes the member read within a pool of memory, from its next assignment on.
+    #[must_use]
+    pub fn in_pool(self, pool: Arc<dyn MemoryPool>) -> GroupConsumer {
+        GroupConsumer { memory: Memory(Some(pool)), ..self }
+    }
+
+    fn start(bootstrap: &[String], settings: GroupSettings, group: &str, topics: Selection) -> GroupConsumer {
         let (role, role_seen) = watch::channel(Role::Joining);
         // With a capacity of one, a sender waits until the previous message has been received.
         let (failures, failures_seen) = mpsc::channel(1);
@@ -150,6 +174,7 @@ impl GroupConsumer {
         GroupConsumer {
             bootstrap: bootstrap.to_vec(),
             settings: consuming,
+            memory: Memory::default(),
             consumer: None,
             unhandled: None,
             commit_interval,
@@ -221,7 +246,9 @@ impl GroupConsumer {
         match &*self.role.borrow_and_update() {
             Role::Joining => {}
             Role::Reading(starts) => {
-                self.consumer = Some(Consumer::start(&self.bootstrap, &self.settings, starts.clone()));
+                let (memory, topic_ids) = (self.memory.clone(), BTreeMap::new());
+                self.consumer =
+                    Some(Consumer::start_with(&self.bootstrap, &self.settings, starts.clone(), memory, topic_ids));
             }
             Role::Releasing => self.must_release = true,
         }
@@ -261,6 +288,14 @@ impl GroupConsumer {
         self.unhandled.take_if(|(name, _)| offsets.contains_key(name));
         if let Some(consumer) = &mut self.consumer {
             consumer.seek(offsets);
+        }
+    }
+
+    /// Continues at offsets that were read before, like [`Consumer::refetch`].
+    pub fn refetch(&mut self, offsets: &Offsets) {
+        self.unhandled.take_if(|(name, _)| offsets.contains_key(name));
+        if let Some(consumer) = &mut self.consumer {
+            consumer.refetch(offsets);
         }
     }
 

@@ -56,9 +56,9 @@ pub mod transaction;
 
 pub use admin::{Admin, ConfigChange, ConfigEntry, ConfigSource, Effect, NewTopic, Partition, Settings, Topic};
 pub use batch::Answers;
-pub use consumer::{Consumer, ConsumerSettings, Edge, Isolation, OffsetQuery, Offsets, Start};
+pub use consumer::{Consumer, ConsumerSettings, Edge, Isolation, MemoryPool, OffsetQuery, Offsets, Start};
 pub use error::ClientError;
-pub use group::{GroupConsumer, GroupProtocol, GroupSettings, Membership, Subscription};
+pub use group::{GroupConsumer, GroupProtocol, GroupSettings, Membership, Subscription, TopicSelector};
 pub use metadata::address;
 pub use ottla_records::{Codec, Compression};
 pub use ottla_sasl::LoginError;

@@ -111,6 +111,10 @@ impl Socket {
             (None, Some(source)) => source,
             (None, None) => return Ok(()),
         };
+        if let Some((login, is_token_login)) = source.password() {
+            self.is_token_login = is_token_login;
+            return self.authenticate(&login, Vec::new()).await;
+        }
         let late = |_| Err(format!("none arrived within {} ms", self.timeout.as_millis()));
         let fetched = tokio::time::timeout(self.timeout, source.token()).await.unwrap_or_else(late);
         let AccessToken { token, extensions } = fetched.map_err(ClientError::NoToken)?;

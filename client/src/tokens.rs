@@ -3,7 +3,7 @@
 
 use std::pin::Pin;
 
-use ottla_vocabulary::Secret;
+use ottla_vocabulary::{Login, Secret};
 
 /// The credentials of one login.
 #[derive(Clone, Debug)]
@@ -24,4 +24,10 @@ pub trait TokenSource: std::fmt::Debug + Send + Sync {
 
     /// Reports that a broker has refused a token.
     fn on_refused(&self, token: &Secret);
+
+    /// Returns a password to use instead of an access token, for a client whose password changes. The flag is that of
+    /// [`Settings::is_token_login`](crate::Settings::is_token_login).
+    fn password(&self) -> Option<(Login, bool)> {
+        None
+    }
 }

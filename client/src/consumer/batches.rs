@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use ottla_records::{AbortedFilter, BatchError, BatchView, Decompressor, batches};
+use ottla_records::{AbortedFilter, BatchError, BatchView, DecompressError, Decompressor, Records, batches};
 use ottla_vocabulary::{Offset, ProducerId};
 
 use super::fetch::Position;
@@ -69,6 +69,16 @@ pub(super) struct BatchReader {
     transactions: AbortedFilter,
 }
 
+/// Consecutive records of one batch.
+#[derive(Debug, Default)]
+pub(super) struct Part {
+    pub(super) records: Vec<Record>,
+    /// Their size in memory.
+    pub(super) bytes: usize,
+    /// The offset after them, if the batch may have more.
+    pub(super) next: Option<Offset>,
+}
+
 impl BatchReader {
     pub(super) fn new(
         topic: Arc<str>,
@@ -79,24 +89,48 @@ impl BatchReader {
         BatchReader { topic, partition, batch_bytes_max, transactions: AbortedFilter::new(aborted) }
     }
 
-    /// Returns the records of a batch from offset `from` on.
-    pub(super) fn read(
+    /// Decompresses a batch, unless applications do not see it.
+    pub(super) fn open<'s>(
         &mut self,
-        batch: &BatchView<'_>,
-        from: Offset,
-        decompressor: &mut Decompressor,
-    ) -> Result<Vec<Record>, BatchError> {
+        batch: &BatchView<'s>,
+        decompressor: &'s mut Decompressor,
+    ) -> Result<Option<Records<'s>>, BatchError> {
         if !self.transactions.shows(batch, decompressor)? {
-            return Ok(Vec::new());
+            return Ok(None);
         }
-        let mut records = Vec::new();
-        for record in batch.records(decompressor, self.batch_bytes_max)? {
+        batch.records(decompressor, self.batch_bytes_max).map(Some)
+    }
+
+    /// Returns the next records of an open batch from offset `from` on: all, or up to the one that reaches `bytes_max`.
+    pub(super) fn take(
+        &self,
+        batch: &BatchView<'_>,
+        rest: &mut Records<'_>,
+        from: Offset,
+        bytes_max: Option<usize>,
+    ) -> Result<Part, BatchError> {
+        let mut part = Part::default();
+        for record in rest {
             let record = record?;
-            if from <= record.offset {
-                records.push(self.owned(&record));
+            if record.offset < from {
+                continue;
+            }
+            if let Some(bytes_max) = bytes_max {
+                // An empty header has two bytes in a batch, and takes 48 in memory.
+                let header_bytes = record.headers.len() * size_of::<Header>();
+                if self.batch_bytes_max < header_bytes {
+                    let (codec, bytes_max) = (batch.header().attributes.codec()?, self.batch_bytes_max as u64);
+                    return Err(DecompressError::TooLarge { codec, bytes_max }.into());
+                }
+                part.bytes += size_of::<Record>() + header_bytes + encoded_bytes(&record);
+                part.next = (bytes_max <= part.bytes).then(|| Offset(record.offset.0.saturating_add(1)));
+            }
+            part.records.push(self.owned(&record));
+            if part.next.is_some() {
+                break;
             }
         }
-        Ok(records)
+        Ok(part)
     }
 
     fn owned(&self, record: &ottla_records::Record<'_>) -> Record {
@@ -113,6 +147,14 @@ impl BatchReader {
                 .collect(),
         }
     }
+}
+
+/// Returns the least size of a record in a decompressed batch.
+pub(super) fn encoded_bytes(record: &ottla_records::Record<'_>) -> usize {
+    let length = |field: Option<&[u8]>| 1 + field.map_or(0, <[u8]>::len);
+    let headers = record.headers.iter().map(|header| length(Some(header.key)) + length(header.value));
+    // The length, the attributes, two deltas and the number of headers take at least a byte each.
+    5 + length(record.key) + length(record.value) + headers.sum::<usize>()
 }
 
 #[cfg(test)]
@@ -150,8 +192,10 @@ mod tests {
         let aborted = aborted.iter().map(|(producer, first)| (ProducerId(*producer), Offset(*first))).collect();
         let mut reader = BatchReader::new("flights".into(), 0, 1000, aborted);
         let mut decompressor = Decompressor::new();
-        let read =
-            batches(bytes).flat_map(|batch| reader.read(&batch.unwrap(), Offset(from), &mut decompressor).unwrap());
+        let read = batches(bytes).map(Result::unwrap).flat_map(|batch| {
+            let rest = reader.open(&batch, &mut decompressor).unwrap();
+            rest.map_or(Vec::new(), |mut rest| reader.take(&batch, &mut rest, Offset(from), None).unwrap().records)
+        });
         read.map(|record| String::from_utf8(record.value.unwrap()).unwrap()).collect()
     }
 
@@ -178,7 +222,7 @@ mod tests {
         *bytes.last_mut().unwrap() ^= 1;
         let batch = BatchView::parse(&bytes).unwrap();
         let mut reader = BatchReader::new("flights".into(), 0, 1000, Vec::new());
-        let refused = reader.read(&batch, Offset::ZERO, &mut Decompressor::new());
+        let refused = reader.open(&batch, &mut Decompressor::new()).map(drop);
         assert!(matches!(refused, Err(BatchError::Crc { .. })), "{refused:?}");
     }
 }

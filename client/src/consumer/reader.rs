@@ -11,15 +11,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_records::{BatchError, Decompressor, batches};
+use ottla_records::{BatchError, BatchView, Decompressor, batches};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, TopicId};
 use ottla_wire::ErrorCode;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::batches::{BatchReader, Fetched};
+use super::batches::{BatchReader, Fetched, Part, encoded_bytes};
 use super::fetch::{Found, Position};
+use super::memory::{Held, Memory};
 use super::{ConsumerSettings, OffsetQuery, Start, fetch, offsets};
 use crate::admin::members::PartitionName;
 use crate::admin::unanswered;
@@ -33,12 +34,20 @@ use crate::record::Record;
 /// cannot reach it.
 const RACK_PAUSE: Duration = Duration::from_secs(30);
 
+/// The longest wait for memory after which a fetch is still sent. It names its topic, which may have been recreated.
+const PAUSE_MAX: Duration = Duration::from_millis(200);
+
+/// The size of the records that a consumer with a pool of memory returns at once, and of the buffer that it keeps.
+const PART_BYTES_MAX: usize = 256 * 1024;
+
 /// Records of one partition, and its next offset.
 #[derive(Debug)]
 pub(super) struct Progress {
     pub(super) partition: PartitionName,
     pub(super) next: Offset,
+    pub(super) topic_id: Option<TopicId>,
     pub(super) records: Vec<Record>,
+    _held: Held,
 }
 
 /// The state of the task.
@@ -52,6 +61,7 @@ pub(super) struct Reader {
     /// See [`RACK_PAUSE`].
     rack_resumes: Instant,
     decompressor: Decompressor,
+    memory: Memory,
     progress: mpsc::Sender<Result<Progress, ClientError>>,
 }
 
@@ -81,11 +91,14 @@ struct Round {
     leader: NodeId,
     connection: Connection,
     answer: Result<Answer, ClientError>,
+    _held: Held,
 }
 
 enum Answer {
     Offsets(offsets::Answers),
     Fetched(fetch::Answers),
+    /// Nothing was fetched, because the wait for memory was so long that the topics must be looked up again.
+    Paused,
 }
 
 impl Reader {
@@ -94,6 +107,7 @@ impl Reader {
         settings: ConsumerSettings,
         starts: BTreeMap<PartitionName, Start>,
         progress: mpsc::Sender<Result<Progress, ClientError>>,
+        memory: Memory,
     ) -> Reader {
         let partitions = starts.into_iter().map(|(name, position)| {
             let topic = Arc::from(name.0.as_str());
@@ -122,8 +136,15 @@ impl Reader {
             rounds: JoinSet::new(),
             rack_resumes: Instant::now(),
             decompressor: Decompressor::new(),
+            memory,
             progress,
         }
+    }
+
+    /// Declares the topics to which the start positions belong.
+    pub(super) fn of_topics(mut self, ids: &BTreeMap<PartitionName, TopicId>) -> Reader {
+        self.partitions.iter_mut().for_each(|(name, partition)| partition.topic_id = ids.get(name).copied());
+        self
     }
 
     /// Reads until the task is aborted.
@@ -197,7 +218,7 @@ impl Reader {
             let connection = self.leaders.lend(leader);
             let mut settings = self.settings.clone();
             settings.rack.take_if(|_| Instant::now() < self.rack_resumes);
-            self.rounds.spawn(round(leader, connection, edges, positions, settings, *turn));
+            self.rounds.spawn(round(leader, connection, edges, positions, settings, *turn, self.memory.clone()));
         }
         for (name, error) in leaderless {
             self.fail(vec![name], error).await;
@@ -216,12 +237,13 @@ impl Reader {
                 self.rack_resumes = Instant::now() + RACK_PAUSE;
                 self.fail(asked, error).await;
             }
+            Ok(Answer::Paused) => asked.iter().for_each(|name| self.partition(name).state = State::Failed),
             Ok(Answer::Offsets(mut answers)) => {
                 for name in asked {
                     match answers.remove(&name).unwrap_or_else(|| Err(unanswered("ListOffsets"))) {
                         Ok(offset) => {
                             let position = Position { offset, last_epoch: LeaderEpoch::NONE };
-                            self.progress(&name, position, Vec::new()).await;
+                            self.progress(&name, position, Part::default()).await;
                         }
                         Err(error) => self.fail(vec![name], error).await,
                     }
@@ -295,7 +317,7 @@ impl Reader {
             position.offset = position.offset.min(current);
         }
         tracing::warn!(topic = name.0, partition = name.1, to = %position.offset, "the log was cut back");
-        self.progress(&name, position, Vec::new()).await;
+        self.progress(&name, position, Part::default()).await;
     }
 
     async fn on_recreated(&mut self, name: PartitionName) {
@@ -309,20 +331,19 @@ impl Reader {
         let partition = self.partition(&name);
         partition.state = State::Ready;
         partition.failing = None;
-        let Start::At(mut next) = partition.position else { unreachable!("an offset was fetched from") };
         let mut reader = BatchReader::new(Arc::clone(&partition.topic), name.1, batch_bytes_max, fetched.aborted);
         let mut is_first = true;
         for batch in batches(&fetched.bytes) {
-            let read = batch.and_then(|batch| {
-                let records = reader.read(&batch, next, &mut self.decompressor)?;
-                Ok((records, batch.header().next_offset(), batch.header().partition_leader_epoch))
-            });
+            // The other batches are fetched again once there is room.
+            if !self.memory.has_room(self.settings.fetch_bytes_max.max(fetched.bytes.len())) {
+                return;
+            }
+            let read = match batch {
+                Ok(batch) => self.read_batch(&name, &mut reader, &batch).await,
+                Err(error) => Err(error),
+            };
             match read {
-                Ok((records, after, last_epoch)) => {
-                    next = next.max(after);
-                    self.partition(&name).quiet_since = Instant::now();
-                    self.progress(&name, Position { offset: next, last_epoch }, records).await;
-                }
+                Ok(()) => {}
                 // A broker truncates its response at the byte limit, but never within the first batch.
                 Err(BatchError::Partial { .. }) if !is_first => return,
                 Err(error) => return self.fail(vec![name], error.into()).await,
@@ -331,16 +352,50 @@ impl Reader {
         }
     }
 
+    /// Passes the records of a batch to the caller. With a pool of memory, a large batch is passed in parts.
+    async fn read_batch(
+        &mut self,
+        name: &PartitionName,
+        reader: &mut BatchReader,
+        batch: &BatchView<'_>,
+    ) -> Result<(), BatchError> {
+        let Start::At(from) = self.partition(name).position else { unreachable!("an offset was fetched from") };
+        let (after, last_epoch) = (from.max(batch.header().next_offset()), batch.header().partition_leader_epoch);
+        let bytes_max = self.memory.is_pooled().then_some(PART_BYTES_MAX);
+        let mut decompressor = std::mem::take(&mut self.decompressor);
+        let (mut part, mut buffer) = (Part::default(), None);
+        if let Some(mut rest) = reader.open(batch, &mut decompressor)? {
+            let whole = rest.clone();
+            part = reader.take(batch, &mut rest, from, bytes_max)?;
+            while let Some(offset) = part.next {
+                // The decompressed batch stays in memory while the caller takes its time.
+                let bytes = || whole.clone().flatten().map(|record| encoded_bytes(&record)).sum::<usize>();
+                buffer.get_or_insert_with(|| self.memory.hold(bytes()));
+                self.progress(name, Position { offset, last_epoch }, part).await;
+                part = reader.take(batch, &mut rest, from, bytes_max)?;
+            }
+        }
+        self.decompressor = Some(decompressor)
+            .filter(|used| bytes_max.is_none_or(|bytes_max| used.kept_bytes() <= bytes_max))
+            .unwrap_or_default();
+        drop(buffer);
+        self.partition(name).quiet_since = Instant::now();
+        self.progress(name, Position { offset: after, last_epoch }, part).await;
+        Ok(())
+    }
+
     /// Passes records to the caller. Waits until there is room for them.
-    async fn progress(&mut self, name: &PartitionName, position: Position, records: Vec<Record>) {
+    async fn progress(&mut self, name: &PartitionName, position: Position, part: Part) {
         let partition = self.partition(name);
         partition.topic_id = partition.asked_id;
         partition.state = State::Ready;
         partition.failing = None;
         partition.position = Start::At(position.offset);
         partition.last_epoch = position.last_epoch;
+        let (topic_id, records, held) = (partition.topic_id, part.records, self.memory.hold(part.bytes));
+        let progress = Progress { partition: name.clone(), next: position.offset, topic_id, records, _held: held };
         // This fails only when the consumer is gone, and then the task is about to be aborted.
-        let _ = self.progress.send(Ok(Progress { partition: name.clone(), next: position.offset, records })).await;
+        let _ = self.progress.send(Ok(progress)).await;
     }
 
     /// Resets the position if it is out of range and a reset policy is set. Otherwise fails the partition.
@@ -393,12 +448,23 @@ async fn round(
     positions: Positions,
     settings: ConsumerSettings,
     turn: usize,
+    memory: Memory,
 ) -> Round {
     connection.wait_until_unmuted(settings.retry_timeout).await;
+    let mut held = Held::default();
     let answer = if edges.is_empty() {
-        fetch::call(&mut connection, &positions, &settings, turn).await.map(Answer::Fetched)
+        let since = Instant::now();
+        memory.room().await;
+        if memory.is_pooled() && PAUSE_MAX < since.elapsed() {
+            return Round { leader, connection, answer: Ok(Answer::Paused), _held: held };
+        }
+        let mut answers = fetch::call(&mut connection, &positions, &settings, turn).await;
+        if let Ok(answers) = &mut answers {
+            held = memory.admit(answers);
+        }
+        answers.map(Answer::Fetched)
     } else {
         offsets::call(&mut connection, &edges, settings.isolation).await.map(Answer::Offsets)
     };
-    Round { leader, connection, answer }
+    Round { leader, connection, answer, _held: held }
 }

@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::coordinator::{Coordinator, is_refused};
-use super::{GroupProtocol, GroupSettings, Subscription, range};
+use super::{GroupProtocol, GroupSettings, Selection, range};
 use crate::admin::members::PartitionName;
 use crate::backoff::Backoff;
 use crate::consumer::{Offsets, Start};
@@ -63,7 +63,7 @@ enum Next {
 pub(super) struct Member {
     coordinator: Coordinator,
     settings: GroupSettings,
-    subscription: Subscription,
+    subscription: Selection,
     /// The topics of the subscription, and when they were determined.
     topics: BTreeSet<String>,
     resolved: Option<Instant>,
@@ -77,7 +77,7 @@ impl Member {
     pub(super) fn new(
         coordinator: Coordinator,
         settings: GroupSettings,
-        subscription: Subscription,
+        subscription: Selection,
         role: watch::Sender<Role>,
         failures: mpsc::Sender<ClientError>,
     ) -> Member {

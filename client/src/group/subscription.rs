@@ -1,6 +1,7 @@
 //! The topics that a member of a group reads: named ones, or all whose names pass a test.
 
 use std::collections::BTreeSet;
+use std::pin::Pin;
 use std::sync::Arc;
 
 use ottla_wire::{MetadataRequest, MetadataResponse};
@@ -20,17 +21,32 @@ pub enum Subscription {
     Matching(Arc<dyn Fn(&str) -> bool + Send + Sync>),
 }
 
-impl Subscription {
+/// Chooses topics as [`Subscription::Matching`] does, but need not work on the member's task. This suits a test that may be slow.
+pub trait TopicSelector: std::fmt::Debug + Send + Sync {
+    /// Returns the wanted ones among all topics. The member sends no heartbeat meanwhile.
+    fn select(&self, names: BTreeSet<String>) -> Pin<Box<dyn Future<Output = BTreeSet<String>> + Send + '_>>;
+}
+
+/// The way in which a member finds its topics.
+#[derive(Debug)]
+pub(super) enum Selection {
+    Given(Subscription),
+    By(Arc<dyn TopicSelector>),
+}
+
+impl Selection {
     /// Returns the names of the subscribed topics.
     pub(super) async fn resolve(&self, leaders: &Leaders) -> Result<BTreeSet<String>, ClientError> {
-        let is_match = match self {
-            Subscription::Topics(topics) => return Ok(topics.clone()),
-            Subscription::Matching(is_match) => is_match,
-        };
-        let request = MetadataRequest { topics: None, allow_auto_topic_creation: false, ..Default::default() };
-        let mut names = leaders.call_any(i16::MAX, &request, read_names).await?;
-        names.retain(|name| is_match(name));
-        Ok(names)
+        Ok(match self {
+            Selection::Given(Subscription::Topics(topics)) => topics.clone(),
+            Selection::Given(Subscription::Matching(is_match)) => {
+                list_topics(leaders).await?.into_iter().filter(|name| is_match(name)).collect()
+            }
+            Selection::By(selector) => {
+                let names = list_topics(leaders).await?;
+                selector.select(names).await
+            }
+        })
     }
 }
 
@@ -41,6 +57,11 @@ impl std::fmt::Debug for Subscription {
             Subscription::Matching(_) => f.debug_tuple("Matching").finish_non_exhaustive(),
         }
     }
+}
+
+async fn list_topics(leaders: &Leaders) -> Result<BTreeSet<String>, ClientError> {
+    let request = MetadataRequest { topics: None, allow_auto_topic_creation: false, ..Default::default() };
+    leaders.call_any(i16::MAX, &request, read_names).await
 }
 
 fn read_names(answer: &Answer<'_>) -> Result<BTreeSet<String>, ClientError> {
