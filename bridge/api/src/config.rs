@@ -50,6 +50,8 @@ pub struct Config {
     pub has_producers: bool,
     /// The most consumers of one replica.
     pub consumers_max: usize,
+    /// The memory for the records that the consumers of one replica have fetched ahead.
+    pub fetched_bytes_max: usize,
     /// The largest body of a request.
     pub body_bytes_max: usize,
     /// Whether known causes get their own status where Strimzi's bridge answers 500. By default they do if logins are on.
@@ -150,6 +152,8 @@ impl Default for Config {
             has_consumers: true,
             has_producers: true,
             consumers_max: 10_000,
+            // Full responses and backlogs for about fifty consumers at a time.
+            fetched_bytes_max: 256 * 1024 * 1024,
             // The limit of Vert.x, on which Strimzi's bridge runs.
             body_bytes_max: 10 * 1024 * 1024,
             is_precise: None,
@@ -222,6 +226,7 @@ impl Config {
             "http.consumer.enabled" => self.has_consumers = flag(value)?,
             "http.producer.enabled" => self.has_producers = flag(value)?,
             "bridge.consumers.max" => self.consumers_max = size(value, 1)?,
+            "bridge.consumers.buffer.bytes" => self.fetched_bytes_max = number(value, 1, i64::MAX)? as usize,
             "bridge.http.body.max.bytes" => self.body_bytes_max = size(value, 1)?,
             "bridge.http.precise.errors" => self.is_precise = Some(flag(value)?),
             "bridge.peers" => self.peers = peers(value)?,

@@ -12,7 +12,7 @@
 use std::collections::VecDeque;
 
 use crate::failure::Failure;
-use crate::format::{Format, Record};
+use crate::format::{Format, Header, Record};
 use crate::{Offsets, PartitionName};
 
 /// The bytes of records at which nothing more is fetched or added to a response. One larger record is still delivered.
@@ -23,10 +23,13 @@ const BYTES_MAX: usize = 4 * 1024 * 1024;
 pub struct Cursor {
     backlog: VecDeque<Record>,
     backlog_bytes: usize,
+    backlog_headers: usize,
     /// The first offset of each partition that was offered and is not confirmed.
     unconfirmed: Offsets,
     /// The first offset of each partition that was offered since the last call of [`Cursor::confirm_older`].
     recent: Offsets,
+    /// The same for the intervals between earlier calls, oldest first, as far as they are not confirmed.
+    earlier: VecDeque<Offsets>,
 }
 
 /// What one response or event may hold.
@@ -52,8 +55,21 @@ impl Cursor {
     pub fn receive(&mut self, records: impl IntoIterator<Item = Record>) {
         for record in records {
             self.backlog_bytes += record.bytes();
+            self.backlog_headers += record.headers.len();
             self.backlog.push_back(record);
         }
+    }
+
+    /// Returns the memory that the backlog takes.
+    pub fn memory_bytes(&self) -> usize {
+        self.backlog_bytes + self.backlog.len() * size_of::<Record>() + self.backlog_headers * size_of::<Header>()
+    }
+
+    /// Frees the backlog, and leaves the offers as they are. Returns where the Kafka client must seek.
+    pub fn drop_backlog(&mut self, fetched: Offsets) -> Offsets {
+        let sent = self.sent(fetched);
+        (self.backlog, self.backlog_bytes, self.backlog_headers) = (VecDeque::new(), 0, 0);
+        sent
     }
 
     /// Returns whether there are records to offer.
@@ -99,6 +115,7 @@ impl Cursor {
         let record = self.backlog.pop_front().expect("the record was written");
         let (name, bytes) = ((record.topic.to_string(), record.partition), record.bytes());
         self.backlog_bytes -= bytes;
+        self.backlog_headers -= record.headers.len();
         match offer.topics.last_mut().filter(|(topic, ..)| *topic == name.0) {
             Some((_, count, sum)) => (*count, *sum) = (*count + 1, *sum + bytes),
             None => offer.topics.push((name.0.clone(), 1, bytes)),
@@ -111,17 +128,24 @@ impl Cursor {
     pub fn confirm(&mut self) {
         self.unconfirmed.clear();
         self.recent.clear();
+        self.earlier.clear();
     }
 
-    /// Confirms the offers that were made before the previous call. A stream calls it at intervals.
-    pub fn confirm_older(&mut self) {
-        self.unconfirmed = std::mem::take(&mut self.recent);
+    /// Ends an interval of a stream, and confirms the offers that were made before the last `intervals` ones.
+    pub fn confirm_older(&mut self, intervals: usize) {
+        self.earlier.push_back(std::mem::take(&mut self.recent));
+        self.earlier.drain(..self.earlier.len().saturating_sub(intervals));
+        self.unconfirmed.clear();
+        for (name, offset) in self.earlier.iter().flatten() {
+            let first = self.unconfirmed.entry(name.clone()).or_insert(*offset);
+            *first = (*first).min(*offset);
+        }
     }
 
     /// Confirms the offered records before these offsets.
     pub fn confirm_before(&mut self, offsets: &Offsets, fetched: Offsets) {
         let sent = self.sent(fetched);
-        for (name, first) in self.unconfirmed.iter_mut().chain(&mut self.recent) {
+        for (name, first) in self.offers().flatten() {
             if let (Some(offset), Some(sent)) = (offsets.get(name), sent.get(name)) {
                 *first = (*first).max(*offset.min(sent));
             }
@@ -159,14 +183,19 @@ impl Cursor {
     /// Moves to these offsets. Returns where the Kafka client must seek, which is nowhere if the consumer is already there.
     pub fn seek(&mut self, mut offsets: Offsets, fetched: Offsets) -> Offsets {
         let sent = self.sent(fetched);
-        self.unconfirmed.retain(|name, _| !offsets.contains_key(name));
-        self.recent.retain(|name, _| !offsets.contains_key(name));
+        self.offers().for_each(|firsts| firsts.retain(|name, _| !offsets.contains_key(name)));
         offsets.retain(|name, offset| sent.get(name) != Some(&*offset));
         if !offsets.is_empty() {
             self.backlog.retain(|record| !offsets.contains_key(&(record.topic.to_string(), record.partition)));
             self.backlog_bytes = self.backlog.iter().map(Record::bytes).sum();
+            self.backlog_headers = self.backlog.iter().map(|record| record.headers.len()).sum();
         }
         offsets
+    }
+
+    /// Returns the first offsets of all unconfirmed offers, and those of each interval.
+    fn offers(&mut self) -> impl Iterator<Item = &mut Offsets> {
+        [&mut self.unconfirmed, &mut self.recent].into_iter().chain(&mut self.earlier)
     }
 }
 

@@ -3,25 +3,30 @@
 //! Its requests take turns on one lock, which a waiting reader gives up on demand. As in Kafka's Java client, the consumer follows
 //! its group only while it is polled, so a client can commit what it has handled before its partitions move.
 
+mod login;
+mod memory;
+mod pattern;
 pub(crate) mod reader;
 mod source;
-mod token;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use ottla_bridge_api::call::{Action, ConsumerId};
+use ottla_bridge_api::call::{Action, ConsumerId, NewConsumer};
 use ottla_bridge_api::config::ConsumerConfig;
 use ottla_bridge_api::cursor::Cursor;
 use ottla_bridge_api::format::Format;
 use ottla_bridge_api::{Failure, Offsets, PartitionName, response};
-use ottla_client::{Edge, Subscription};
+use ottla_client::Edge;
+use ottla_http::fair::{Caller, Turns};
 use ottla_http::{Response, StatusCode, empty};
 use tokio::sync::{Mutex, Notify, OwnedMutexGuard, oneshot};
 use tokio::time::{Instant, timeout};
 
+use self::memory::Account;
+use self::pattern::Pattern;
 use self::source::{Choice, Source};
 use crate::consumers::Consumers;
 use crate::handler::{joined, ok};
@@ -33,12 +38,16 @@ use crate::{Bridge, random};
 const RECEIPT_TIME_MAX: Duration = Duration::from_secs(5);
 /// The time for an automatic commit, and for leaving the group. A failure only causes duplicates.
 const GROUP_TIME_MAX: Duration = Duration::from_secs(5);
+/// The time without a poll after which a consumer may be parked. A client that is catching up comes back sooner.
+const PARK_AFTER: Duration = Duration::from_secs(1);
 
 /// A consumer.
 pub(crate) struct Instance {
     pub(crate) id: ConsumerId,
     /// The principal that has created it.
     pub(crate) owner: String,
+    /// The caller against whose shares it counts.
+    pub(crate) caller: Caller,
     pub(crate) meter: Arc<Meter>,
     format: Format,
     records_max: usize,
@@ -76,10 +85,17 @@ struct State {
 }
 
 impl Instance {
-    pub(crate) fn new(id: ConsumerId, format: Format, config: ConsumerConfig, session: &Arc<Session>) -> Instance {
+    pub(crate) fn new(
+        id: ConsumerId,
+        new: NewConsumer,
+        session: &Arc<Session>,
+        caller: Caller,
+        consumers: &Consumers,
+    ) -> Instance {
+        let (NewConsumer { format, config, .. }, memory) = (new, Account::new(&consumers.memory, caller));
         let (meter, now, records_max) = (Arc::new(Meter::new()), Instant::now(), config.records_max);
         let state = State {
-            source: Source::new(&id, &config, &session.endpoint, &meter.traffic),
+            source: Source::new(&id, &config, &session.endpoint, &meter.traffic, memory),
             config,
             meter: Arc::clone(&meter),
             session: Arc::downgrade(session),
@@ -97,6 +113,7 @@ impl Instance {
         Instance {
             id,
             owner: session.principal.clone(),
+            caller,
             meter,
             format,
             records_max,
@@ -109,6 +126,10 @@ impl Instance {
 
     pub(crate) fn on_request(&self) {
         *self.last_request.lock() = Instant::now();
+    }
+
+    pub(crate) fn last_request(&self) -> Instant {
+        *self.last_request.lock()
     }
 
     /// Takes another replica's report that it has written a response.
@@ -127,28 +148,29 @@ impl Instance {
     }
 
     /// Carries out an action other than a poll. Once it has begun, it is completed even if the client disconnects.
+    /// A message on a WebSocket has no session, because the stream keeps the credentials current.
     pub(crate) async fn act(
         self: Arc<Self>,
         bridge: &Arc<Bridge>,
-        session: &Arc<Session>,
+        session: Option<&Arc<Session>>,
         action: Action,
     ) -> Result<Response, Failure> {
         let mut state = self.begin(session).await?;
         if let Action::Delete = action {
             bridge.consumers.remove(&self);
         }
-        joined(tokio::spawn(async move { Box::pin(state.act(action)).await }).await)
+        let (matching, caller) = (bridge.consumers.matching.clone(), self.caller);
+        joined(tokio::spawn(async move { Box::pin(state.act(action, matching, caller)).await }).await)
     }
 
     /// Takes the lock for a request. That the client is back confirms the last poll, if its response was written.
-    async fn begin(&self, session: &Arc<Session>) -> Result<OwnedMutexGuard<State>, Failure> {
+    async fn begin(&self, session: Option<&Arc<Session>>) -> Result<OwnedMutexGuard<State>, Failure> {
         let mut state = self.lock().await;
         if state.is_closed {
             return Err(Failure::unknown_consumer());
         }
-        if !std::ptr::eq(state.session.as_ptr(), Arc::as_ptr(session)) {
-            state.session = Arc::downgrade(session);
-            state.source.renew(&session.endpoint);
+        if let Some(session) = session {
+            state.follow(session);
         }
         if let Some(written) = &mut state.written {
             match timeout(RECEIPT_TIME_MAX, written).await {
@@ -193,7 +215,22 @@ impl Instance {
         tokio::spawn(async move { Box::pin(state.suspend()).await });
     }
 
-    /// Ends the consumer because the bridge stops.
+    /// Drops the records that the consumer has fetched ahead, unless it is being polled. Returns their size.
+    pub(crate) fn park(&self) -> usize {
+        let Ok(mut state) = self.state.try_lock() else { return 0 };
+        let (bytes, fetched) = (state.source.memory.held_bytes(), state.source.fetched());
+        // A partition without a position would look up its end again, and skip the records written meanwhile.
+        if bytes == 0 || state.last_read.elapsed() < PARK_AFTER || fetched.len() < state.source.assignment().len() {
+            return 0;
+        }
+        state.source.memory.set_parked(true);
+        let positions = state.cursor.drop_backlog(fetched);
+        state.source.refetch(&positions);
+        state.count_backlog();
+        bytes
+    }
+
+    /// Ends the consumer because the bridge stops, or another caller gets its place.
     pub(crate) async fn close(&self) {
         let mut state = self.lock().await;
         state.is_closed = true;
@@ -202,7 +239,19 @@ impl Instance {
 }
 
 impl State {
-    async fn act(&mut self, action: Action) -> Result<Response, Failure> {
+    /// Takes the credentials of a session of the owner.
+    fn follow(&mut self, session: &Arc<Session>) {
+        if !std::ptr::eq(self.session.as_ptr(), Arc::as_ptr(session)) {
+            self.session = Arc::downgrade(session);
+            self.source.renew(&session.endpoint);
+        }
+    }
+
+    fn count_backlog(&self) {
+        self.source.memory.set_backlog(self.cursor.memory_bytes());
+    }
+
+    async fn act(&mut self, action: Action, matching: Turns, caller: Caller) -> Result<Response, Failure> {
         match action {
             Action::ListSubscriptions => return Ok(ok(&response::subscriptions(&self.source.assignment()))),
             Action::Delete => {
@@ -210,10 +259,10 @@ impl State {
                 self.choose(Choice::Nothing).await?;
             }
             Action::Unsubscribe => self.choose(Choice::Nothing).await?,
-            Action::Subscribe(topics) => self.choose(Choice::Topics(Subscription::Topics(topics))).await?,
+            Action::Subscribe(topics) => self.choose(Choice::Topics(topics)).await?,
             Action::SubscribeToPattern(pattern) => {
-                let is_match = Arc::new(move |name: &str| pattern.is_match(name));
-                self.choose(Choice::Topics(Subscription::Matching(is_match))).await?;
+                let pattern = Pattern::new(move |name| pattern.is_match(name), matching, caller);
+                self.choose(Choice::Pattern(Arc::new(pattern))).await?;
             }
             Action::Assign(partitions) => {
                 // Partitions that stay keep their positions.
@@ -260,6 +309,7 @@ impl State {
     fn forget_positions(&mut self) {
         self.sought.clear();
         (self.cursor, self.written, self.committed_partitions) = (Cursor::default(), None, 0);
+        self.count_backlog();
         self.count_partitions();
     }
 
@@ -320,11 +370,13 @@ impl State {
         self.sought.extend(offsets.clone());
         let seeks = self.cursor.seek(offsets, self.source.fetched());
         self.source.seek(&seeks);
+        self.count_backlog();
     }
 
     /// Moves to these offsets, and other partitions back to their confirmed positions.
     fn resume(&mut self, offsets: &Offsets) {
         let seeks = self.cursor.resume(offsets, self.source.fetched());
         self.source.seek(&seeks);
+        self.count_backlog();
     }
 }

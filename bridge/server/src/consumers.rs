@@ -1,5 +1,8 @@
 //! The consumers of this replica: creates them, finds them here or on another replica, and ends those that are abandoned.
+//!
+//! Callers share their places, their memory and the matching of patterns [fairly](ottla_http::fair).
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,6 +10,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use ottla_bridge_api::call::{Action, ConsumerId, NewConsumer, WAIT_MAX};
 use ottla_bridge_api::{Failure, response};
+use ottla_http::fair::{Budget, Shares, Turns};
 use ottla_http::{Request, Response};
 use parking_lot::Mutex;
 
@@ -20,23 +24,41 @@ use crate::{Bridge, random};
 const SWEEP_INTERVAL: Duration = Duration::from_millis(500);
 /// How many names are generated to find one for which this replica is asked first. Any name works.
 const NAME_TRIES_MAX: usize = 64;
+/// The patterns that are matched at once, so that one caller can occupy one processor.
+const MATCHING_MAX: usize = 2;
 
 /// The consumers of this replica.
+pub(crate) struct Consumers {
+    table: Mutex<Table>,
+    /// The memory for records that are fetched ahead.
+    pub(crate) memory: Arc<Budget>,
+    /// The turns for matching patterns. Each consumer waits for at most one, which bounds the queue.
+    pub(crate) matching: Turns,
+}
+
 #[derive(Default)]
-pub(crate) struct Consumers(Mutex<BTreeMap<ConsumerId, Arc<Instance>>>);
+struct Table {
+    by_id: BTreeMap<ConsumerId, Arc<Instance>>,
+    places: Shares,
+}
 
 impl Consumers {
+    pub(crate) fn new(fetched_bytes_max: usize) -> Consumers {
+        let matching = Turns::new(MATCHING_MAX, usize::MAX);
+        Consumers { table: Mutex::default(), memory: Budget::new(fetched_bytes_max), matching }
+    }
+
     pub(crate) fn get(&self, id: &ConsumerId) -> Option<Arc<Instance>> {
-        self.0.lock().get(id).cloned()
+        self.table.lock().by_id.get(id).cloned()
     }
 
     pub(crate) fn all(&self) -> Vec<Arc<Instance>> {
-        self.0.lock().values().cloned().collect()
+        self.table.lock().by_id.values().cloned().collect()
     }
 
     /// Frees a consumer's name.
     pub(crate) fn remove(&self, consumer: &Instance) {
-        self.0.lock().remove(&consumer.id);
+        self.table.lock().remove(consumer);
     }
 
     /// Deletes consumers without a request for `idle_max`, and takes those that do not poll out of their groups.
@@ -44,13 +66,41 @@ impl Consumers {
         loop {
             tokio::time::sleep(SWEEP_INTERVAL).await;
             self.all().iter().for_each(|consumer| consumer.sweep(self, idle_max));
+            self.free_memory();
+        }
+    }
+
+    /// Parks the longest idle consumers of the callers that have no room, if the memory has run out.
+    fn free_memory(&self) {
+        let mut excess_bytes = self.memory.excess_bytes();
+        if excess_bytes == 0 {
+            return;
+        }
+        let mut stalled = self.all();
+        stalled.retain(|consumer| !self.memory.has_room(consumer.caller, 0));
+        stalled.sort_by_cached_key(|consumer| consumer.last_request());
+        for consumer in stalled {
+            excess_bytes = excess_bytes.saturating_sub(consumer.park());
+            if excess_bytes == 0 {
+                return;
+            }
         }
     }
 
     /// Makes all consumers leave their groups.
     pub(crate) async fn close_all(&self) {
-        let all = std::mem::take(&mut *self.0.lock());
+        let all = std::mem::take(&mut *self.table.lock()).by_id;
         join_all(all.values().map(|consumer| Box::pin(consumer.close()))).await;
+    }
+}
+
+impl Table {
+    /// Removes a consumer, but not a namesake that has taken its place.
+    fn remove(&mut self, consumer: &Instance) {
+        if self.by_id.get(&consumer.id).is_some_and(|listed| std::ptr::eq(Arc::as_ptr(listed), consumer)) {
+            self.by_id.remove(&consumer.id);
+            self.places.remove(consumer.caller, 1);
+        }
     }
 }
 
@@ -77,19 +127,32 @@ pub(crate) async fn create(
         }
         Hop::Client | Hop::Forwarded => {}
     }
-    let (mut consumers, limit) = (bridge.consumers.0.lock(), bridge.config.consumers_max);
-    if consumers.contains_key(&id) {
+    let (mut table, limit, caller) =
+        (bridge.consumers.table.lock(), bridge.config.consumers_max, session.caller(request));
+    if table.by_id.contains_key(&id) {
         return Err(Failure::name_taken());
     }
-    if limit <= consumers.len() {
-        let remedy = "delete unused ones, or set http.timeoutSeconds";
-        return Err(Failure::new(
-            503,
-            format!("bridge.consumers.max: a replica has at most {limit} consumers; {remedy}"),
-        ));
+    if limit <= table.by_id.len() {
+        let holders = table.by_id.values().map(|other| (other.caller, (Reverse(other.last_request()), &other.id)));
+        let Some(loser) = table.places.displace(caller, holders).map(|(_, id)| Arc::clone(&table.by_id[id])) else {
+            let remedy = "delete unused ones, or set http.timeoutSeconds";
+            return Err(Failure::new(
+                503,
+                format!("bridge.consumers.max: a replica has at most {limit} consumers; {remedy}"),
+            ));
+        };
+        let (group, client_id) = (&loser.id.group, &loser.id.name);
+        tracing::warn!(
+            group,
+            client_id,
+            "bridge.consumers.max is reached; deleting a consumer of the caller with the most"
+        );
+        table.remove(&loser);
+        tokio::spawn(async move { Box::pin(loser.close()).await });
     }
     tracing::debug!(group = id.group, client_id = id.name, "created a consumer");
-    consumers.insert(id.clone(), Arc::new(Instance::new(id, new.format, new.config, session)));
+    table.places.add(caller, 1);
+    table.by_id.insert(id.clone(), Arc::new(Instance::new(id, new, session, caller, &bridge.consumers)));
     Ok(ok(&created))
 }
 
@@ -126,6 +189,6 @@ pub(crate) async fn respond(
     consumer.on_request();
     match action? {
         Action::Poll { wait, bytes_max } => reader::respond(bridge, consumer, session, request, wait, bytes_max).await,
-        action => consumer.act(bridge, session, action).await,
+        action => consumer.act(bridge, Some(session), action).await,
     }
 }

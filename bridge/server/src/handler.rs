@@ -67,9 +67,9 @@ async fn respond(
     // The rarer calls are boxed, so that a send's future stays small.
     match call? {
         Call::Send { topic, records, is_async } => {
-            produce::send(bridge, &session, topic, records, is_async, trace).await
+            produce::send(bridge, &session, session.caller(request), topic, records, is_async, trace).await
         }
-        Call::Topics(call) => Box::pin(topics::respond(bridge, &session, &call)).await,
+        Call::Topics(call) => Box::pin(topics::respond(bridge, &session, session.caller(request), &call)).await,
         Call::CreateConsumer(new) => Box::pin(consumers::create(bridge, &session, request, new)).await,
         Call::Consumer(id, action) => Box::pin(consumers::respond(bridge, &session, request, &id, action)).await,
         Call::Info => plain(json!({ "bridge_version": VERSION })),

@@ -1,30 +1,42 @@
 //! The Kafka clients of one identity, and the statuses of their errors.
 
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use ottla_bridge_api::Failure;
 use ottla_client::{Admin, ClientError, ErrorCode, SharedProducer};
 use ottla_http::Endpoint;
+use ottla_http::fair::{Budget, Turns};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 /// How long an admin client is reused without a request. Brokers close idle connections after ten minutes.
 const REUSE_TIME_MAX: Duration = Duration::from_secs(60);
+/// The calls that wait for one admin client, which answers about as many within their timeout.
+const ADMIN_WAITING_MAX: usize = 4096;
 
 /// A caller, with its clients.
 pub(crate) type Session = ottla_http::login::Session<Clients>;
 
 /// The clients that all requests of one identity share.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Clients {
-    pub(crate) producer: OnceLock<SharedProducer>,
+    /// The producer, and the memory for its waiting records.
+    pub(crate) producer: OnceLock<(SharedProducer, Arc<Budget>)>,
     pub(crate) admin: Mutex<LazyAdmin>,
+    /// The turn at `admin`, whose own queue would let one caller delay all others.
+    pub(crate) admin_turn: Turns,
 }
 
 /// An admin client that connects when it is used.
 #[derive(Debug, Default)]
 pub(crate) struct LazyAdmin(Option<(Box<Admin>, Instant)>);
+
+impl Default for Clients {
+    fn default() -> Clients {
+        Clients { producer: OnceLock::new(), admin: Mutex::default(), admin_turn: Turns::new(1, ADMIN_WAITING_MAX) }
+    }
+}
 
 impl LazyAdmin {
     pub(crate) async fn get(&mut self, endpoint: &Endpoint) -> Result<&mut Admin, ClientError> {

@@ -54,6 +54,8 @@ struct Bridge {
     is_precise: bool,
     /// Whether CORS decides which pages may open a WebSocket. With logins, `*` does not: any page could act as the user.
     cors_guards_sockets: bool,
+    /// The time after which the server closes a stream of events that its client's TCP has not acknowledged.
+    acknowledgement_max: Duration,
     logins: Arc<Logins<Clients>>,
     producers: Producers,
     consumers: Consumers,
@@ -82,9 +84,10 @@ async fn serve(properties: Properties, stop: Stop) -> Result<()> {
     let bridge = Arc::new(Bridge {
         is_precise: config.is_precise.unwrap_or(logins.is_required()),
         cors_guards_sockets: server.cors.as_ref().is_some_and(|cors| !(logins.is_required() && cors.allows_any())),
+        acknowledgement_max: server.limits.write_stall_max,
         producers: Producers::new(&endpoint),
         logins: Logins::start(logins, endpoint, |_| Clients::default()),
-        consumers: Consumers::default(),
+        consumers: Consumers::new(config.fetched_bytes_max),
         replicas: Replicas::new(address, server.tls.clone()),
         metrics: spelling.map(|spelling| Metrics::new(spelling, Arc::clone(&server.counters))),
         tracer: config.is_traced.then(|| Tracer::start(&config.id)).flatten(),

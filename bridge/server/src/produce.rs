@@ -7,12 +7,15 @@ use std::time::Duration;
 
 use ottla_bridge_api::{Failure, V2_JSON, format, response};
 use ottla_client::{
-    Acks, Codec, Compression, Header, NewRecord, Outcome, ProducerSettings, Receipt, Settings, SharedProducer,
+    Acks, BufferFull, Codec, Compression, Header, NewRecord, Outcome, ProducerSettings, Receipt, Settings,
+    SharedProducer,
 };
+use ottla_http::fair::{Budget, Caller};
 use ottla_http::{Endpoint, Response, StatusCode, empty};
 use tokio::sync::RwLock;
 
 use crate::Bridge;
+use crate::handler::joined;
 use crate::kafka::{Session, failure};
 use crate::metrics::Meter;
 use crate::traces::{TRACEPARENT, Trace};
@@ -20,6 +23,8 @@ use crate::traces::{TRACEPARENT, Trace};
 /// How long the records of an asynchronous send wait for their topic, which is as long as a broker tries to create one.
 /// Their sender already has its response, and would not repeat them.
 const ASYNC_TOPIC_WAIT: Duration = Duration::from_secs(30);
+/// What a waiting record takes beyond its data. Without it, tiny records would exceed the buffer many times over.
+const RECORD_OVERHEAD_BYTES: usize = 256;
 
 /// What the producers of all identities share.
 pub(crate) struct Producers {
@@ -59,6 +64,7 @@ impl Producers {
 pub(crate) async fn send(
     bridge: &Arc<Bridge>,
     session: &Session,
+    caller: Caller,
     topic: String,
     records: Vec<format::NewRecord>,
     is_async: bool,
@@ -67,14 +73,21 @@ pub(crate) async fn send(
     let sizes: Vec<usize> = records.iter().map(format::NewRecord::bytes).collect();
     let traceparent = trace.map(Trace::traceparent);
     let records = records.into_iter().map(|record| convert(record, traceparent.as_deref())).collect();
-    let producer = session.clients.producer.get_or_init(|| start(bridge, &session.endpoint));
+    let buffer_bytes = bridge.config.producer.buffer_bytes;
+    let (producer, buffer) =
+        session.clients.producer.get_or_init(|| (start(bridge, &session.endpoint), Budget::new(buffer_bytes as usize)));
+    let full = || {
+        let remedy = "try again later, or raise kafka.producer.buffer.memory";
+        Failure::new(503, format!("{}; {remedy}", BufferFull(buffer_bytes)))
+    };
+    let room =
+        buffer.try_take(caller, sizes.iter().map(|bytes| bytes + RECORD_OVERHEAD_BYTES).sum()).ok_or_else(full)?;
     let queued = if is_async {
         producer.send_with_topic_wait(&topic, records, ASYNC_TOPIC_WAIT)
     } else {
         producer.send(&topic, records)
     };
-    let receipt = queued
-        .map_err(|full| Failure::new(503, format!("{full}; try again later, or raise kafka.producer.buffer.memory")))?;
+    let receipt = queued.map_err(|_| full())?;
     if is_async {
         let (bridge, unanswered) = (Arc::clone(bridge), Arc::clone(&bridge.producers.unanswered).read_owned().await);
         tokio::spawn(async move {
@@ -82,12 +95,18 @@ pub(crate) async fn send(
             if let Some(error) = outcomes.iter().find_map(|outcome| outcome.as_ref().err()) {
                 tracing::warn!(topic, %error, "records of an asynchronous send were not written");
             }
-            drop(unanswered);
+            drop((unanswered, room));
         });
         return Ok(empty(StatusCode::NO_CONTENT));
     }
-    let outcomes = bridge.producers.outcomes(&topic, &sizes, receipt).await;
-    let outcomes = outcomes.into_iter().map(|outcome| match outcome {
+    let shared = Arc::clone(bridge);
+    // The records keep their room even if the client disconnects.
+    let waiting = tokio::spawn(async move {
+        let outcomes = shared.producers.outcomes(&topic, &sizes, receipt).await;
+        drop(room);
+        Ok(outcomes)
+    });
+    let outcomes = joined(waiting.await)?.into_iter().map(|outcome| match outcome {
         Ok(written) => Ok((written.partition, written.offset.map_or(-1, |offset| offset.0))),
         Err(error) => Err(failure(&error)),
     });
@@ -121,5 +140,6 @@ fn start(bridge: &Bridge, endpoint: &Endpoint) -> SharedProducer {
         batch_bytes_max: config.batch_bytes_max,
         delivery_max: config.delivery_max,
     };
-    SharedProducer::start(&endpoint.bootstrap, settings, config.buffer_bytes)
+    // The budget is the limit, because the producer cannot tell callers apart.
+    SharedProducer::start(&endpoint.bootstrap, settings, u32::MAX)
 }

@@ -3,6 +3,7 @@
 use ottla_bridge_api::call::TopicCall;
 use ottla_bridge_api::{Failure, PartitionName, response};
 use ottla_client::{Admin, ClientError, Edge, ErrorCode, NewTopic, OffsetQuery};
+use ottla_http::fair::Caller;
 use ottla_http::{Response, StatusCode};
 use serde_json::{Value, json};
 
@@ -11,21 +12,29 @@ use crate::handler::ok;
 use crate::kafka::{Session, failure};
 
 /// Carries out a call with the caller's admin client. The calls of one identity take turns.
-pub(crate) async fn respond(bridge: &Bridge, session: &Session, call: &TopicCall) -> Result<Response, Failure> {
+pub(crate) async fn respond(
+    bridge: &Bridge,
+    session: &Session,
+    caller: Caller,
+    call: &TopicCall,
+) -> Result<Response, Failure> {
     let (timeout, is_creation) = (bridge.config.admin_timeout, matches!(call, TopicCall::Create(..)));
     let mut endpoint = session.endpoint.clone();
     endpoint.settings.timeout = timeout;
     let calling = async {
+        let busy = |why| Failure::new(503, format!("the bridge is overloaded: {why}"));
+        let _turn = session.clients.admin_turn.take(caller).await.map_err(busy)?;
         let mut lazy = session.clients.admin.lock().await;
-        let admin = lazy.get(&endpoint).await?;
-        match answer(admin, call).await {
+        let admin = lazy.get(&endpoint).await.map_err(|error| failure(&error))?;
+        let answered = match answer(admin, call).await {
             // The broker may have restarted since the last call.
             Err(ClientError::Broken { .. }) if !is_creation => answer(admin, call).await,
             answered => answered,
-        }
+        };
+        answered.map_err(|error| failure(&error))
     };
     let late = |_| Failure::imprecise(503, format!("the brokers did not answer within {timeout:?}"));
-    let body = tokio::time::timeout(timeout, calling).await.map_err(late)?.map_err(|error| failure(&error))?;
+    let body = tokio::time::timeout(timeout, calling).await.map_err(late)??;
     let mut response = ok(&body);
     if is_creation {
         *response.status_mut() = StatusCode::CREATED;

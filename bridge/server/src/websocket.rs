@@ -26,7 +26,6 @@ use crate::Bridge;
 use crate::consumer::Instance;
 use crate::consumer::reader::Event;
 use crate::handler::joined;
-use crate::kafka::Session;
 
 /// The constant of the handshake (RFC 6455).
 const GUID: &str = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -47,7 +46,6 @@ struct Buffers {
 struct Peer {
     bridge: Arc<Bridge>,
     consumer: Arc<Instance>,
-    session: Arc<Session>,
     /// True once the client has answered the last ping. It has then received everything that was sent earlier.
     has_answered: Arc<AtomicBool>,
 }
@@ -81,11 +79,10 @@ pub(crate) fn open(
     mut response: Response,
     bridge: &Arc<Bridge>,
     consumer: Arc<Instance>,
-    session: &Arc<Session>,
     has_answered: Arc<AtomicBool>,
     events: BoxStream<'static, Event>,
 ) -> Response {
-    let peer = Arc::new(Peer { bridge: Arc::clone(bridge), consumer, session: Arc::clone(session), has_answered });
+    let peer = Arc::new(Peer { bridge: Arc::clone(bridge), consumer, has_answered });
     upgrade(&mut response, |stream| async move {
         if let Err(error) = speak(peer, stream, events).await {
             tracing::debug!(%error, "a WebSocket failed");
@@ -142,7 +139,7 @@ async fn speak(peer: Arc<Peer>, mut stream: Stream, mut events: BoxStream<'stati
 impl Peer {
     async fn commit(self: Arc<Self>, message: Message) -> Result<(), Failure> {
         let action = call::read_commit(&message.into_data())?;
-        Arc::clone(&self.consumer).act(&self.bridge, &self.session, action).await.map(drop)
+        Arc::clone(&self.consumer).act(&self.bridge, None, action).await.map(drop)
     }
 }
 

@@ -28,11 +28,14 @@ enum Step {
         limits: Limits,
         arrives: bool,
     },
-    /// A stream sends events in intervals, of which the last is lost. The client may reconnect with its last event id.
+    /// A stream sends events in intervals, of which the last `lost` are lost. The client may reconnect with its last event id.
     Stream {
         intervals: Vec<Limits>,
+        lost: usize,
         has_id: bool,
     },
+    /// The consumer gives up what it has fetched ahead.
+    Park,
     Commit,
     /// The client commits the offsets of what it has seen.
     Acknowledge,
@@ -94,17 +97,21 @@ impl World {
                 }
                 self.resume(&Offsets::new());
             }
-            Step::Stream { intervals, has_id } => {
-                let (mut id, last) = (Offsets::new(), intervals.len() - 1);
+            Step::Stream { intervals, lost, has_id } => {
+                let (mut id, last) = (Offsets::new(), intervals.len().saturating_sub(lost));
                 for (index, limits) in intervals.into_iter().enumerate() {
                     let records = self.offer(Format::Json, limits);
-                    self.cursor.confirm_older();
+                    self.cursor.confirm_older(lost);
                     if index < last {
                         self.seen.extend(records);
                         id = self.cursor.sent(self.fetched.clone());
                     }
                 }
                 self.resume(&if has_id { id } else { Offsets::new() });
+            }
+            Step::Park => {
+                self.fetched = self.cursor.drop_backlog(self.fetched.clone());
+                assert_eq!(self.cursor.memory_bytes(), 0);
             }
             Step::Commit => self.committed = self.cursor.confirmed(self.fetched.clone()),
             Step::Acknowledge => {
@@ -134,11 +141,12 @@ impl World {
 
 fn step() -> impl Strategy<Value = Step> {
     let limits = || (1usize..6, 0usize..500).prop_map(|(records_max, bytes_max)| Limits { records_max, bytes_max });
-    let stream = (prop::collection::vec(limits(), 1..4), any::<bool>());
+    let stream = (prop::collection::vec(limits(), 1..6), 1usize..4, any::<bool>());
     prop_oneof![
         6 => (0..PARTITIONS, 1i64..6).prop_map(|(partition, count)| Step::Fetch(partition, count)),
         6 => (limits(), any::<bool>()).prop_map(|(limits, arrives)| Step::Poll { limits, arrives }),
-        2 => stream.prop_map(|(intervals, has_id)| Step::Stream { intervals, has_id }),
+        2 => stream.prop_map(|(intervals, lost, has_id)| Step::Stream { intervals, lost, has_id }),
+        1 => Just(Step::Park),
         2 => Just(Step::Commit),
         1 => Just(Step::Acknowledge),
         1 => Just(Step::Crash),

@@ -1,11 +1,12 @@
 //! Polls and streams. Both wait for records without taking them, and take them in one step, so a reader can be dropped at any time.
 //!
 //! A poll's records are confirmed once its response is written and the client is back. A stream's are confirmed by a commit, by the
-//! id of the last event, or, with automatic commits, by the stream's staying open. A WebSocket must also answer pings.
+//! id of the last event, or, with automatic commits, by a sign that the client has them: a WebSocket answers pings, and the server
+//! closes a stream of events that TCP does not acknowledge in time.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -29,7 +30,7 @@ use crate::{Bridge, websocket};
 const GAP_MAX: Duration = Duration::from_millis(1);
 /// How long a response collects batches.
 const FILL_TIME_MAX: Duration = Duration::from_millis(20);
-/// The interval at which a stream shows a sign of life, and confirms the events before the previous interval.
+/// The interval at which a stream shows a sign of life, and confirms older events.
 const STREAM_INTERVAL: Duration = Duration::from_secs(5);
 
 /// An item of a stream.
@@ -55,6 +56,8 @@ struct Listener {
     bridge: Arc<Bridge>,
     /// The request without its body. The stream ends when its credentials are no longer good.
     request: Request,
+    /// The session that the request last had. That of a certificate is replaced before its delegation token expires.
+    session: Weak<Session>,
     /// Whether a WebSocket has answered its last ping. Server-sent events have no answers.
     has_answered: Option<Arc<AtomicBool>>,
     /// The end of the current interval.
@@ -75,7 +78,7 @@ pub(crate) async fn respond(
     let (media_type, is_stream) = (consumer.format.media_type(), handshake.is_some() || accepts(EVENT_STREAM));
     let last_event = request.header("last-event-id").filter(|_| is_stream).map(events::read_id).transpose()?;
     let number = {
-        let mut state = consumer.begin(session).await?;
+        let mut state = consumer.begin(Some(session)).await?;
         state.source.check_chosen()?;
         if !is_stream && !accepts(media_type) {
             let message = format!("Accept: must be {media_type}, the consumer's format, or {EVENT_STREAM}");
@@ -90,6 +93,7 @@ pub(crate) async fn respond(
     let listener = |has_answered| Listener {
         bridge: Arc::clone(bridge),
         request: Request { body: Bytes::new(), ..request.clone() },
+        session: Arc::downgrade(session),
         has_answered,
         due: Instant::now() + STREAM_INTERVAL,
     };
@@ -97,7 +101,7 @@ pub(crate) async fn respond(
         Some(response) => {
             let has_answered = Arc::new(AtomicBool::new(true));
             let events = reader.stream(listener(Some(Arc::clone(&has_answered))));
-            websocket::open(response, bridge, consumer, session, has_answered, events)
+            websocket::open(response, bridge, consumer, has_answered, events)
         }
         None if is_stream => send_events(reader.stream(listener(None)), bridge.is_precise),
         None => reader.poll(wait, Hop::of(request)).await?,
@@ -148,8 +152,8 @@ impl Reader {
 
     /// Returns a stream's next event, or `None` if the bridge stops.
     async fn next_event(&self, listener: &mut Listener) -> Result<Option<Event>, Failure> {
-        let Listener { bridge, request, has_answered, due } = listener;
-        bridge.logins.session(request).await.map_err(|failure| match failure {
+        let Listener { bridge, request, session, has_answered, due } = listener;
+        let current = bridge.logins.session(request).await.map_err(|failure| match failure {
             LoginFailure::Refused(why) => Failure::new(401, why),
             LoginFailure::Unavailable(why) => Failure::new(503, why),
         })?;
@@ -158,11 +162,21 @@ impl Reader {
         if self.stop.is_requested() {
             return Ok(None);
         }
+        // Otherwise the stream would undo a renewal by another request.
+        if !std::ptr::eq(session.as_ptr(), Arc::as_ptr(&current)) {
+            *session = Arc::downgrade(&current);
+            state.follow(&current);
+        }
         if *due <= Instant::now() {
             *due = Instant::now() + STREAM_INTERVAL;
-            // A socket takes bytes for many minutes after its client has vanished.
-            if state.config.auto_commit && has_answered.as_ref().is_none_or(|answered| answered.load(Relaxed)) {
-                state.cursor.confirm_older();
+            // A socket still takes bytes after its client has vanished.
+            match has_answered {
+                _ if !state.config.auto_commit => {}
+                Some(answered) if answered.load(Relaxed) => state.cursor.confirm_older(1),
+                Some(_) => {}
+                None => state
+                    .cursor
+                    .confirm_older(bridge.acknowledgement_max.div_duration_f64(STREAM_INTERVAL) as usize + 1),
             }
             if has_answered.is_some() {
                 return Ok(Some(Event::Silence));
@@ -178,6 +192,7 @@ impl Reader {
     fn take(&self, state: &mut State) -> Result<Vec<u8>, Failure> {
         let offer = state.cursor.offer(self.consumer.format, self.limits)?;
         state.sought.clear();
+        state.count_backlog();
         offer.topics.iter().for_each(|(topic, count, bytes)| self.consumer.meter.on_records(topic, *count, *bytes));
         Ok(offer.body)
     }
@@ -193,6 +208,7 @@ impl Reader {
             }
             let started = Instant::now();
             (state.last_read, state.is_expelled) = (started, false);
+            state.source.memory.set_parked(false);
             let filled = state.fill(self, deadline, &self.consumer.interrupt).await;
             state.last_read = Instant::now();
             self.consumer.on_request();
@@ -242,7 +258,10 @@ impl State {
                 () = reader.stop.requested() => return Ok(true),
             };
             match fetched {
-                Ok(records) => self.cursor.receive(records),
+                Ok(records) => {
+                    self.cursor.receive(records);
+                    self.count_backlog();
+                }
                 Err(ClientError::Rebalancing) => {}
                 Err(error) if is_refused_login(&error) && self.source.is_renewed => Box::pin(self.suspend()).await,
                 // As in Java's client, a poll is only empty while brokers are down or a topic is missing.

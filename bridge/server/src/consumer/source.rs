@@ -16,7 +16,9 @@ use ottla_client::{
 };
 use ottla_http::Endpoint;
 
-use super::token::OwnerToken;
+use super::login::OwnerLogin;
+use super::memory::Account;
+use super::pattern::Pattern;
 use crate::kafka::{LazyAdmin, failure};
 
 /// The shortest timeout of a request. Programs for Strimzi's bridge set much shorter ones, which Java's client survives by retrying.
@@ -25,7 +27,8 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// What a consumer reads.
 pub(super) enum Choice {
     Nothing,
-    Topics(Subscription),
+    Topics(BTreeSet<String>),
+    Pattern(Arc<Pattern>),
     /// These partitions, from these offsets or else from the committed ones.
     Partitions(BTreeMap<PartitionName, Option<Offset>>),
 }
@@ -40,19 +43,26 @@ enum Client {
 pub(super) struct Source {
     pub(super) group: String,
     endpoint: Endpoint,
-    token: Arc<OwnerToken>,
+    login: Arc<OwnerLogin>,
+    pub(super) memory: Arc<Account>,
     /// The settings, except for the connection.
     settings: GroupSettings,
     choice: Choice,
     client: Client,
-    /// Whether `endpoint` has newer credentials than `client`.
+    /// Whether the credentials have changed since `client` started, so that a refusal may concern the old ones.
     pub(super) is_renewed: bool,
     /// For what a member of a group does not do itself.
     admin: LazyAdmin,
 }
 
 impl Source {
-    pub(super) fn new(id: &ConsumerId, config: &ConsumerConfig, endpoint: &Endpoint, traffic: &Arc<Traffic>) -> Source {
+    pub(super) fn new(
+        id: &ConsumerId,
+        config: &ConsumerConfig,
+        endpoint: &Endpoint,
+        traffic: &Arc<Traffic>,
+        memory: Arc<Account>,
+    ) -> Source {
         let consumer = ConsumerSettings {
             isolation: if config.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
             reset: match config.reset {
@@ -75,7 +85,7 @@ impl Source {
             auto_commit: false,
             ..GroupSettings::default()
         };
-        let token = Arc::<OwnerToken>::default();
+        let login = Arc::<OwnerLogin>::default();
         let connection = Settings {
             client_id: id.name.clone(),
             timeout: config.timeout.max(TIMEOUT_MIN + config.fetch_wait_max),
@@ -84,8 +94,9 @@ impl Source {
         };
         Source {
             group: id.group.clone(),
-            endpoint: Endpoint { bootstrap: endpoint.bootstrap.clone(), settings: token.follow(connection) },
-            token,
+            endpoint: Endpoint { bootstrap: endpoint.bootstrap.clone(), settings: login.follow(connection) },
+            login,
+            memory,
             settings,
             choice: Choice::Nothing,
             client: Client::None,
@@ -94,21 +105,20 @@ impl Source {
         }
     }
 
-    /// Takes the owner's new credentials. A running client keeps an old password until a broker refuses it.
+    /// Takes the owner's new credentials. A running client uses them from its next login on.
     pub(super) fn renew(&mut self, endpoint: &Endpoint) {
         let Settings { client_id, timeout, traffic, .. } = self.endpoint.settings.clone();
         self.endpoint.settings =
-            self.token.follow(Settings { client_id, timeout, traffic, ..endpoint.settings.clone() });
+            self.login.follow(Settings { client_id, timeout, traffic, ..endpoint.settings.clone() });
         (self.admin, self.is_renewed) = (LazyAdmin::default(), true);
     }
 
     /// Returns whether a choice differs from the current one, or an error if it must not replace it.
     pub(super) fn needs_change(&self, choice: &Choice) -> Result<bool, Failure> {
         match (&self.choice, choice) {
-            (Choice::Topics(_), Choice::Partitions(_)) | (Choice::Partitions(_), Choice::Topics(_)) => {
-                Err(Failure::mixed_subscription())
-            }
-            (Choice::Topics(Subscription::Topics(old)), Choice::Topics(Subscription::Topics(new))) => Ok(old != new),
+            (Choice::Topics(_) | Choice::Pattern(_), Choice::Partitions(_))
+            | (Choice::Partitions(_), Choice::Topics(_) | Choice::Pattern(_)) => Err(Failure::mixed_subscription()),
+            (Choice::Topics(old), Choice::Topics(new)) => Ok(old != new),
             _ => Ok(true),
         }
     }
@@ -116,7 +126,7 @@ impl Source {
     /// Replaces the choice of a suspended source. An empty list is no choice.
     pub(super) fn choose(&mut self, choice: Choice) {
         self.choice = match choice {
-            Choice::Topics(Subscription::Topics(topics)) if topics.is_empty() => Choice::Nothing,
+            Choice::Topics(topics) if topics.is_empty() => Choice::Nothing,
             Choice::Partitions(partitions) if partitions.is_empty() => Choice::Nothing,
             choice => choice,
         };
@@ -128,7 +138,7 @@ impl Source {
             Choice::Nothing => {
                 Err(Failure::imprecise(409, "the consumer has no subscription and no assigned partitions"))
             }
-            Choice::Topics(_) | Choice::Partitions(_) => Ok(()),
+            Choice::Topics(_) | Choice::Pattern(_) | Choice::Partitions(_) => Ok(()),
         }
     }
 
@@ -140,10 +150,17 @@ impl Source {
         }
         let (bootstrap, mut settings) = (&self.endpoint.bootstrap, self.settings.clone());
         settings.consumer.connection = self.endpoint.settings.clone();
+        let memory = Arc::clone(&self.memory);
         self.client = match &self.choice {
             Choice::Nothing => Client::None,
             Choice::Topics(topics) => {
-                Client::Member(Box::new(GroupConsumer::subscribe(bootstrap, settings, &self.group, topics.clone())))
+                let member =
+                    GroupConsumer::subscribe(bootstrap, settings, &self.group, Subscription::Topics(topics.clone()));
+                Client::Member(Box::new(member.in_pool(memory)))
+            }
+            Choice::Pattern(pattern) => {
+                let member = GroupConsumer::select(bootstrap, settings, &self.group, Arc::clone(pattern) as _);
+                Client::Member(Box::new(member.in_pool(memory)))
             }
             Choice::Partitions(partitions) => {
                 let mut committed = Offsets::new();
@@ -154,7 +171,12 @@ impl Source {
                 let starts = partitions.iter().map(|(name, start)| {
                     (name.clone(), Start::resuming(start.or(committed.get(name).copied()), settings.consumer.reset))
                 });
-                Client::Reader(Box::new(Consumer::start(bootstrap, &settings.consumer, starts.collect())))
+                Client::Reader(Box::new(Consumer::start_in_pool(
+                    bootstrap,
+                    &settings.consumer,
+                    starts.collect(),
+                    memory,
+                )))
             }
         };
         self.is_renewed = false;
@@ -232,6 +254,15 @@ impl Source {
                 starts.iter_mut().for_each(|(name, start)| *start = offsets.get(name).copied().or(*start));
             }
             (Client::None, _) => {}
+        }
+    }
+
+    /// Makes a running client drop what it has fetched, and continue at these offsets.
+    pub(super) fn refetch(&mut self, offsets: &Offsets) {
+        match &mut self.client {
+            Client::Member(member) => member.refetch(offsets),
+            Client::Reader(reader) => reader.refetch(offsets),
+            Client::None => {}
         }
     }
 

@@ -3,7 +3,8 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
-use ottla_client::{Admin, Login, SaslMechanism, Secret, Settings};
+use ottla_client::admin::credentials::NewCredential;
+use ottla_client::{Admin, Login, SaslMechanism, ScramMechanism, Secret, Settings};
 use ottla_harness::certificates::Certificates;
 use ottla_harness::ports;
 use ottla_http::{Bytes, ClientAuth, Origin, Peers, Properties, Tls, TlsSettings};
@@ -192,4 +193,39 @@ fn a_consumer_uses_the_latest_token_of_its_owner() {
     until("the consumer reads", || !bridge.poll(TEXT, &consumer, "").is_empty());
     until("the first token has expired", || expiry + 1 < now());
     bridge.expect(204, &format!("POST {consumer}/offsets"), &position(1));
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn set_password(bootstrap: &str, password: &str) {
+    let credential = NewCredential::new("alice", ScramMechanism::Sha512, &Secret::new(password), vec![7; 16]);
+    let mut admin = Admin::connect(&[bootstrap.to_owned()], Settings::default()).await.unwrap();
+    admin.alter_scram_credentials(&[credential], &[]).await.unwrap().into_values().for_each(Result::unwrap);
+}
+
+#[test]
+fn a_running_consumer_uses_the_latest_password_of_its_owner() {
+    let [port] = ports::free().unwrap();
+    let rig = Rig::start(&format!(
+        "listeners+=USERS://127.0.0.1:{port}\nsasl.enabled.mechanisms=SCRAM-SHA-512\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT\n\
+         listener.name.users.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;"
+    ));
+    let mut bridge = rig.bridge(&format!(
+        "bridge.http.authentication=basic\nbridge.http.authentication.allow.plaintext=true\n\
+         bridge.http.authentication.kafka.bootstrap.servers=127.0.0.1:{port}\n\
+         bridge.http.authentication.kafka.security.protocol=SASL_PLAINTEXT"
+    ));
+    let change_password = |bridge: &mut Bridge, password: &str| {
+        set_password(&rig.broker.bootstrap, password);
+        log_in(bridge, &format!("alice:{password}"));
+        until("the broker has the password", || bridge.call_as(TEXT, "GET /topics", "").0 == 200);
+    };
+    change_password(&mut bridge, "old");
+    bridge.send("t", 0..3);
+    let consumer = bridge.consumer(r#"{"format":"text","enable.auto.commit":false}"#, "t");
+    assert_eq!(offsets(&bridge.read(TEXT, &consumer, "", 3)), [0, 1, 2]);
+    change_password(&mut bridge, "new");
+    // A seek makes the client connect again. A consumer that rejoined its group would begin at 0.
+    bridge.expect(204, &format!("POST {consumer}/positions"), &position(2));
+    assert_eq!(offsets(&bridge.read(TEXT, &consumer, "", 1)), [2]);
 }

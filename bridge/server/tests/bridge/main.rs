@@ -6,6 +6,7 @@
 
 mod rig;
 
+mod callers;
 mod consume;
 mod logins;
 mod openapi;

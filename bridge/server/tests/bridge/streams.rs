@@ -92,23 +92,28 @@ fn a_websocket_delivers_records_and_takes_commits() {
 }
 
 #[test]
-fn automatic_commits_cover_only_what_a_websocket_has_acknowledged() {
+fn automatic_commits_cover_only_what_the_client_of_a_stream_has_acknowledged() {
     let rig = Rig::start("");
     let bridge = rig.bridge("");
     bridge.send("t", [0]);
-    let [(silent, _unread), (answering, mut socket)] = ["silent", "answering"].map(|group| {
+    let [events, silent, answering] = ["events", "silent", "answering"].map(|group| {
         let consumer = format!("/consumers/{group}/instances/c");
         bridge.expect(200, &format!("POST /consumers/{group}"), r#"{"name":"c","format":"text"}"#);
         bridge.expect(204, &format!("POST {consumer}/assignments"), r#"{"partitions":[{"topic":"t","partition":0}]}"#);
-        let mut socket = connect(&bridge, &consumer);
-        assert_eq!(next_message(&mut socket)[0]["offset"], 0);
-        (consumer, socket)
+        consumer
     });
-    // Two intervals pass, for both sockets.
+    let mut stream = listen(&bridge, &events, "");
+    assert_eq!(next_event(&mut stream).0, "id: t:0=1");
+    let [_unread, mut socket] = [&silent, &answering].map(|consumer| {
+        let mut socket = connect(&bridge, consumer);
+        assert_eq!(next_message(&mut socket)[0]["offset"], 0);
+        socket
+    });
+    // Two intervals pass, for all three. The server would not have closed a stream of events without a client yet.
     assert!(socket.read().unwrap().is_ping() && socket.read().unwrap().is_ping());
     bridge.send("t", [1]);
     let next = |consumer: &str| next_message(&mut connect(&bridge, consumer))[0]["offset"].clone();
-    assert_eq!([next(&silent), next(&answering)], [0, 1]);
+    assert_eq!([next(&events), next(&silent), next(&answering)], [0, 0, 1]);
 }
 
 #[test]

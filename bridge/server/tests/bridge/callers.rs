@@ -1,0 +1,89 @@
+//! One caller cannot take the bridge from the others. All callers here are behind the same proxy.
+
+use ottla_bridge_api::V2_JSON;
+use ottla_client::{Admin, Settings};
+use ottla_harness::ports;
+use serde_json::json;
+
+use crate::rig::{Bridge, Rig, TEXT, offsets, until};
+
+fn call_from(bridge: &mut Bridge, host: u8) {
+    bridge.headers = format!("x-forwarded-for: 192.0.2.{host}\r\n");
+}
+
+/// Creates a consumer in a group of its own, assigns partition 0 of a topic to it, and returns its path.
+fn assigned(bridge: &Bridge, group: &str, topic: &str) -> String {
+    let path = format!("/consumers/{group}/instances/c");
+    bridge.expect(200, &format!("POST /consumers/{group}"), r#"{"name":"c","format":"text"}"#);
+    let partitions = json!({ "partitions": [{ "topic": topic, "partition": 0 }] });
+    bridge.expect(204, &format!("POST {path}/assignments"), &partitions.to_string());
+    path
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn delete_topic(bootstrap: &str, topic: &str) {
+    Admin::connect(&[bootstrap.to_owned()], Settings::default()).await.unwrap().delete_topic(topic).await.unwrap();
+}
+
+fn resident_bytes(bridge: &Bridge) -> usize {
+    let status = std::fs::read_to_string(format!("/proc/{}/status", bridge.process.id())).unwrap();
+    let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).unwrap();
+    line.trim().trim_end_matches(" kB").parse::<usize>().unwrap() * 1024
+}
+
+#[test]
+fn a_caller_with_all_consumers_gives_up_its_longest_idle_ones_down_to_its_share() {
+    let rig = Rig::start("");
+    let mut bridge = rig.bridge("bridge.consumers.max=4");
+    let create = |bridge: &Bridge, name: usize| {
+        bridge.call_as(V2_JSON, "POST /consumers/g", &json!({ "name": format!("c{name}") }).to_string()).0
+    };
+    call_from(&mut bridge, 1);
+    assert_eq!([0, 1, 2, 3, 4].map(|name| create(&bridge, name)), [200, 200, 200, 200, 503]);
+    bridge.expect(200, "GET /consumers/g/instances/c0/subscription", "");
+    call_from(&mut bridge, 2);
+    assert_eq!([5, 6, 7].map(|name| create(&bridge, name)), [200, 200, 503]);
+    for (name, status) in [200, 404, 404, 200].into_iter().enumerate() {
+        bridge.expect(status, &format!("GET /consumers/g/instances/c{name}/subscription"), "");
+    }
+}
+
+#[test]
+fn a_caller_that_fills_the_producers_buffer_is_refused_alone() {
+    let rig = Rig::start("auto.create.topics.enable=false");
+    let mut bridge = rig.bridge("kafka.producer.buffer.memory=100000");
+    // The records wait half a minute for their topic.
+    let body = json!({ "records": [{ "value": "x".repeat(100_000) }] }).to_string();
+    let statuses = [1, 1, 2].map(|host| {
+        call_from(&mut bridge, host);
+        bridge.call_as(TEXT, "POST /topics/missing?async=true", &body).0
+    });
+    assert_eq!(statuses, [204, 503, 204]);
+}
+
+#[test]
+fn consumers_that_are_not_polled_give_up_their_memory_and_lose_no_record() {
+    const VALUE_BYTES: usize = 200_000;
+    const RECORDS: usize = 40;
+    const CONSUMERS: usize = 12;
+    let rig = Rig::start("");
+    let writer = rig.bridge("kafka.producer.compression.type=zstd\nkafka.producer.max.request.size=100000000");
+    writer.send("t", vec!["x".repeat(VALUE_BYTES); RECORDS]);
+    // Three batches exceed the budget, so the next consumer can read only after an earlier one is parked.
+    let properties = "bridge.consumers.buffer.bytes=20000000\nkafka.consumer.max.poll.records=1";
+    // Otherwise each thread keeps the memory that it has freed.
+    let bridge = rig.bridge_with(ports::free::<1>().unwrap()[0], properties, &[("MALLOC_ARENA_MAX", "1")]);
+    let (mut paths, before) = (Vec::new(), resident_bytes(&bridge));
+    for number in 0..CONSUMERS {
+        paths.push(assigned(&bridge, &format!("g{number}"), "t"));
+        assert_eq!(offsets(&bridge.read(TEXT, &paths[number], "", 1)), [0]);
+    }
+    let grown = resident_bytes(&bridge).saturating_sub(before);
+    assert!(grown < CONSUMERS * RECORDS * VALUE_BYTES, "the bridge has grown by {grown} bytes");
+    assert_eq!(offsets(&bridge.read(TEXT, &paths[0], "", RECORDS - 1)), Vec::from_iter(1..RECORDS as i64));
+
+    delete_topic(&rig.broker.bootstrap, "t");
+    until("the topic is gone", || writer.call_as(V2_JSON, "GET /topics/t", "").0 == 404);
+    assert_eq!(rig.bridge("").send("t", 0..3)[0]["offset"], 0);
+    assert_eq!(offsets(&bridge.read(TEXT, &paths[1], "", 1)), [0], "the offset of the old topic does not apply");
+}
