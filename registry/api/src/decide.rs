@@ -1,12 +1,14 @@
 //! The entry point: a call and the state in, a response and records out. Nothing here changes the state; the shell
 //! writes the records, and replay does.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use ottla_formats::Limits;
 use ottla_schema_log::{Entry, Index, Level, Record, Schema, State};
 use serde::Serialize;
 
+use crate::quota;
 use crate::request::Call;
 use crate::response::{MEDIA_TYPES, Response};
 use crate::rights::{Guard, Rights};
@@ -31,6 +33,8 @@ pub struct Settings {
     pub group_id: String,
     /// The bounds on schemas and comparisons.
     pub limits: Limits,
+    /// The memory that the subjects of one topic may take through callers who are not administrators.
+    pub topic_quota_bytes: usize,
 }
 
 /// All that a decision depends on, apart from the request.
@@ -71,6 +75,9 @@ pub(crate) struct Exchange<'a> {
     pub(crate) call: &'a Call,
     pub(crate) body: &'a [u8],
     pub(crate) guard: Guard<'a>,
+    /// The size of a schema with its references beyond which the call is given up, and whether that has happened.
+    pub(crate) parsed_bytes_max: usize,
+    pub(crate) is_given_up: Cell<bool>,
 }
 
 /// A successful answer, and the records that make it true.
@@ -90,6 +97,8 @@ impl Default for Settings {
             cluster_id: String::new(),
             group_id: "schema-registry".to_owned(),
             limits: Limits::default(),
+            // About 10,000 ordinary versions, or 1,000 contexts.
+            topic_quota_bytes: 64 << 20,
         }
     }
 }
@@ -97,23 +106,41 @@ impl Default for Settings {
 impl Registry<'_> {
     /// Answers a call.
     pub fn decide(&self, call: &Call, body: &[u8], rights: &Rights) -> Outcome {
+        self.decide_within(call, body, rights, usize::MAX).expect("no schema is that large")
+    }
+
+    /// Answers a call, unless references make one of its schemas larger than a single text may be. Parsing that can take
+    /// hundreds of megabytes, so the shell lets such calls take turns.
+    pub fn decide_if_small(&self, call: &Call, body: &[u8], rights: &Rights) -> Option<Outcome> {
+        self.decide_within(call, body, rights, self.settings.limits.schema_bytes_max)
+    }
+
+    fn decide_within(&self, call: &Call, body: &[u8], rights: &Rights, parsed_bytes_max: usize) -> Option<Outcome> {
         let Registry { state, settings, has_leader } = *self;
-        let guard = Guard::new(rights, state);
-        let exchange = Exchange { state, index: state.index(), settings, has_leader, call, body, guard };
-        let reply = (call.route.handler)(&exchange).unwrap_or_else(|failure| Response::from(failure).into());
+        let (index, guard, is_given_up) = (state.index(), Guard::new(rights, state), Cell::new(false));
+        let exchange =
+            Exchange { state, index, settings, has_leader, call, body, guard, parsed_bytes_max, is_given_up };
+        let reply = (call.route.handler)(&exchange).and_then(|reply| {
+            let has_quota = !rights.alters_cluster || call.flag("withinQuota");
+            if has_quota { quota::check(&exchange, &reply.records).map(|()| reply) } else { Ok(reply) }
+        });
+        if exchange.is_given_up.get() {
+            return None;
+        }
+        let reply = reply.unwrap_or_else(|failure| Response::from(failure).into());
         let topics = exchange.guard.unknown_topics();
         if !topics.is_empty() {
-            return Outcome::Ask(topics);
+            return Some(Outcome::Ask(topics));
         }
         let Reply { mut response, records } = reply;
         if response.content_type == MEDIA_TYPES[0] {
             response.content_type = call.media_type;
         }
-        if records.is_empty() {
+        Some(if records.is_empty() {
             Outcome::Respond(response)
         } else {
             Outcome::Write { entries: state.encode(&records), response }
-        }
+        })
     }
 }
 

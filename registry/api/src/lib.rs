@@ -19,6 +19,7 @@ mod response;
 mod routes;
 
 mod decide;
+mod quota;
 mod rights;
 mod scope;
 

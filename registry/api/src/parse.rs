@@ -44,6 +44,12 @@ impl<'a> Parser<'a> {
         let format = format_of(&schema.schema_type)?;
         self.bytes += schema.text.len() + OVERHEAD_BYTES;
         let dependencies = self.dependencies(subject, schema)?;
+        let bytes = schema.text.len() + dependencies.iter().map(|dependency| dependency.text.len()).sum::<usize>();
+        if self.exchange.parsed_bytes_max < bytes {
+            // The answer is discarded, whatever the handler makes of this failure.
+            self.exchange.is_given_up.set(true);
+            return Err(Code::Overloaded.because("The schema must wait for its turn"));
+        }
         Parsed::parse(format, &schema.text, &dependencies, validation, &self.exchange.settings.limits)
             .map_err(|error| invalid(format, &error))
     }

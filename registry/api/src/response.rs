@@ -40,6 +40,7 @@ pub enum Code {
     Conflict = 409,
     UnsupportedMediaType = 415,
     Unprocessable = 422,
+    Overloaded = 503,
     Forbidden = 40301,
     SubjectNotFound = 40401,
     VersionNotFound = 40402,

@@ -106,7 +106,7 @@ pub(crate) static ROUTES: &[Route] = &[
     Route {
         method: "POST", template: "/subjects/{subject}/versions", kind: Kind::Write,
         summary: "Registers a schema, unless the subject already has it",
-        query: &["normalize", "force", "format"],
+        query: &["normalize", "force", "format", "withinQuota"],
         handler: register::register, body: Some("Submission"), response: "Registered",
     },
     Route {
@@ -196,7 +196,7 @@ pub(crate) static ROUTES: &[Route] = &[
     Route {
         method: "PUT", template: "/config/{subject}", kind: Kind::Write,
         summary: "Changes the configuration of a subject or a context",
-        query: &[],
+        query: &["withinQuota"],
         handler: configure::set_config, body: Some("ConfigUpdate"), response: "ConfigUpdate",
     },
     Route {

@@ -180,6 +180,7 @@ fn api(keys: &Keys) -> Result<Settings> {
         validate_fields: keys.flag("schema.validate.fields")?.unwrap_or(default.validate_fields),
         validate_new_schemas: keys.flag("schema.validate.new.schemas")?.unwrap_or(default.validate_new_schemas),
         legacy_api: keys.flag("ottla.legacy.api")?.unwrap_or(default.legacy_api),
+        topic_quota_bytes: keys.positive("ottla.topic.quota.bytes")?.unwrap_or(default.topic_quota_bytes),
         group_id: keys.text("schema.registry.group.id").unwrap_or("schema-registry").to_owned(),
         ..default
     })

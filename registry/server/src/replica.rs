@@ -8,21 +8,25 @@ use std::time::Duration;
 use anyhow::bail;
 use ottla_client::backoff::Backoff;
 use ottla_http::Bytes;
+use ottla_http::fair::{Busy, Caller, Turn, Turns};
 use ottla_http::login::Session;
 use ottla_registry_api::{Call, Code, Outcome, Registry, Response, Rights, Settings};
 use ottla_schema_log::Entry;
-use tokio::sync::{Mutex, Semaphore, watch};
+use tokio::sync::{Mutex, watch};
 use tokio::time::timeout;
 
 use crate::config::Config;
 use crate::group::Leader;
-use crate::log::{Log, Snapshot};
+use crate::log::Log;
 use crate::permissions::Permissions;
 use crate::topic::{self, Obstacle};
 use crate::writer::{WriteError, Writer};
 
-/// The number of calls that parse or compare at the same time. Each may take a second and many times its body in memory.
-const SLOW_CALLS_MAX: usize = 4;
+/// The number of calls that parse or compare at the same time, of which one caller gets four. Each may take a second and
+/// many times its body in memory.
+const SLOW_CALLS_MAX: usize = 5;
+/// The number of calls that wait for one kind of turn, which is enough for all serializers of a large application to start at once.
+const WAITING_MAX: usize = 4096;
 /// How often one decision may ask for the permissions on further topics.
 const QUESTIONS_MAX: usize = 8;
 
@@ -40,7 +44,11 @@ pub(crate) struct Replica {
     timeout: Duration,
     /// Held from the last decision about a change until the change has been replayed.
     pub(crate) writer: Mutex<Writer>,
-    slow_calls: Arc<Semaphore>,
+    /// The turn at `writer`, whose own queue would let one caller's changes delay all others.
+    writes: Turns,
+    slow_calls: Turns,
+    /// The turn for slow calls that are not [small](Registry::decide_if_small).
+    large_calls: Turns,
     all_rights: Arc<Rights>,
 }
 
@@ -49,6 +57,7 @@ pub(crate) struct Replica {
 pub(crate) struct Job {
     pub(crate) call: Call,
     pub(crate) body: Bytes,
+    pub(crate) caller: Caller,
     pub(crate) session: Arc<Session<Permissions>>,
 }
 
@@ -96,7 +105,9 @@ impl Replica {
             settings: Arc::new(Settings { cluster_id, ..config.api.clone() }),
             timeout: config.timeout,
             writer: Mutex::new(Writer::new(config)),
-            slow_calls: Arc::new(Semaphore::new(SLOW_CALLS_MAX)),
+            writes: Turns::new(1, WAITING_MAX),
+            slow_calls: Turns::new(SLOW_CALLS_MAX, WAITING_MAX),
+            large_calls: Turns::new(1, WAITING_MAX),
             all_rights: Arc::new(Rights::ALL),
         })
     }
@@ -163,6 +174,7 @@ impl Replica {
     }
 
     async fn write(&self, job: &Job, decision: Decision) -> Result<Response, Response> {
+        let _turn = self.writes.take(job.caller).await.map_err(overloaded)?;
         let mut writer = self.writer.lock().await;
         self.check_conflict()?;
         writer.claim(self.own_generation().await?).await.map_err(refusal)?;
@@ -192,26 +204,45 @@ impl Replica {
 
     async fn decide_with(&self, job: &Job, rights: &Arc<Rights>) -> Result<(Outcome, i64), Response> {
         let has_leader = self.leader.borrow().is_some();
-        let decide = move |snapshot: &Snapshot, settings: &Settings, job: &Job, rights: &Rights| {
-            let registry = Registry { state: &snapshot.state, settings, has_leader };
-            (registry.decide(&job.call, &job.body, rights), snapshot.position)
-        };
         if !job.call.may_be_slow() {
-            return Ok(decide(&self.log.borrow(), &self.settings, job, rights));
+            let snapshot = self.log.borrow();
+            let registry = Registry { state: &snapshot.state, settings: &self.settings, has_leader };
+            return Ok((registry.decide(&job.call, &job.body, rights), snapshot.position));
         }
-        let turn = timeout(self.timeout, Arc::clone(&self.slow_calls).acquire_owned()).await;
-        let turn =
-            turn.map_err(|_| self.late(&format!("Waiting for one of {SLOW_CALLS_MAX} turns to compare schemas")))?;
-        let (snapshot, settings) = (self.log.snapshot(), Arc::clone(&self.settings));
-        let (job, rights) = (job.clone(), Arc::clone(rights));
-        let deciding = tokio::task::spawn_blocking(move || (decide(&snapshot, &settings, &job, &rights), turn).0);
-        deciding.await.map_err(|error| Response::error(Code::Store, &format!("The request was not completed: {error}")))
+        for (turns, may_be_large) in [(&self.slow_calls, false), (&self.large_calls, true)] {
+            let turn = self.take_turn(turns, job.caller).await?;
+            let (snapshot, settings) = (self.log.snapshot(), Arc::clone(&self.settings));
+            let (Job { call, body, .. }, rights) = (job.clone(), Arc::clone(rights));
+            let deciding = tokio::task::spawn_blocking(move || {
+                let registry = Registry { state: &snapshot.state, settings: &settings, has_leader };
+                let outcome = match may_be_large {
+                    true => Some(registry.decide(&call, &body, &rights)),
+                    false => registry.decide_if_small(&call, &body, &rights),
+                };
+                drop(turn);
+                outcome.map(|outcome| (outcome, snapshot.position))
+            });
+            let failed = |error| Response::error(Code::Store, &format!("The request was not completed: {error}"));
+            if let Some(decided) = deciding.await.map_err(failed)? {
+                return Ok(decided);
+            }
+        }
+        unreachable!("a call that may be large is always decided")
+    }
+
+    async fn take_turn(&self, turns: &Turns, caller: Caller) -> Result<Turn, Response> {
+        let taken = timeout(self.timeout, turns.take(caller)).await;
+        taken.map_err(|_| self.late("Waiting for a turn to compare schemas"))?.map_err(overloaded)
     }
 
     fn late(&self, step: &str) -> Response {
         let limit = self.timeout.as_millis();
         Response::error(Code::Timeout, &format!("{step} timed out (kafkastore.timeout.ms is {limit}); try again"))
     }
+}
+
+fn overloaded(why: Busy) -> Response {
+    Response::error(Code::Overloaded, &format!("The registry is overloaded: {why}"))
 }
 
 /// Explains a failed write to the caller.

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use ottla_http::header::{ACCEPT, ALLOW, CONTENT_TYPE, HOST, ORIGIN};
+use ottla_http::header::{ACCEPT, ALLOW, CONTENT_TYPE, HOST, ORIGIN, RETRY_AFTER};
 use ottla_http::login::{LoginFailure, Logins};
 use ottla_http::{Counters, ForwardError, HeaderValue, Method, Peers, Request, Response, Route, StatusCode, Tls};
 use ottla_registry_api::{self as api, Call, Code};
@@ -87,7 +87,7 @@ impl Front {
         };
         let starting = || api::Response::error(Code::Store, "The registry has not read its schemas yet; try again");
         let replica = self.replica.get().ok_or_else(starting)?;
-        let job = Job { call, body: request.body.clone(), session };
+        let job = Job { call, body: request.body.clone(), caller: session.caller(&request), session };
         if job.call.may_write() {
             return Box::pin(self.serve_change(replica, job, request)).await;
         }
@@ -163,6 +163,9 @@ impl Front {
 fn to_http(api::Response { status, content_type, allow, body, .. }: api::Response) -> Response {
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let mut response = ottla_http::response(status, content_type, body);
+    if status == StatusCode::SERVICE_UNAVAILABLE {
+        response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+    }
     if let Some(allow) = allow.and_then(|methods| HeaderValue::try_from(methods).ok()) {
         response.headers_mut().insert(ALLOW, allow);
     }

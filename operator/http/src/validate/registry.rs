@@ -52,6 +52,7 @@ const OF_USERS: &[&str] = &[
     "mode.mutability",
     "ottla.legacy.api",
     "ottla.permissions.cache.ms",
+    "ottla.topic.quota.bytes",
     "schema.validate.fields",
     "schema.validate.new.schemas",
     "ssl.cipher.suites",

@@ -4,7 +4,7 @@ use ottla_schema_log::{Record, Reference, Registration, Schema};
 use serde_json::{Value, json};
 
 use super::{Bench, body_of};
-use crate::{Request, Response, topic_of};
+use crate::{Access, Registry, Request, Response, Rights, route, topic_of};
 
 #[track_caller]
 fn assert_error(response: &Response, code: u16, words: &str) {
@@ -120,7 +120,7 @@ fn a_guid_in_one_context_does_not_hide_that_in_another() {
         body_of(&bench.send("POST", &format!("/subjects/:.{name}:{name}-value/versions"), &body))["guid"].clone()
     });
     for (topic, status) in [("a", 200), ("b", 200), ("c", 403)] {
-        bench.acls = Some([(topic.to_owned(), crate::Access::Read)].into());
+        bench.acls = Some([(topic.to_owned(), Access::Read)].into());
         assert_eq!(bench.send("GET", &format!("/schemas/guids/{}", guid.as_str().unwrap()), "").status, status);
     }
 }
@@ -144,5 +144,70 @@ fn a_subjects_topic_is_the_part_before_its_last_hyphen() {
     }
     for subject in ["com.acme.Order", "my-types.proto", "my-types/money", "-value", "a b-value", ":.a-b:"] {
         assert_eq!(topic_of(subject), None, "{subject}");
+    }
+}
+
+#[test]
+fn the_right_to_write_a_topic_stores_no_more_than_its_quota() {
+    let mut bench = Bench::default();
+    bench.settings.topic_quota_bytes = 10_000;
+    let acls = ["a", "a-b"].map(|topic| (topic.to_owned(), Access::Write));
+    let (schema, level) = (json!({"schema": fixed(1)}).to_string(), r#"{"compatibility":"NONE"}"#);
+    for (is_administrator, line, is_allowed) in [
+        (false, "POST /subjects/:.new:a-value/versions", false),
+        (false, "POST /subjects/a-key/versions", true),
+        (false, "PUT /config/a-key", true),
+        (false, "POST /subjects/a-value/versions", false),
+        (false, "PUT /config/:.new:a-Other", false),
+        (false, "POST /subjects/a-key/versions", true),
+        (false, "POST /subjects/a-b-value/versions", true),
+        (true, "POST /subjects/a-value/versions?withinQuota=true", false),
+        (true, "PUT /config/a-value?withinQuota=true", false),
+        (true, "POST /subjects/a-value/versions", true),
+        (false, "DELETE /subjects/a-key/versions/1", true),
+        (false, "DELETE /subjects/a-key?permanent=true", true),
+        (false, "POST /subjects/a-Other/versions", true),
+    ] {
+        bench.acls = (!is_administrator).then(|| acls.clone().into());
+        let (method, target) = line.split_once(' ').unwrap();
+        let response = bench.send(method, target, if method == "PUT" { level } else { &schema });
+        assert_eq!(response.status == 200, is_allowed, "{line}: {}", body_of(&response));
+        if !is_allowed {
+            assert_error(&response, 42205, "topic a may take at most 10000 bytes");
+        }
+    }
+}
+
+#[test]
+fn a_writer_cannot_leave_empty_contexts_behind_without_end() {
+    let mut bench = Bench { acls: Some([("a".to_owned(), Access::Write)].into()), ..Bench::default() };
+    for number in 1..1000 {
+        bench.append(Record::Context { context: format!(".empty{number}"), exists: true }.encode());
+    }
+    let [first, second] = ["first", "second"].map(|context| {
+        let path = format!("/subjects/:.{context}:a-value");
+        assert_eq!(
+            bench.send("POST", &format!("{path}/versions"), &json!({"schema": fixed(1)}).to_string()).status,
+            200
+        );
+        assert_eq!(bench.send("DELETE", &path, "").status, 200);
+        bench.send("DELETE", &format!("{path}?permanent=true"), "")
+    });
+    assert_eq!(first.status, 200);
+    assert_error(&second, 42205, "at most 1000 contexts");
+}
+
+#[test]
+fn a_call_is_not_small_if_references_make_its_schema_large() {
+    let mut bench = with_types(9, |number| (1 < number).then(|| reference(number - 1)).into_iter().collect());
+    bench.settings.limits.schema_bytes_max = 200;
+    let registry = Registry { state: &bench.state, settings: &bench.settings, has_leader: true };
+    for path in ["/subjects/s/versions", "/subjects/types", "/compatibility/subjects/types/versions/1"] {
+        let call = route(&Request { method: "POST", path, ..Request::default() }).unwrap();
+        for (number, is_small) in [(1, true), (9, false)] {
+            let body = json!({"schema": r#"["T1"]"#, "references": [reference(number)]}).to_string();
+            let expected = is_small.then(|| registry.decide(&call, body.as_bytes(), &Rights::ALL));
+            assert_eq!(registry.decide_if_small(&call, body.as_bytes(), &Rights::ALL), expected, "{path} {number}");
+        }
     }
 }

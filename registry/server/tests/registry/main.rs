@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used)]
 #![allow(clippy::print_stdout, reason = "long runs record the results")]
 
+mod callers;
 mod failures;
 mod karapace;
 mod permissions;
