@@ -28,11 +28,11 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use ottla_console_kubernetes::Found;
 use ottla_external::oauth::code_flow::CodeFlow;
+use ottla_http::fair::Turns;
 pub use ottla_http::program::Arguments;
 use ottla_http::{Counters, Keys, Limits, Origin, Properties, Server, Stop, Tls, bind, management, program};
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
 use crate::clusters::Clusters;
@@ -47,8 +47,10 @@ use crate::sessions::Sessions;
 const LOGGERS: &[(&str, &[&str])] = &[("ottla_client", &["org.apache.kafka", "org.apache.kafka.clients"])];
 /// A browser opens at most six, so this is enough for as many visitors as there are sessions.
 const CONNECTIONS_MAX: usize = 6 * 1024;
-/// The passwords that are checked at once. Each costs milliseconds of hashing, and connections to a broker.
+/// The logins that are checked at once. A password costs milliseconds of hashing, and connections to a broker.
 const CHECKS_MAX: usize = 16;
+/// The logins that wait for their check. More people do not log in within a few seconds.
+const WAITING_MAX: usize = 256;
 /// The time between two searches for expired sessions.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -64,7 +66,7 @@ pub struct Console {
     keys: Option<EntryKeys>,
     provider: Option<CodeFlow>,
     attempts: Attempts,
-    checks: Semaphore,
+    checks: Turns,
     counters: Arc<Counters>,
     /// The number of logins by method and outcome.
     logins: Mutex<BTreeMap<[&'static str; 2], u64>>,
@@ -120,7 +122,7 @@ impl Console {
             keys: mode.needs_key.then(EntryKeys::default),
             provider: provider.transpose().context("login.oidc.ssl.truststore.*")?,
             attempts: Attempts::new(),
-            checks: Semaphore::new(CHECKS_MAX),
+            checks: Turns::new(CHECKS_MAX, WAITING_MAX),
             counters: Arc::default(),
             logins: Mutex::default(),
             violations: AtomicU64::default(),

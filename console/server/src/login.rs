@@ -12,14 +12,17 @@ use ottla_client::Secret;
 use ottla_console_cluster::{Problem, Reply, now};
 use ottla_external::oauth::Rejection;
 use ottla_external::oauth::code_flow::CodeFlow;
+use ottla_http::fair::{Caller, Turn};
 use ottla_http::{Request, Response, StatusCode, header};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
+use self::attempts::REFUSAL_TIME_MIN;
 use crate::Console;
+use crate::clusters::Served;
 use crate::config::Config;
 use crate::cookie::{Cookie, random_secret};
 use crate::grant::{Denial, Grant, unavailable};
@@ -157,8 +160,9 @@ impl Console {
         if !is_valid(&user) || !is_valid(&password) {
             return Err(wrong());
         }
-        let marks = Cookie::Browser.read(&self.config, request);
-        let counter = self.attempts.begin((&cluster, &user), marks.as_ref()).map_err(|wait| {
+        let is_known = self.attempts.is_known((&cluster, &user), Cookie::Browser.read(&self.config, request).as_ref());
+        let caller = if is_known { Caller::named(request, &user) } else { Caller::anonymous(request, &user) };
+        let attempt = self.attempts.begin((&cluster, &user), (!is_known).then_some(caller)).map_err(|wait| {
             let remedy = format!("Wait {} s, and try again.", wait.as_secs() + 1);
             Problem { status: 429, ..refused("There were too many wrong passwords for this user.", &remedy) }
         })?;
@@ -168,12 +172,9 @@ impl Console {
         let (console, late) = (Arc::clone(self), unavailable(&served));
         // If this future were dropped halfway, a new token would belong to no session.
         let checking = tokio::spawn(async move {
-            let granted = match timeout(GRANT_WAIT, console.checks.acquire()).await {
-                Ok(_turn) => Box::pin(Grant::by_password(&served, user.clone(), Secret::new(password))).await,
-                Err(_) => Err(Denial::Other(unavailable(&served))),
-            };
+            let granted = Box::pin(console.check_password(caller, &served, user.clone(), Secret::new(password))).await;
             if !matches!(granted, Err(Denial::Refused)) {
-                console.attempts.forgive(counter);
+                console.attempts.forgive(attempt);
             }
             let grant =
                 granted.map_err(|denial| if let Denial::Other(problem) = denial { problem } else { wrong() })?;
@@ -184,6 +185,28 @@ impl Console {
             Ok(session)
         });
         timeout(GRANT_WAIT, checking).await.ok().and_then(Result::ok).ok_or(late)?
+    }
+
+    /// Has the brokers check a password, when it is the caller's turn.
+    async fn check_password(
+        &self,
+        caller: Caller,
+        served: &Arc<Served>,
+        user: String,
+        password: Secret,
+    ) -> Result<Grant, Denial> {
+        let (_turn, began) = (self.take_turn(caller).await.map_err(Denial::Other)?, Instant::now());
+        let granted = Grant::by_password(served, user, password).await;
+        if let Err(Denial::Refused) = granted {
+            sleep_until(began + REFUSAL_TIME_MIN).await;
+        }
+        granted
+    }
+
+    /// Waits for a turn to have a login checked, by the brokers or by the identity provider.
+    async fn take_turn(&self, caller: Caller) -> Result<Turn, Problem> {
+        let busy = || Problem { status: 429, ..refused("Too many logins are waiting.", "Try again in a moment.") };
+        timeout(GRANT_WAIT, self.checks.take(caller)).await.ok().and_then(Result::ok).ok_or_else(busy)
     }
 
     fn by_certificate(&self, request: &Request) -> Result<Arc<Session>, Problem> {
@@ -199,6 +222,7 @@ impl Console {
         let foreign = || refused("This login was begun in another browser, or too long ago.", "Log in again.");
         let (attempt, redirect) =
             (Cookie::Attempt.read(&self.config, request).ok_or_else(foreign)?, redirect(&self.config, request));
+        let _turn = self.take_turn(Caller::anonymous(request, "")).await?;
         let finished = Box::pin(provider.finish(&attempt, &redirect, (&code, &state), now())).await;
         let (user, tokens) = finished.map_err(|why| rejected(&why))?;
         if user.is_empty() || user.contains(char::is_control) {
