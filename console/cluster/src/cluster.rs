@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use ottla_client::{Admin, Settings};
 use ottla_http::StatusCode;
+use ottla_plan::hibernation::{HIBERNATE, HIBERNATED, HIBERNATING, WAKING};
 use ottla_search::MaskRule;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -151,6 +152,27 @@ impl Cluster {
         self.settings().platform.clone()
     }
 
+    /// Returns why no broker answers, if the cluster hibernates or is waking. It names nothing, because the brokers cannot
+    /// be asked for a visitor's rights meanwhile.
+    pub fn hibernation(&self) -> Option<Problem> {
+        let status = self.platform()?.facts().kafka.as_ref()?.status();
+        let wake = || format!("To wake it, remove the annotation `{HIBERNATE}` from its Kafka resource.");
+        let (answer, remedy) = match status["phase"].as_str()? {
+            HIBERNATING | HIBERNATED => ("The cluster is hibernating.", wake()),
+            WAKING => ("The cluster is waking from hibernation.", "Wait until its brokers have started.".to_owned()),
+            _ => return None,
+        };
+        Some(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "reach the cluster", answer, remedy))
+    }
+
+    /// Replaces the cause of a failure to reach the cluster, if that is hibernation.
+    pub fn explain(&self, problem: Problem) -> Problem {
+        match (502..=504).contains(&problem.status).then(|| self.hibernation()).flatten() {
+            Some(cause) => Problem { tried: problem.tried, ..cause },
+            None => problem,
+        }
+    }
+
     /// Returns its journal of changes.
     pub fn journal(&self) -> &Journal {
         &self.journal
@@ -190,9 +212,10 @@ impl Cluster {
         let Latest { image, failure, .. } = self.latest.borrow().clone();
         let is_late = self.demand.lock().running_since.is_some_and(|since| ROUND_LATE < since.elapsed());
         let problem = failure.or_else(|| is_late.then(slow));
-        let Some(image) = image else { return Err(problem.unwrap_or_else(slow)) };
-        let (sight, doubt) = Box::pin(visitor.sight(&image, problem.is_some())).await?;
-        Ok(View { cluster: Arc::clone(self), image, sight, problem: problem.or(doubt) })
+        let explain = |problem| self.explain(problem);
+        let Some(image) = image else { return Err(explain(problem.unwrap_or_else(slow))) };
+        let (sight, doubt) = Box::pin(visitor.sight(&image, problem.is_some())).await.map_err(explain)?;
+        Ok(View { cluster: Arc::clone(self), image, sight, problem: problem.or(doubt).map(explain) })
     }
 
     /// Observes the cluster at once, and waits briefly for the result. Call it after a change.

@@ -65,6 +65,11 @@ impl View {
         Freshness { as_of: self.image.as_of.into(), problem: self.problem.clone() }
     }
 
+    /// Returns why the image is stale, if the reason is hibernation.
+    pub fn hibernation(&self) -> Option<Problem> {
+        self.problem.as_ref().and_then(|_| self.cluster.hibernation())
+    }
+
     /// Returns the cluster's id.
     pub fn cluster_id(&self) -> &str {
         &self.image.cluster_id

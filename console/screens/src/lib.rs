@@ -38,7 +38,7 @@ pub async fn route(call: &Call) -> Result<Reply, Problem> {
 }
 
 async fn dispatch(call: &Call) -> Result<Reply, Problem> {
-    match call.screen.as_str() {
+    let result = match call.screen.as_str() {
         "today" => Box::pin(today::route(call)).await,
         "topics" => Box::pin(topics::route(call)).await,
         "brokers" => Box::pin(brokers::route(call)).await,
@@ -51,7 +51,8 @@ async fn dispatch(call: &Call) -> Result<Reply, Problem> {
         "schemas" => Box::pin(schemas::route(call)).await,
         "connectors" => Box::pin(connectors::route(call)).await,
         _ => Err(call.unknown()),
-    }
+    };
+    result.map_err(|problem| call.cluster.explain(problem))
 }
 
 /// Returns the types of all screens.

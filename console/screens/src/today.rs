@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use ottla_advice::{ClusterFacts, Gap, inspect_cluster};
 use ottla_console_cluster::image::{Direction, Lag};
 use ottla_console_cluster::{
-    Advice, Call, Exact, Freshness, GroupLag, Problem, Reply, Series, Traffic, Verb, View, now,
+    Advice, Call, Exact, Freshness, GroupLag, Problem, Reply, Series, Severity, Traffic, Verb, View, now,
 };
 use serde::Serialize;
 use ts_rs::TS;
@@ -80,6 +80,9 @@ pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
 
 /// Returns the advice about a cluster that does not answer. A stale "The cluster is healthy" must not open the page.
 pub(crate) fn outage(view: &View) -> Option<Advice> {
+    if let Some(Problem { answer: summary, .. }) = view.hibernation() {
+        return Some(Advice { summary, severity: Some(Severity::Unknown), as_of: now().into(), findings: Vec::new() });
+    }
     let gap = Gap { what: "the brokers".to_owned(), error: view.freshness().problem?.answer, as_of: now() };
     Some(inspect_cluster(&ClusterFacts { gaps: vec![gap], ..ClusterFacts::default() }, now()).into())
 }
@@ -120,4 +123,34 @@ fn storage(view: &View) -> Option<Storage> {
         bytes_per_second: sizes.fold(0.0, |sum, size| sum + size.bytes_per_second),
         fullest: spaces.map(|(total, free)| 1.0 - free as f64 / total as f64).reduce(f64::max),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_console_cluster::kubernetes::{Facts, Item, Scope};
+    use serde_json::json;
+
+    use super::*;
+    use crate::topics::tests::{call_with, post};
+
+    #[tokio::test]
+    async fn a_cluster_that_hibernates_is_told_from_one_that_does_not_answer() {
+        for (phase, cause) in [
+            ("Hibernated", Some("The cluster is hibernating.")),
+            ("Waking", Some("The cluster is waking from hibernation.")),
+            ("Ready", None),
+        ] {
+            let kafka = json!({"kind": "Kafka", "metadata": {"name": "shop"}, "status": {"phase": phase}});
+            let scope = Scope { name: "shop".to_owned(), ..Scope::default() };
+            let cluster = call_with(Facts::gather(scope, [Item::read(&kafka).unwrap()].iter())).cluster;
+            let part = json!({"format": "text", "text": ""});
+            let draft = json!({"topic": "t", "partition": "", "key": part, "value": part, "headers": []});
+            let send = post(&cluster, "messages/send", &json!({"step": "preview", "input": draft}));
+            // The first goes through the view, and the second straight to the brokers.
+            let problems = [send.view().await.err(), crate::route(&send).await.err()];
+            for Problem { answer, .. } in problems.map(Option::unwrap) {
+                assert_eq!(answer.contains("hibernat").then_some(answer.as_str()), cause, "{phase}: {answer}");
+            }
+        }
+    }
 }

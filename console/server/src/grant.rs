@@ -174,7 +174,7 @@ pub(crate) fn unable(served: &Served, answer: impl Into<String>, remedy: &str) -
 /// Returns the problem of brokers that do not answer. It does not name them, because anybody can try to log in.
 pub(crate) fn unavailable(served: &Served) -> Problem {
     let remedy = "Try again in a moment. If it lasts, the console's log has the cause.";
-    Problem { status: 503, ..unable(served, "The brokers cannot check a login now.", remedy) }
+    served.cluster.explain(Problem { status: 503, ..unable(served, "The brokers cannot check a login now.", remedy) })
 }
 
 /// Kafka has no request for a client's own name, but the response to a new token contains it.

@@ -64,7 +64,7 @@ fn facts() -> Facts {
 }
 
 /// Leaves everybody only the right to read the settings of a resource and to describe it.
-async fn restrict(admin: &mut Admin, resource_type: ResourceType, name: &str) {
+pub(crate) async fn restrict(admin: &mut Admin, resource_type: ResourceType, name: &str) {
     let rules = [Operation::Describe, Operation::DescribeConfigs].map(|operation| Rule {
         pattern: Pattern { resource_type, pattern_type: PatternType::Literal, name: name.to_owned() },
         principal: "User:*".to_owned(),
@@ -87,7 +87,7 @@ async fn restrict(admin: &mut Admin, resource_type: ResourceType, name: &str) {
     }
 }
 
-fn post(cluster: &Arc<Cluster>, path: &str, body: &Value) -> Call {
+pub(crate) fn post(cluster: &Arc<Cluster>, path: &str, body: &Value) -> Call {
     let request = Request {
         method: Method::POST,
         uri: Uri::from_static("/"),
