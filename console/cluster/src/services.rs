@@ -16,7 +16,7 @@ pub use ottla_administration::rest::{RestError, escaped};
 use ottla_client::Secret;
 use ottla_http::{Endpoint, Peers, Properties, StatusCode};
 
-pub use self::registry::{Reference, Registry, Resolved, Version};
+pub use self::registry::{Reference, Registry, Resolved, Version, subject_segment};
 use crate::Problem;
 
 /// The keys of one service, besides those of its stores.

@@ -238,8 +238,7 @@ fn refusal(call: &Call, allowed: Operations) -> Option<Refusal> {
 
 fn connect(call: &Call, group: &str, name: &str) -> Result<Connect, Problem> {
     let found = call.cluster.services().connects.into_iter().find(|connect| connect.name == group);
-    // These would name another resource in a path.
-    found.filter(|_| !["", ".", ".."].contains(&name)).ok_or_else(|| Problem::not_found("connector", name))
+    found.ok_or_else(|| Problem::not_found("connector", name))
 }
 
 async fn read(connect: &Connect, name: &str, what: &ConnectCall) -> Result<Value, Problem> {

@@ -30,7 +30,7 @@ const SCREENS: [&str; 11] = [
 
 impl Console {
     pub(crate) async fn respond(self: Arc<Self>, request: Request) -> Response {
-        let segments = request.segments();
+        let segments = segments(&request);
         let (route, mut response) = match segments.split_first() {
             _ if !guard::is_own_host(&self.config, &request) => {
                 let text =
@@ -112,6 +112,14 @@ impl Console {
     }
 }
 
+/// Returns the decoded segments of a path. The page writes the names `.` and `..` after an `@`, or browsers would resolve them.
+fn segments(request: &Request) -> Vec<String> {
+    let raw = request.uri.path().split('/').filter(|segment| !segment.is_empty());
+    let unhide =
+        |(raw, decoded): (&str, String)| if ["@.", "@.."].contains(&raw) { raw[1..].to_owned() } else { decoded };
+    raw.zip(request.segments()).map(unhide).collect()
+}
+
 /// Ends a streamed response when its session ends or the server stops. Only a stream of events ends without an error: a
 /// download that is cut short must not look complete.
 fn cut_at(ended: Stop, stop: Stop, response: Response) -> Response {
@@ -141,6 +149,13 @@ mod tests {
     use ottla_http::Bytes;
 
     use super::*;
+
+    #[test]
+    fn every_name_can_be_a_segment() {
+        let uri = "/schemas/@./@../%40../.../a%2Fb".parse().unwrap();
+        let request = Request { uri, ..guard::tests::request(Method::GET, &[]) };
+        assert_eq!(segments(&request), ["schemas", ".", "..", "@..", "...", "a/b"]);
+    }
 
     #[tokio::test]
     async fn a_download_fails_at_logout_and_a_stream_of_events_just_ends() {

@@ -25,7 +25,13 @@ export function navigate(to: string, { replace = false } = {}) {
   notify();
 }
 
+// A browser resolves the segments `.` and `..` however they are escaped. An `@` hides them, and is escaped in any other name.
+function encode(segment: string | number) {
+  return segment === "." || segment === ".." ? `@${segment}` : encodeURIComponent(segment);
+}
+
 function decode(segment: string) {
+  if (segment === "@." || segment === "@..") return segment.slice(1);
   try {
     return decodeURIComponent(segment);
   } catch {
@@ -60,7 +66,7 @@ export type Path = string | readonly (string | number)[];
 
 /** Returns a path as it appears in a URL. */
 export function encodePath(path: Path): string {
-  return typeof path === "string" ? path.replace(/^\//, "") : path.map(encodeURIComponent).join("/");
+  return typeof path === "string" ? path.replace(/^\//, "") : path.map(encode).join("/");
 }
 
 /** Returns the address of a page of the current cluster: `to(["topics", name], { tab: "settings" })`. */

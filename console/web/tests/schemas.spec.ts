@@ -51,3 +51,16 @@ test("two versions are compared, and an incompatible one is explained", async ({
   });
   expect(await (await fetch(`${cluster.registryUrl}/config/receipts-value`)).text()).toContain("NONE");
 });
+
+test("a subject named .. is opened like any other", async ({ cluster, journey, page }) => {
+  const request = { method: "POST", headers: { "Content-Type": "application/json" } };
+  const body = JSON.stringify({ schema: '"long"' });
+  expect((await fetch(`${cluster.registryUrl}/subjects/:.:../versions`, { ...request, body })).ok).toBe(true);
+  await journey.open("schemas?filter=..");
+  await journey.step("open it, and load its address", async () => {
+    await journey.press(page.getByRole("link", { name: "..", exact: true }));
+    await expect(journey.sentence).toHaveText(".. has 1 version.");
+    await page.reload();
+    await expect(journey.sentence).toHaveText(".. has 1 version.");
+  });
+});

@@ -106,6 +106,10 @@ pub fn split_url(url: &str) -> Option<(Origin, String)> {
 
 /// Escapes a segment of a path.
 pub fn escaped(segment: &str) -> String {
+    // Unescaped, these would name another resource.
+    if [".", ".."].contains(&segment) {
+        return "%2E".repeat(segment.len());
+    }
     let mut text = String::new();
     for byte in segment.bytes() {
         match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {

@@ -69,6 +69,12 @@ pub struct Reference {
     pub version: i64,
 }
 
+/// Returns a subject as a segment of a path. A server or a proxy may resolve `.` and `..`, so these get the prefix of
+/// the default context.
+pub fn subject_segment(subject: &str) -> String {
+    if [".", ".."].contains(&subject) { escaped(&format!(":.:{subject}")) } else { escaped(subject) }
+}
+
 impl Registry {
     /// Creates a client that knows no schema yet.
     pub fn new(client: RestClient) -> Registry {
@@ -105,6 +111,15 @@ impl Registry {
         Ok(found.into_iter().map(|one| (one.subject, one.version)).collect())
     }
 
+    /// Returns the subjects that have the schema with an id, also in a version that was deleted softly.
+    ///
+    /// # Errors
+    /// See [`Registry::by_id`].
+    pub async fn subjects_of(&self, id: i64) -> Result<Vec<String>, RestError> {
+        let found: Vec<Version> = self.get(&format!("/schemas/ids/{id}/versions?deleted=true")).await?;
+        Ok(found.into_iter().map(|one| one.subject).collect())
+    }
+
     /// Returns the newest schema of a subject, if it has one.
     ///
     /// # Errors
@@ -123,7 +138,7 @@ impl Registry {
     /// See [`Registry::latest`].
     pub async fn version(&self, subject: &str, number: Option<i64>) -> Result<Version, RestError> {
         let number = number.map_or("latest".to_owned(), |number| number.to_string());
-        self.get(&format!("/subjects/{}/versions/{number}", escaped(subject))).await
+        self.get(&format!("/subjects/{}/versions/{number}", subject_segment(subject))).await
     }
 
     /// Reads a path of the API.
@@ -171,8 +186,11 @@ impl Registry {
                 continue;
             }
             // A version that was deleted softly still serves the schemas that refer to it.
-            let address =
-                format!("/subjects/{}/versions/{}?deleted=true", escaped(&reference.subject), reference.version);
+            let address = format!(
+                "/subjects/{}/versions/{}?deleted=true",
+                subject_segment(&reference.subject),
+                reference.version
+            );
             let found: Version = self.get(&address).await?;
             bytes += found.schema.len();
             if REFERENCES_MAX < seen.len() || Limits::default().total_bytes_max < bytes {

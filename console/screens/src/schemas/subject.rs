@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_advice::schemas as advice;
 use ottla_console_cluster::kubernetes::{Kind, Resource};
-use ottla_console_cluster::services::{Reference, Registry, RestError, Version, escaped};
+use ottla_console_cluster::services::{Reference, Registry, RestError, Version, subject_segment};
 use ottla_console_cluster::{Call, Problem, Refusal, Reply};
 use ottla_http::StatusCode;
 use ottla_registry_api::topic_of;
@@ -79,20 +79,21 @@ pub(super) struct Opened {
 pub(super) async fn open(call: &Call, name: &str, referred: &[String]) -> Result<Opened, Problem> {
     let names: BTreeSet<&str> = referred.iter().map(String::as_str).chain([name]).collect();
     // These would name another resource in a path.
-    if let Some(bad) = names.iter().find(|one| ["", ".", ".."].contains(one) || one.trim() != **one) {
+    if let Some(bad) = names.iter().find(|one| one.is_empty() || one.trim() != **one) {
         return Err(Problem::invalid("subject", "must be a name", bad, "Type one such as orders-value."));
     }
     if REFERENCES_MAX < referred.len() {
         let rule = format!("must be at most {REFERENCES_MAX}");
         return Err(Problem::invalid("references", &rule, &referred.len().to_string(), "Use the registry's API."));
     }
-    let (registry, segment) = (registry(call)?, escaped(name));
+    let (registry, segment) = (registry(call)?, subject_segment(name));
     let rights = Rights::ask(call, &[referred, &[name.to_owned()]].concat()).await?;
     names.iter().try_for_each(|one| rights.require_reading(one))?;
     let failed = |error| Problem::of_service(format_args!("read subject {name}"), &error);
     let mut own = Value::Null;
     for one in names {
-        let config: Value = or_absent(registry.get(&format!("/config/{}", escaped(one))).await).map_err(failed)?;
+        let config: Value =
+            or_absent(registry.get(&format!("/config/{}", subject_segment(one))).await).map_err(failed)?;
         // The registry would follow the alias with the console's rights.
         if let Some(target) = config["alias"].as_str().filter(|target| !target.is_empty()) {
             let (attempt, answer) = (format!("open subject {one}"), format!("It is an alias of {target}."));
@@ -165,7 +166,7 @@ pub(super) fn resource_of(call: &Call, name: &str) -> Option<Arc<Resource>> {
 
 /// Returns the other subjects that have a version's schema or refer to it, as far as the visitor may read them.
 async fn users(call: &Call, registry: &Registry, shown: &Version) -> Result<Vec<String>, Problem> {
-    let path = format!("/subjects/{}/versions/{}/referencedby", escaped(&shown.subject), shown.version);
+    let path = format!("/subjects/{}/versions/{}/referencedby", subject_segment(&shown.subject), shown.version);
     // Not every registry has these two routes.
     let mut ids: Vec<i64> = registry.get(&path).await.unwrap_or_default();
     ids.truncate(REFERRERS_MAX);
