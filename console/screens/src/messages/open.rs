@@ -15,7 +15,6 @@ use ts_rs::TS;
 use super::reader::{Job, Reader, Source};
 use super::shown::{self, Encoding, Piece, PieceSchema, Row};
 use super::slots;
-use crate::schemas::rights::Rights;
 
 /// The text of a key or a value: at first, and on demand. A browser does not show more.
 const TEXT_BYTES_MAX: [usize; 2] = [64 << 10, 4 << 20];
@@ -147,7 +146,7 @@ async fn open(call: &Call, source: &Source) -> Result<(Option<Message>, Vec<Row>
     let mut message = read_exactly(&mut reader, (partition, offset), &job).await?;
     for piece in [&mut message.key, &mut message.value] {
         if let Some(id) = piece.schema_id {
-            piece.schema = Some(Box::pin(describe_schema(call, &mut reader, id)).await);
+            piece.schema = Some(Box::pin(describe_schema(&mut reader, id)).await);
         }
     }
     Ok((Some(message), neighbours))
@@ -170,7 +169,7 @@ async fn logs(reader: &mut Reader, partitions: &[i32]) -> Result<Ranges, Problem
     }
 }
 
-async fn describe_schema(call: &Call, reader: &mut Reader, id: SchemaId) -> PieceSchema {
+async fn describe_schema(reader: &mut Reader, id: SchemaId) -> PieceSchema {
     let text = reader.schema(id).await.ok().map(|schema| schema.text.clone());
     let versions = match (id, &reader.source.registry) {
         (SchemaId::Number(id), Some(registry)) if text.is_some() => Box::pin(registry.versions_of(id)).await.ok(),
@@ -180,23 +179,8 @@ async fn describe_schema(call: &Call, reader: &mut Reader, id: SchemaId) -> Piec
     let is_own = |subject: &str| {
         subject.strip_prefix(&reader.source.topic).is_some_and(|rest| ["-key", "-value"].contains(&rest))
     };
-    let versions = versions.unwrap_or_default();
-    let subject = versions.iter().find(|(subject, _)| is_own(subject)).cloned();
-    let subjects: Vec<String> = versions.into_iter().map(|(subject, _)| subject).collect();
-    let may_read = subject.is_some() || may_read_foreign(id, &subjects, Box::pin(Rights::ask(call, &subjects))).await;
-    let text = text.filter(|_| may_read);
+    let subject = versions.into_iter().flatten().find(|(subject, _)| is_own(subject));
     PieceSchema { id: id.to_string(), text, subject: subject.map(|(subject, version)| (subject, version as i32)) }
-}
-
-/// Returns whether the visitor may read a schema that is registered under these subjects, none of which is the topic's.
-/// Whoever writes a message can put any number in it, whereas a GUID cannot be guessed.
-async fn may_read_foreign(
-    id: SchemaId,
-    subjects: &[String],
-    rights: impl Future<Output = Result<Rights, Problem>>,
-) -> bool {
-    matches!(id, SchemaId::Guid(_))
-        || (!subjects.is_empty() && rights.await.is_ok_and(|rights| subjects.iter().any(|one| rights.may_read(one))))
 }
 
 impl Message {
@@ -220,29 +204,5 @@ impl Message {
             headers: decoder.headers(record).take(headers_max).map(header).collect(),
             more_headers: record.headers.len().saturating_sub(headers_max),
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::future::ready;
-
-    use ottla_registry_api::Access;
-
-    use super::*;
-
-    #[tokio::test]
-    async fn a_foreign_schema_takes_the_right_to_read_one_of_its_subjects() {
-        let check = async |subjects: &[&str], is_answered: bool| {
-            let topics = [("orders".to_owned(), Access::Read), ("wages".to_owned(), Access::of(false, false))].into();
-            let rights = Rights(ottla_registry_api::Rights { alters_cluster: false, topics });
-            let answer = if is_answered { Ok(rights) } else { Err(Problem::not_found("cluster", "shop")) };
-            let subjects: Vec<String> = subjects.iter().map(|one| (*one).to_owned()).collect();
-            may_read_foreign(SchemaId::Number(7), &subjects, ready(answer)).await
-        };
-        assert!(check(&["wages-value", "orders-value"], true).await);
-        assert!(!check(&["wages-value"], true).await);
-        assert!(!check(&[], true).await);
-        assert!(!check(&["orders-value"], false).await);
     }
 }

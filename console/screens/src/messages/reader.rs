@@ -19,6 +19,8 @@ use ottla_records::Decompressor;
 use ottla_search::{Decoder, Filter, Format, Masks, Match, Merge, Pause, Scan, SchemaId, Window};
 use tokio::time::{Instant, timeout};
 
+use crate::schemas::rights::may_read_schema;
+
 /// How long a partition is tried again. An election takes less, and the other partitions need not wait.
 const RETRY_MAX: Duration = Duration::from_secs(3);
 /// The fetches in a row that may return nothing, as they do under a quota.
@@ -42,6 +44,7 @@ pub(super) struct Source {
     pub(super) format: Option<Format>,
     pub(super) registry: Option<Arc<Registry>>,
     connection: Connection,
+    call: Arc<Call>,
 }
 
 /// The messages that a scan looks for, and what it keeps of each.
@@ -77,6 +80,7 @@ impl Source {
             format: None,
             registry: call.cluster.services().registry,
             connection: call.visitor.connection(),
+            call: Arc::new(call.clone()),
         }
     }
 
@@ -208,20 +212,29 @@ impl Reader {
     }
 
     /// Returns a schema, or why it is not available. The console asks with its own credentials, so the visitor must have
-    /// read a message that names it.
+    /// read a message that names it. Every use of a schema passes here, because even an error reveals the names of its fields.
     pub(super) async fn schema(&mut self, id: SchemaId) -> Result<Arc<Resolved>, String> {
         let registry = self.source.registry.as_ref().ok_or("the console knows no registry for this cluster")?;
         self.registry_failure.clone().map_or(Ok(()), Err)?;
+        let Source { call, topic, .. } = &self.source;
         let answer = timeout(SCHEMA_WAIT, async {
-            match id {
+            let found = match id {
                 SchemaId::Number(id) => Box::pin(registry.by_id(id)).await,
                 SchemaId::Guid(_) => Box::pin(registry.by_guid(&id.to_string())).await,
-            }
+            };
+            let schema = match found {
+                Err(error) if error.is_not_found() => return Ok(Err("the registry does not have it")),
+                found => found.map_err(|error| error.to_string())?,
+            };
+            // A GUID is a digest of its schema, and cannot be guessed.
+            let SchemaId::Number(id) = id else { return Ok(Ok(schema)) };
+            let may_read =
+                Box::pin(may_read_schema(call, registry, topic, id)).await.map_err(|problem| problem.answer)?;
+            Ok::<_, String>(may_read.then_some(schema).ok_or("you may read none of its subjects"))
         });
         let failure = match answer.await {
-            Ok(Ok(schema)) => return Ok(schema),
-            Ok(Err(error)) if error.is_not_found() => return Err("the registry does not have it".to_owned()),
-            Ok(Err(error)) => error.to_string(),
+            Ok(Ok(settled)) => return settled.map_err(str::to_owned),
+            Ok(Err(failure)) => failure,
             Err(_) => "the registry has not answered in time".to_owned(),
         };
         Err(self.registry_failure.insert(failure).clone())
@@ -313,3 +326,6 @@ impl Drop for CancelOnDrop {
         self.0.store(true, Relaxed);
     }
 }
+
+#[cfg(test)]
+mod tests;

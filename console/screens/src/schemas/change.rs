@@ -85,7 +85,7 @@ pub(super) async fn register(call: &Call) -> Result<Reply, Problem> {
     if !action.is_cleared(&preview)? {
         return Ok(preview.reply(check));
     }
-    let registered = subject.registry.send(Method::POST, &path, Some(&body)).await;
+    let registered = subject.registry.send(Method::POST, &within_quota(&subject, &path), Some(&body)).await;
     let registered = registered.map_err(|error| Problem::of_service("register the schema", &error))?;
     let what = format!("Registered a version of {name}, with the id {}.", registered["id"]);
     let mut entry = entry(name, &what).irreversible("Messages may have been written with it.");
@@ -152,7 +152,7 @@ pub(super) async fn set_level(call: &Call) -> Result<Reply, Problem> {
     if let Some(change) = &change {
         through_resource::apply(call, change).await?;
     } else {
-        let result = subject.registry.send(method, &path, body.as_ref()).await;
+        let result = subject.registry.send(method, &within_quota(&subject, &path), body.as_ref()).await;
         result.map_err(|error| Problem::of_service("set the level", &error))?;
     }
     let what = format!("Set the compatibility level of {name} to {}.", level.as_deref().unwrap_or("the default"));
@@ -167,6 +167,11 @@ pub(super) async fn set_level(call: &Call) -> Result<Reply, Problem> {
 fn start(call: &Call, subject: &Opened, name: &str, title: String) -> Preview {
     let preview = Preview::new(call, title);
     Preview { refusal: preview.refusal.or_else(|| subject.rights.refusal(name)), ..preview }
+}
+
+/// Asks Ottla's registry to apply the topic's quota, from which the console's own credentials may be exempt.
+fn within_quota(subject: &Opened, path: &str) -> String {
+    if subject.rights.0.alters_cluster { path.to_owned() } else { format!("{path}?withinQuota=true") }
 }
 
 fn curl(subject: &Opened, method: &str, path: &str, body: Option<&Value>) -> String {

@@ -2,14 +2,47 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_console_cluster::services::Registry;
 use ottla_console_cluster::{Call, Operation, Problem, Refusal, Tried};
 use ottla_registry_api::{Access, topic_of};
+use parking_lot::Mutex;
 
 /// The number of topics in one request, which bounds the response with its partitions.
 const TOPICS_PER_REQUEST: usize = 500;
+/// The pairs of a topic and a schema that are remembered. A topic has few schemas, so starting afresh costs little.
+const OPEN_SCHEMAS_MAX: usize = 10_000;
 
 /// The brokers' answer about the topics of some subjects. All other topics count as forbidden.
 pub(crate) struct Rights(pub(crate) ottla_registry_api::Rights);
+
+/// The ids of schemas that every reader of a topic may read, each with its registry and that topic. They need no further
+/// call, so messages are still decoded while the registry is down.
+#[derive(Default)]
+struct OpenSchemas(Mutex<BTreeSet<(String, String, i64)>>);
+
+/// Returns whether a visitor who has read a message of a topic may read the schema that it names. Whoever writes a
+/// message can put any id into it.
+pub(crate) async fn may_read_schema(call: &Call, registry: &Registry, topic: &str, id: i64) -> Result<bool, Problem> {
+    let (open, key) = (call.cluster.part::<OpenSchemas>(), (registry.url().to_owned(), topic.to_owned(), id));
+    if open.0.lock().contains(&key) {
+        return Ok(true);
+    }
+    let subjects = match registry.subjects_of(id).await {
+        // Not every registry has this route.
+        Err(error) if error.is_not_found() => Vec::new(),
+        listed => listed.map_err(|error| Problem::of_service("find the subjects of the schema", &error))?,
+    };
+    if subjects.iter().any(|subject| topic_of(subject).is_none_or(|own| own == topic)) {
+        let mut open = open.0.lock();
+        if OPEN_SCHEMAS_MAX <= open.len() {
+            open.clear();
+        }
+        open.insert(key);
+        return Ok(true);
+    }
+    let rights = Rights::ask(call, &subjects).await?;
+    Ok(rights.0.alters_cluster || subjects.iter().any(|subject| rights.may_read(subject)))
+}
 
 impl Rights {
     /// Asks the brokers as the visitor.
