@@ -15,14 +15,14 @@ mod topic;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_client::{NewRecord, Settings};
+use ottla_client::{ClientError, Settings};
 use ottla_observer::now;
 use parking_lot::Mutex;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 pub use self::entry::{Change, Difference, Entry, MovedOffset, StoredRule, Subject, Undo};
 use self::shelf::{ENTRY_BYTES_MAX, Shelf};
-use self::topic::{Link, Position};
+use self::topic::{Link, Position, TOPIC_BYTES};
 use crate::image::Image;
 
 /// The topic that stores the actions. The console's own user needs `Create`, `Describe`, `Read` and `Write` on it, and
@@ -38,6 +38,9 @@ const ACTIONS_BYTES_MAX: usize = 2 << 20;
 
 /// The same for noticed changes. They have their own room, so that a restless cluster cannot push out the actions.
 const NOTICED_BYTES_MAX: usize = 512 << 10;
+
+/// The bytes that a console writes before it looks for entries that the topic's retention is approaching.
+const RENEW_AFTER_BYTES: usize = 1 << 20;
 
 /// How long an action or a page waits for the topic.
 const WAIT_MAX: Duration = Duration::from_secs(4);
@@ -73,6 +76,8 @@ struct State {
     started: i64,
     /// The time of the newest entry. Each gets a later one, which keeps their order and makes their ids unique.
     latest: i64,
+    /// The size of the actions since the last renewal. It begins at the limit, because the topic may be nearly full.
+    added_bytes: usize,
     write_error: Option<String>,
     read_error: Option<String>,
 }
@@ -96,7 +101,15 @@ impl Journal {
     /// Returns the journal of the cluster at these addresses. It connects with the console's own login, on first use.
     pub fn new(bootstrap: &[String], settings: Settings) -> Journal {
         let (actions, noticed) = (Shelf::new(ACTIONS_BYTES_MAX), Shelf::new(NOTICED_BYTES_MAX));
-        let state = State { actions, noticed, started: now().0, latest: 0, write_error: None, read_error: None };
+        let state = State {
+            actions,
+            noticed,
+            started: now().0,
+            latest: 0,
+            added_bytes: RENEW_AFTER_BYTES,
+            write_error: None,
+            read_error: None,
+        };
         let link = Link { bootstrap: bootstrap.to_vec(), settings };
         Journal { link: Mutex::new(link), state: Mutex::new(state), position: tokio::sync::Mutex::default() }
     }
@@ -109,7 +122,15 @@ impl Journal {
     /// Records an action that has succeeded, and returns its id. It waits a few seconds at most, and never fails.
     pub async fn record(&self, who: &str, change: Change) -> String {
         let id = self.add(Some(who), change);
+        let deadline = Instant::now() + WAIT_MAX;
         self.save().await;
+        let is_due = {
+            let state = self.state.lock();
+            state.write_error.is_none() && RENEW_AFTER_BYTES <= state.added_bytes
+        };
+        if is_due && let Some(error) = failure(timeout_at(deadline, Box::pin(self.renew())).await) {
+            tracing::debug!(topic = TOPIC, error, "the journal is renewed after the next action");
+        }
         id
     }
 
@@ -133,15 +154,8 @@ impl Journal {
         if unsaved.is_empty() {
             return;
         }
-        // A repeated record has the same key, and is compacted away.
-        let records = unsaved.iter().map(|entry| NewRecord {
-            key: Some(entry.id.clone().into_bytes()),
-            value: Some(json(entry)),
-            partition: Some(0),
-            ..NewRecord::default()
-        });
-        let (records, link) = (records.collect::<Vec<_>>(), self.link.lock().clone());
-        let error = failure(timeout(WAIT_MAX, Box::pin(link.write(&records))).await);
+        let link = self.link.lock().clone();
+        let error = failure(timeout(WAIT_MAX, Box::pin(link.write(&unsaved))).await);
         let mut state = self.state.lock();
         match &error {
             None => unsaved.iter().for_each(|entry| state.actions.mark_saved(entry)),
@@ -155,12 +169,7 @@ impl Journal {
 
     /// Reads what other consoles have written, and returns all entries. It changes nothing in the cluster.
     pub async fn read(&self) -> Contents {
-        let link = self.link.lock().clone();
-        let reading = async {
-            let mut position = self.position.lock().await;
-            link.read(&mut position, |value| self.state.lock().actions.replay(value, now().0)).await
-        };
-        let error = failure(timeout(WAIT_MAX, Box::pin(reading)).await);
+        let error = failure(timeout(WAIT_MAX, Box::pin(self.catch_up())).await);
         let mut guard = self.state.lock();
         let state = &mut *guard;
         state.read_error = error;
@@ -176,6 +185,25 @@ impl Journal {
         }
     }
 
+    async fn catch_up(&self) -> Result<(), ClientError> {
+        let link = self.link.lock().clone();
+        let mut position = self.position.lock().await;
+        link.read(&mut position, |value| self.state.lock().actions.replay(value, now().0)).await
+    }
+
+    /// Writes the entries again that are in memory and halfway to the topic's limit. Otherwise one visitor's actions could
+    /// push those of all others out of the topic, and a restarted console would not know them.
+    async fn renew(&self) -> Result<(), ClientError> {
+        self.catch_up().await?;
+        let buried = self.state.lock().actions.buried(TOPIC_BYTES / 2);
+        if !buried.is_empty() {
+            let link = self.link.lock().clone();
+            link.write(&buried).await?;
+        }
+        self.state.lock().added_bytes = 0;
+        Ok(())
+    }
+
     fn add(&self, who: Option<&str>, change: Change) -> String {
         let (mut state, now) = (self.state.lock(), now().0);
         state.latest = now.max(state.latest + 1);
@@ -189,6 +217,7 @@ impl Journal {
             entry.change = change.irreversible("The old values were too many to keep.");
         }
         let bytes = json(&entry).len();
+        state.added_bytes += if who.is_some() { bytes } else { 0 };
         let shelf = if who.is_some() { &mut state.actions } else { &mut state.noticed };
         // An entry that is still too large would fail every later write with it.
         shelf.put(Arc::new(entry), bytes, who.is_none() || ENTRY_BYTES_MAX < bytes, now);
@@ -200,7 +229,7 @@ fn json(entry: &Entry) -> Vec<u8> {
     serde_json::to_vec(entry).expect("an entry has only maps with text keys")
 }
 
-fn failure(result: Result<Result<(), ottla_client::ClientError>, tokio::time::error::Elapsed>) -> Option<String> {
+fn failure(result: Result<Result<(), ClientError>, tokio::time::error::Elapsed>) -> Option<String> {
     match result {
         Ok(done) => done.err().map(|error| error.to_string()),
         Err(_) => Some(format!("the cluster did not answer within {} s", WAIT_MAX.as_secs())),

@@ -280,7 +280,10 @@ impl From<Difference> for ValueChange {
 
 #[cfg(test)]
 mod tests {
-    use ottla_console_cluster::journal::Change;
+    use ottla_client::Offset;
+    use ottla_console_cluster::Connection;
+    use ottla_console_cluster::journal::{Change, Journal};
+    use ottla_harness::ottla_broker::OttlaBroker;
 
     use super::*;
 
@@ -297,5 +300,32 @@ mod tests {
         assert!(!check(entry(200, None, "orders", "1")) && !check(entry(50, None, "orders", "1")));
         assert!(!check(entry(101, None, "orders", "2")) && !check(entry(101, None, "other", "1")));
         assert!(!check(action.clone()));
+    }
+
+    #[tokio::test]
+    async fn one_visitor_does_not_push_the_action_of_another_out_of_the_topic() {
+        let folder = tempfile::tempdir().unwrap();
+        let broker = OttlaBroker::start_configured(folder.path(), &[]).unwrap();
+        let connection = Connection { bootstrap: vec![broker.bootstrap.clone()], ..Connection::default() };
+        let start = || Journal::new(&connection.bootstrap, connection.settings.clone());
+        let moved = |bytes: usize| {
+            Change::new(Subject::Cluster, "x".repeat(bytes)).with_undo(Undo::Offsets { topics: BTreeMap::new() })
+        };
+        let journal = start();
+        let id = journal.record("User:alice", moved(1)).await;
+        // More than half of the topic's size. Retention would later delete the first record, as this test does.
+        for _ in 0..30 {
+            journal.record("User:mallory", moved(700_000)).await;
+        }
+        let (mut admin, name) = (connection.admin().await.unwrap(), (TOPIC.to_owned(), 0));
+        admin.delete_records(&[(name, Offset(1))].into()).await.unwrap();
+        let restarted = start();
+        // A read that runs out of time is continued by the next.
+        for _ in 0..15 {
+            if restarted.read().await.read_error.is_none() {
+                break;
+            }
+        }
+        assert!(restarted.read().await.entries.iter().any(|(entry, _)| entry.id == id));
     }
 }

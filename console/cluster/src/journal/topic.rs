@@ -1,6 +1,7 @@
 //! Writes and reads the journal's topic, with the console's own login. No connection is kept between two calls.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client::{
@@ -8,10 +9,10 @@ use ottla_client::{
     Producer, ProducerSettings, Settings, Start, TopicId,
 };
 
-use super::{RETENTION_MS, TOPIC};
+use super::{Entry, RETENTION_MS, TOPIC, json};
 
 /// The size at which the topic loses its oldest entries. It also bounds what a new console reads.
-const TOPIC_BYTES: u64 = 32 << 20;
+pub(super) const TOPIC_BYTES: u64 = 32 << 20;
 
 /// How long a write or a read is retried.
 const RETRY: Duration = Duration::from_secs(3);
@@ -27,8 +28,16 @@ pub(super) struct Link {
 pub(super) type Position = Option<(TopicId, Offset)>;
 
 impl Link {
-    /// Appends records, and first creates the topic if it is missing.
-    pub(super) async fn write(&self, records: &[NewRecord]) -> Result<(), ClientError> {
+    /// Appends entries, and first creates the topic if it is missing.
+    pub(super) async fn write(&self, entries: &[Arc<Entry>]) -> Result<(), ClientError> {
+        // A repeated record has the same key, and is compacted away.
+        let records = entries.iter().map(|entry| NewRecord {
+            key: Some(entry.id.clone().into_bytes()),
+            value: Some(json(entry)),
+            partition: Some(0),
+            ..NewRecord::default()
+        });
+        let records: Vec<NewRecord> = records.collect();
         let mut admin = Admin::connect(&self.bootstrap, self.settings.clone()).await?;
         // A producer alone would have the brokers create the topic with their default retention.
         if admin.topic(TOPIC).await?.is_none() {
@@ -40,7 +49,7 @@ impl Link {
         }
         let settings =
             ProducerSettings { connection: self.settings.clone(), delivery_max: RETRY, ..Default::default() };
-        Producer::connect(&self.bootstrap, settings).await?.send(TOPIC, records).await.map(drop)
+        Producer::connect(&self.bootstrap, settings).await?.send(TOPIC, &records).await.map(drop)
     }
 
     /// Passes on the values from a position to the end, and advances the position. A missing topic has no values.
