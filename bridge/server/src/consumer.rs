@@ -40,6 +40,9 @@ const RECEIPT_TIME_MAX: Duration = Duration::from_secs(5);
 const GROUP_TIME_MAX: Duration = Duration::from_secs(5);
 /// The time without a poll after which a consumer may be parked. A client that is catching up comes back sooner.
 const PARK_AFTER: Duration = Duration::from_secs(1);
+/// The same time after an empty poll. Fetching again can take longer than a poll waits, so a client that pauses between
+/// polls would never get records if they were dropped each time.
+const PARK_AFTER_EMPTY_POLL: Duration = Duration::from_secs(60);
 
 /// A consumer.
 pub(crate) struct Instance {
@@ -76,6 +79,8 @@ struct State {
     /// The seeks since records were last sent. They override `last_event`, which a browser resends when it reconnects.
     sought: Offsets,
     last_read: Instant,
+    /// The time after `last_read` from which the consumer may be parked.
+    park_after: Duration,
     /// The number of partitions in the last automatic commit, and when the next is due.
     committed_partitions: usize,
     commit_due: Instant,
@@ -105,6 +110,7 @@ impl Instance {
             last_event: None,
             sought: Offsets::new(),
             last_read: now,
+            park_after: PARK_AFTER,
             committed_partitions: 0,
             commit_due: now,
             is_expelled: false,
@@ -219,8 +225,9 @@ impl Instance {
     pub(crate) fn park(&self) -> usize {
         let Ok(mut state) = self.state.try_lock() else { return 0 };
         let (bytes, fetched) = (state.source.memory.held_bytes(), state.source.fetched());
+        let is_active = state.last_read.elapsed() < state.park_after;
         // A partition without a position would look up its end again, and skip the records written meanwhile.
-        if bytes == 0 || state.last_read.elapsed() < PARK_AFTER || fetched.len() < state.source.assignment().len() {
+        if bytes == 0 || is_active || fetched.len() < state.source.assignment().len() {
             return 0;
         }
         state.source.memory.set_parked(true);

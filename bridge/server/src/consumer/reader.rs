@@ -21,7 +21,7 @@ use ottla_http::{Body, Bytes, HeaderValue, Request, Response, StatusCode, Stop, 
 use tokio::sync::{Notify, OwnedMutexGuard};
 use tokio::time::{Instant, sleep_until};
 
-use super::{Instance, State};
+use super::{Instance, PARK_AFTER, PARK_AFTER_EMPTY_POLL, State};
 use crate::kafka::{Session, failure, is_refused_login};
 use crate::replicas::{self, Hop};
 use crate::{Bridge, websocket};
@@ -162,7 +162,7 @@ impl Reader {
         if self.stop.is_requested() {
             return Ok(None);
         }
-        // Otherwise the stream would undo a renewal by another request.
+        // The stream passes on only a changed session, or it would undo a renewal by another request.
         if !std::ptr::eq(session.as_ptr(), Arc::as_ptr(&current)) {
             *session = Arc::downgrade(&current);
             state.follow(&current);
@@ -211,6 +211,7 @@ impl Reader {
             state.source.memory.set_parked(false);
             let filled = state.fill(self, deadline, &self.consumer.interrupt).await;
             state.last_read = Instant::now();
+            state.park_after = if state.cursor.has_records() { PARK_AFTER } else { PARK_AFTER_EMPTY_POLL };
             self.consumer.on_request();
             self.consumer.meter.polling_micros.fetch_add(started.elapsed().as_micros() as u64, Relaxed);
             if filled? {
