@@ -1,8 +1,8 @@
 //! The open connections of a listener, and the two things that they compete for: places and memory.
 //!
 //! When either runs out, the connections that have waited longest for their clients are closed. A connection whose
-//! request is being handled is closed only for an address that has fewer. Requests only update their own link and atomics;
-//! the table is locked when a connection opens or closes, and under pressure.
+//! request is being handled is closed only to admit one from an address with fewer connections. Requests only update
+//! their own link and atomics; the table is locked when a connection opens or closes, and under pressure.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -57,7 +57,7 @@ struct State {
     is_last: bool,
     /// Whether a body is being received or a handler is running.
     is_handling: bool,
-    /// Whether a stream of server-sent events has begun since the last flush.
+    /// True if a stream of server-sent events has begun since the last flush.
     has_begun_events: bool,
     /// The number of requests whose response hyper does not have completely.
     open: usize,

@@ -28,7 +28,7 @@ pub struct Cursor {
     unconfirmed: Offsets,
     /// The first offset of each partition that was offered since the last call of [`Cursor::confirm_older`].
     recent: Offsets,
-    /// The same for the intervals between earlier calls, oldest first, as far as they are not confirmed.
+    /// The first offsets of each earlier interval that is not confirmed, oldest first.
     earlier: VecDeque<Offsets>,
 }
 

@@ -47,7 +47,7 @@ struct State {
 struct Group {
     running: usize,
     waiting: usize,
-    /// When it arrived, or last began or ended a turn.
+    /// The clock when the group arrived, or last began or ended a turn.
     served: u64,
 }
 

@@ -75,8 +75,9 @@ pub(crate) struct Exchange<'a> {
     pub(crate) call: &'a Call,
     pub(crate) body: &'a [u8],
     pub(crate) guard: Guard<'a>,
-    /// The size of a schema with its references beyond which the call is given up, and whether that has happened.
+    /// The largest schema, with its references, that this call may parse.
     pub(crate) parsed_bytes_max: usize,
+    /// True once the call has met a larger schema. Its result is then discarded.
     pub(crate) is_given_up: Cell<bool>,
 }
 

@@ -212,7 +212,7 @@ impl Reader {
     }
 
     /// Returns a schema, or why it is not available. The console asks with its own credentials, so the visitor must have
-    /// read a message that names it. Every use of a schema passes here, because even an error reveals the names of its fields.
+    /// read a message that names it. Rights are checked here, because even a decoding error reveals field names.
     pub(super) async fn schema(&mut self, id: SchemaId) -> Result<Arc<Resolved>, String> {
         let registry = self.source.registry.as_ref().ok_or("the console knows no registry for this cluster")?;
         self.registry_failure.clone().map_or(Ok(()), Err)?;
