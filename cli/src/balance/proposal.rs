@@ -103,6 +103,7 @@ impl Proposal {
             "bytes": report.bytes,
             "directoryMoves": report.directory_moves,
             "directoryBytes": report.directory_bytes,
+            "laterBytes": report.later_bytes,
             "leaderMoves": report.leader_moves,
             "brokers": report.brokers.iter().map(broker).collect::<Value>(),
             "moves": moves.iter().map(move_json).collect::<Value>(),
@@ -138,7 +139,16 @@ impl Proposal {
         ];
         let parts = parts.into_iter().filter(|(number, ..)| 0 < *number);
         let parts: Vec<String> = parts.map(|(number, noun, rest)| count(number, noun) + &rest).collect();
-        format!("score {:.0} -> {:.0} of 100, with {}", report.score_before, report.score_after, parts.join(", "))
+        let later = match report.later_bytes {
+            0 => String::new(),
+            bytes => format!("; later moves copy {} more, once these have freed space", Bytes(bytes)),
+        };
+        format!(
+            "score {:.0} -> {:.0} of 100, with {}{later}",
+            report.score_before,
+            report.score_after,
+            parts.join(", ")
+        )
     }
 }
 

@@ -63,7 +63,7 @@ fn spread(current: &Plan, racks: &BTreeMap<NodeId, Option<String>>, factor: Opti
         None => Broker { state: BrokerState::Leaving, ..Broker::new(id) },
     };
     let mut world = World { brokers: ids.into_iter().map(broker).collect(), partitions: Vec::new() };
-    let limits = Limits { balanced_percent: 0, ..Limits::default() };
+    let limits = Limits { balanced_percent: [0; _], ..Limits::default() };
     let mut request = Request { limits, ..Request::new(Mode::Full) };
     for ((topic, number), replicas) in current {
         let topic = TopicName::new(topic)?;

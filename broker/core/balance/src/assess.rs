@@ -8,7 +8,7 @@ use core::fmt;
 use ottla_vocabulary::{NodeId, TopicPartition};
 
 use crate::model::Model;
-use crate::{Dimension, Goals, Limits, Mode, Request, World, repair};
+use crate::{Dimension, Goal, Goals, Limits, Mode, Request, World, repair};
 
 /// The state of a cluster's balance. Moves in flight count as finished, and preferred leaders as leading.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -21,6 +21,8 @@ pub struct Assessment {
     pub peaks: Vec<Skew>,
     /// The directories above [`Limits::disk_full_percent`], the fullest first.
     pub full_directories: Vec<FullDirectory>,
+    /// The brokers whose directories are beyond [`Limits::skewed_percent`], each with the excess in percent of its bytes.
+    pub uneven_directories: Vec<(NodeId, u64)>,
     /// The partitions that have more replicas in one rack than necessary.
     pub shared_racks: Vec<TopicPartition>,
     /// The number of replicas on brokers or in directories that are leaving or lost.
@@ -70,7 +72,11 @@ pub fn assess(world: &World, goals: Goals, limits: &Limits) -> Assessment {
     full_directories.sort_by_key(|directory| core::cmp::Reverse(directory.percent));
     let shared = (0..model.parts.len()).filter(|part| repair::crowded_slot(&model, *part).is_some());
     let shared_racks = shared.map(|part| model.parts[part].source.name.clone()).collect();
-    Assessment { score, skews, peaks, full_directories, shared_racks, replicas_to_evacuate: model.evicted_count() }
+    let nodes = (0..model.nodes.len()).filter(|_| goals.contains(Goal::IntraBrokerDiskUsageDistribution));
+    let uneven = nodes.map(|node| (model.nodes[node].id, repair::directory_skew(&model, node)));
+    let uneven_directories = uneven.filter(|(_, percent)| 0 < *percent).collect();
+    let replicas_to_evacuate = model.evicted_count();
+    Assessment { score, skews, peaks, full_directories, uneven_directories, shared_racks, replicas_to_evacuate }
 }
 
 impl Assessment {

@@ -15,8 +15,8 @@ use ottla_vocabulary::{Duration, NodeId, Timestamp, TopicPartition};
 
 pub use self::outcome::{Cancel, Cause, Event, Status, Step, Wait};
 pub use self::progress::Progress;
-use crate::planner::{Pause, plan_with};
-use crate::{Mode, Move, Obstacle, Plan, Request, World};
+use crate::planner::{Pause, plan_with, propose};
+use crate::{Mode, Move, Obstacle, Plan, Request, RequestError, World};
 
 /// The longest time between two plans while moves are in flight.
 const REPLAN_MS: i64 = 30_000;
@@ -77,6 +77,16 @@ pub fn step(world: &World, request: &Request, signals: &Signals, progress: &Prog
     step
 }
 
+/// Plans a request as a job that follows `earlier` will: partitions that have just moved or failed to move stay.
+///
+/// # Errors
+/// As for [`plan`](crate::plan).
+pub fn plan_after(world: &World, request: &Request, earlier: &Progress, now: Timestamp) -> Result<Plan, RequestError> {
+    let progress = earlier.next_job();
+    let world = progress.restore_loads(world, now.0);
+    propose(&world, request, pauses(&progress, now.0), &progress.fixed_leaders(now.0))
+}
+
 /// Returns whether to plan again: after a fifth of the last batch, or after some time. The world must show all moves
 /// in flight, or the plan would count their load in the wrong place.
 fn is_batch_due(progress: &Progress, now_ms: i64) -> bool {
@@ -90,7 +100,7 @@ fn advance(world: &World, request: &Request, now_ms: i64, step: &mut Step) -> St
     let world: &World = &step.progress.restore_loads(world, now_ms);
     let progress = &mut step.progress;
     let (pauses, fixed_leaders) = (pauses(progress, now_ms), progress.fixed_leaders(now_ms));
-    let Plan { mut moves, mut obstacles, report } = plan_with(world, request, None, &pauses, &fixed_leaders);
+    let (Plan { mut moves, mut obstacles, report }, _) = plan_with(world, request, None, &pauses, &fixed_leaders);
     obstacles.retain(|obstacle| match obstacle {
         Obstacle::Partition { partition, .. } => !progress.flights.contains_key(&partition.to_string()),
         _ => true,
@@ -105,7 +115,7 @@ fn advance(world: &World, request: &Request, now_ms: i64, step: &mut Step) -> St
     let budget = request.bytes_max.map_or(u64::MAX, |max| max.saturating_sub(progress.spent_bytes()));
     (progress.pending_moves, progress.pending_bytes) = (moves.len(), moves.iter().map(Move::total_bytes).sum());
 
-    let wait = batch::start(world, &request.limits, moves, budget, now_ms, step);
+    let wait = batch::start(world, request, moves, budget, now_ms, step);
     let progress = &mut step.progress;
     (progress.batch_ms, progress.batch_size) = (now_ms, progress.flights.len());
     if !progress.flights.is_empty() {

@@ -39,7 +39,7 @@ mod repair;
 mod search;
 
 pub use assess::{Assessment, FullDirectory, Skew, assess};
-pub use execute::{Cancel, Cause, Event, Progress, Signals, Status, Step, Wait, step};
+pub use execute::{Cancel, Cause, Event, Progress, Signals, Status, Step, Wait, plan_after, step};
 pub use goals::{Dimension, Goal, Goals};
 pub use moves::{Bytes, Destination, Move, MoveKind, Obstacle, Plan, Problem, Reason};
 pub use place::{Candidate, Placer};

@@ -1,11 +1,13 @@
 //! The planner's working copy of a cluster: indexes in place of names, and running totals for every broker and disk.
 //!
 //! [`Model::assign`] is the only way to change it. `build` fills it from a world, `law` says which changes are legal,
-//! and `bands` measures how far it is from balance. The functions of the search's inner loop are marked `inline`.
+//! and `bands` measures how far it is from balance. `oversized` handles partitions that no band can hold. The functions
+//! of the search's inner loop are marked `inline`.
 
 mod bands;
 mod build;
 mod law;
+mod oversized;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -41,6 +43,8 @@ pub(crate) struct Model<'a> {
     rack_room: Vec<usize>,
     /// For each dimension, 1 divided by the mean share.
     pub(crate) unit: Vector,
+    /// For each dimension, the load above which one replica is oversized.
+    oversized_min: Vector,
     /// The price of all planned changes.
     pub(crate) price: f64,
     /// The reasons of the changes that repair something.
@@ -239,6 +243,13 @@ impl Model<'_> {
         let is_full = move |disk: &Disk<'_>| disk.keeps() && 0 < disk.bytes_above(percent);
         let stays = |disk: &Disk<'_>| self.nodes[disk.node].eviction.is_none();
         (0..self.disks.len()).filter(move |disk| is_full(&self.disks[*disk]) && stays(&self.disks[*disk]))
+    }
+
+    /// Returns whether replicas leave a disk that has no room for the largest partition while they are still there.
+    pub(crate) fn frees_scarce_space(&self) -> bool {
+        let largest = self.parts.iter().map(Part::bytes).max().unwrap_or(0);
+        let is_scarce = |disk: &Disk<'_>| disk.limit(self.request.limits.disk_relieved_percent) < disk.peak + largest;
+        self.disks.iter().any(|disk| disk.held + disk.other < disk.peak && is_scarce(disk))
     }
 
     /// Describes the planned usage of a disk.

@@ -26,7 +26,8 @@ pub struct Plan {
 pub struct Move {
     /// The partition.
     pub partition: TopicPartition,
-    /// Its replicas now.
+    /// Its replicas now, or the target of the reassignment that this move replaces. A replica that is recreated on its
+    /// broker is missing, and [`step`](crate::step) drops it first.
     pub from: Vec<NodeId>,
     /// Its replicas afterwards, the preferred leader first.
     pub to: Vec<NodeId>,
@@ -73,6 +74,8 @@ pub enum Reason {
     DirectoryLeaving(NodeId),
     /// The replication factor changes to this value.
     ReplicationFactor(usize),
+    /// A cancelled move has left the replicas in another order.
+    Cancellation,
     /// A replica is in a full directory.
     DirectoryFull(FullDirectory),
     /// This rack has more replicas of the partition than necessary.
@@ -147,6 +150,11 @@ pub enum Problem {
 pub struct Bytes(pub u64);
 
 impl Move {
+    /// Creates a move that copies nothing.
+    pub(crate) fn reassignment(partition: TopicPartition, from: Vec<NodeId>, to: Vec<NodeId>, reason: Reason) -> Move {
+        Move { partition, from, to, directories: Vec::new(), bytes: 0, directory_bytes: 0, reason }
+    }
+
     /// Returns the most expensive part of the move.
     pub fn kind(&self) -> MoveKind {
         if self.added().chain(self.removed()).next().is_some() {
@@ -192,7 +200,7 @@ impl Reason {
             Reason::BrokerLost(_) | Reason::DirectoryLost(_) => 0,
             Reason::DirectoryFull(_) => 1,
             Reason::BrokerLeaving(_) | Reason::DirectoryLeaving(_) => 2,
-            Reason::ReplicationFactor(_) => 3,
+            Reason::ReplicationFactor(_) | Reason::Cancellation => 3,
             Reason::SharedRack(_) => 4,
             Reason::Uneven(_) | Reason::TopicCrowded(_) | Reason::Exchange => 5,
             Reason::UnevenDirectories(_) | Reason::PreferredLeader(_) => 5,
@@ -238,6 +246,7 @@ impl fmt::Display for Reason {
             Reason::BrokerLeaving(id) => write!(f, "broker {id} is being removed"),
             Reason::DirectoryLeaving(id) => write!(f, "a log directory of broker {id} is being removed"),
             Reason::ReplicationFactor(factor) => write!(f, "the replication factor changes to {factor}"),
+            Reason::Cancellation => f.write_str("a cancelled move has changed the order of its replicas"),
             Reason::DirectoryFull(directory) => directory.fmt(f),
             Reason::SharedRack(rack) => write!(f, "rack {rack} has more of its replicas than necessary"),
             Reason::Uneven(skew) => skew.fmt(f),

@@ -10,9 +10,12 @@ use ottla_vocabulary::TopicPartition;
 use crate::model::{Model, Slot, Vector, WEIGHTS};
 use crate::repair::{self, Pauses};
 use crate::{
-    BrokerReport, Destination, Dimension, Goal, Mode, Move, MoveKind, Obstacle, Plan, Reason, Report, Request,
-    RequestError, Skew, Strategy, World, report, search,
+    BrokerReport, Destination, Dimension, DirectoryState, Goal, Mode, Move, MoveKind, Obstacle, Plan, Reason, Report,
+    Request, RequestError, Skew, Strategy, World, report, search,
 };
+
+/// The most further plans that a proposal looks ahead. Each takes as long as the first.
+const LATER_PLANS_MAX: usize = 4;
 
 /// Which moves of a partition must wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,18 +42,46 @@ struct Findings {
 /// # Errors
 /// If the request is not valid for this cluster. Whatever else cannot be done is an obstacle in the plan.
 pub fn plan(world: &World, request: &Request) -> Result<Plan, RequestError> {
-    request.validate(world)?;
-    Ok(plan_with(world, request, request.bytes_max, &Pauses::new(), &BTreeSet::new()))
+    propose(world, request, Pauses::new(), &BTreeSet::new())
 }
 
-/// Plans a valid request, with a budget, paused partitions, and partitions that keep their preferred leader.
+/// Plans a request, and estimates the bytes that later plans move into the space that this one frees.
+pub(crate) fn propose(
+    world: &World,
+    request: &Request,
+    mut pauses: Pauses,
+    fixed_leaders: &BTreeSet<TopicPartition>,
+) -> Result<Plan, RequestError> {
+    request.validate(world)?;
+    let (mut first, mut frees_space) = plan_with(world, request, request.bytes_max, &pauses, fixed_leaders);
+    if !frees_space || !matches!(request.mode, Mode::Full | Mode::Disks | Mode::FullDirectories) {
+        return Ok(first);
+    }
+    let (mut world, mut last) = (world.clone(), first.clone());
+    for _ in 0..LATER_PLANS_MAX {
+        let copied = last.moves.iter().filter(|one| 0 < one.total_bytes());
+        pauses.extend(copied.map(|one| (one.partition.clone(), Pause::Optional)));
+        world.complete(&last.moves);
+        let spent = first.report.bytes + first.report.directory_bytes + first.report.later_bytes;
+        let bytes_max = request.bytes_max.map(|max| max.saturating_sub(spent));
+        (last, frees_space) = plan_with(&world, request, bytes_max, &pauses, fixed_leaders);
+        first.report.later_bytes += last.report.bytes + last.report.directory_bytes;
+        if !frees_space || last.moves.is_empty() {
+            break;
+        }
+    }
+    Ok(first)
+}
+
+/// Plans a valid request, with a budget, paused partitions, and partitions that keep their preferred leader. Also returns
+/// whether the plan frees space that it may have lacked.
 pub(crate) fn plan_with(
     world: &World,
     request: &Request,
     bytes_max: Option<u64>,
     pauses: &Pauses,
     fixed_leaders: &BTreeSet<TopicPartition>,
-) -> Plan {
+) -> (Plan, bool) {
     let mut model = Model::new(world, request);
     for part in &mut model.parts {
         let pause = pauses.get(&part.source.name);
@@ -77,11 +108,12 @@ pub(crate) fn plan_with(
         bytes: moves.iter().map(|one| one.bytes).sum(),
         directory_moves: moves.iter().map(|one| one.relocated().count()).sum(),
         directory_bytes: moves.iter().map(|one| one.directory_bytes).sum(),
+        later_bytes: 0,
         leader_moves: count(MoveKind::Leader),
         brokers: loads.map(|((node, before), after)| BrokerReport { id: node.id, before, after }).collect(),
         provision: report::provision(&model),
     };
-    Plan { moves, obstacles, report }
+    (Plan { moves, obstacles, report }, model.frees_scarce_space())
 }
 
 fn run_phases(model: &mut Model<'_>, pauses: &Pauses, obstacles: &mut Vec<Obstacle>) -> Findings {
@@ -96,6 +128,9 @@ fn run_phases(model: &mut Model<'_>, pauses: &Pauses, obstacles: &mut Vec<Obstac
     }
     if *mode == Mode::Racks || pursues(Goal::RackAware) || pursues(Goal::RackAwareDistribution) {
         repair::separate(model, pauses, obstacles);
+    }
+    if balances(mode) {
+        model.separate_oversized();
     }
     if !model.reasons.is_empty() {
         model.set_bands(limits.balanced_percent);
@@ -128,12 +163,18 @@ fn describe(model: &Model<'_>, part: usize, findings: &Findings) -> Option<Move>
     let (slots, homes, source) = (model.slots(part), model.homes(part), model.parts[part].source);
     let leader = model.nodes[slots.first()?.node()].id;
     let ids = |slots: &[Slot]| slots.iter().map(|slot| model.nodes[slot.node()].id).collect::<Vec<_>>();
+    // A replica that is recreated on its broker counts as a new one.
+    let is_recreated = |home: &Slot| {
+        let is_lost = model.disks[home.disk()].state == DirectoryState::Lost;
+        is_lost && slots.iter().any(|slot| slot.node() == home.node() && slot.disk() != home.disk())
+    };
+    let home_of = |slot: &Slot| model.home(part, slot.node()).filter(|home| !is_recreated(home));
     let is_reassigned = slots.len() != homes.len()
         || slots[0].node() != homes[0].node()
-        || slots.iter().any(|slot| model.home(part, slot.node()).is_none());
+        || slots.iter().any(|slot| home_of(slot).is_none());
     let (mut bytes, mut directory_bytes, mut directories) = (0, 0, Vec::new());
     for slot in slots {
-        let (node, home) = (&model.nodes[slot.node()], model.home(part, slot.node()));
+        let (node, home) = (&model.nodes[slot.node()], home_of(slot));
         match home {
             None => bytes += slot.bytes,
             Some(home) if home.disk() != slot.disk() => directory_bytes += slot.bytes,
@@ -150,7 +191,8 @@ fn describe(model: &Model<'_>, part: usize, findings: &Findings) -> Option<Move>
     } else {
         return None;
     };
-    let (from, to) = (ids(homes), ids(if is_reassigned { slots } else { homes }));
+    let kept: Vec<Slot> = homes.iter().copied().filter(|home| !is_recreated(home)).collect();
+    let (from, to) = (ids(&kept), ids(if is_reassigned { slots } else { homes }));
     Some(Move { partition: source.name.clone(), from, to, directories, bytes, directory_bytes, reason })
 }
 

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use ottla_vocabulary::TopicPartition;
 
-pub(crate) use self::directories::{balance_directories, directory_imbalance, relieve};
+pub(crate) use self::directories::{balance_directories, directory_imbalance, directory_skew, relieve};
 use crate::model::{Model, Slot, WEIGHTS};
 use crate::planner::Pause;
-use crate::{Dimension, Mode, Obstacle, Problem, Reason, ReplicaState};
+use crate::{Dimension, DirectoryState, Mode, Obstacle, Problem, Reason, ReplicaState};
 
 /// The partitions that may not move now.
 pub(crate) type Pauses = BTreeMap<TopicPartition, Pause>;
@@ -26,13 +26,18 @@ pub(crate) fn evacuate(model: &mut Model<'_>, pauses: &Pauses, obstacles: &mut V
         (reason.urgency(), part.source.in_sync_count(), Reverse(part.bytes()))
     });
     for (part, reason) in due {
-        let outcome = match impediment(model, part, pauses) {
+        let source = model.parts[part].source;
+        let impediment = match model.slots(part).iter().any(|slot| is_awaited_in_vain(model, part, *slot)) {
+            true => lack_of_leader(model, part).or_else(|| pause(model, part, pauses)),
+            false => impediment(model, part, pauses),
+        };
+        let outcome = match impediment {
             Some(problem) => Err(problem),
-            None => rebuild(model, part),
+            None => rebuild(model, part).or_else(|problem| recreate(model, part).ok_or(problem)),
         };
         // A partition that is sound after its repair takes part in balancing, unless that would delay a rebuild.
-        let name = &model.parts[part].source.name;
-        let is_held = pauses.contains_key(name) || model.request.excluded_topics.contains(&name.topic);
+        let is_excluded = model.request.excluded_topics.contains(&source.name.topic);
+        let is_held = pauses.contains_key(&source.name) || is_excluded || source.is_moving();
         if outcome.is_ok() && 0 < reason.urgency() && !is_held && unsound(model, part).is_none() {
             (model.parts[part].is_free, model.parts[part].may_lead) = (true, true);
         }
@@ -113,13 +118,33 @@ fn eviction(model: &Model<'_>, slot: Slot) -> Option<Reason> {
     })
 }
 
+/// Returns whether a reassignment waits for this replica to catch up, although its broker or directory is gone. Such a
+/// reassignment never ends, whoever started it, so a required move replaces it.
+fn is_awaited_in_vain(model: &Model<'_>, part: usize, slot: Slot) -> bool {
+    let (source, node) = (model.parts[part].source, &model.nodes[slot.node()]);
+    let is_gone = (!node.is_up && node.eviction.is_some()) || model.disks[slot.disk()].state == DirectoryState::Lost;
+    if !is_gone || !source.is_reassigning() || source.replicas.iter().any(|replica| replica.future.is_some()) {
+        return false;
+    }
+    let mut copying = source.replicas.iter().filter(|one| one.state == ReplicaState::Adding && !one.is_in_sync);
+    // A reassignment that lowers the replication factor also waits for the replicas that stay.
+    let is_awaited = copying.clone().next().is_none() || copying.any(|replica| replica.broker == node.id);
+    is_awaited && model.is_in_sync(part, slot) == Some(false)
+}
+
 /// Returns what keeps even a required move from starting.
 fn impediment(model: &Model<'_>, part: usize, pauses: &Pauses) -> Option<Problem> {
-    let source = model.parts[part].source;
-    let leader = source.leader.and_then(|id| model.node_of(id));
-    match pauses.get(&source.name) {
-        _ if !leader.is_some_and(|leader| model.nodes[leader].is_up) => Some(Problem::NoLeader),
-        _ if source.is_moving() => Some(Problem::Moving),
+    let moving = model.parts[part].source.is_moving().then_some(Problem::Moving);
+    lack_of_leader(model, part).or(moving).or_else(|| pause(model, part, pauses))
+}
+
+fn lack_of_leader(model: &Model<'_>, part: usize) -> Option<Problem> {
+    let leader = model.parts[part].source.leader.and_then(|id| model.node_of(id));
+    leader.is_none_or(|leader| !model.nodes[leader].is_up).then_some(Problem::NoLeader)
+}
+
+fn pause(model: &Model<'_>, part: usize, pauses: &Pauses) -> Option<Problem> {
+    match pauses.get(&model.parts[part].source.name) {
         Some(Pause::Failing) => Some(Problem::Failing),
         Some(Pause::All) => Some(Problem::Resting),
         Some(Pause::Optional) | None => None,
@@ -161,7 +186,7 @@ fn rebuild(model: &mut Model<'_>, part: usize) -> Result<(), Problem> {
     let (source, percent) = (model.parts[part].source, model.request.limits.disk_evacuation_percent);
     let old = model.slots(part).to_vec();
     let factor = model.request.replication_factors.get(&source.name.topic).copied().unwrap_or(old.len());
-    let mut wanted = old.iter().map(|slot| keep(model, *slot)).collect::<Result<Vec<_>, _>>()?;
+    let mut wanted = old.iter().map(|slot| keep(model, part, *slot)).collect::<Result<Vec<_>, _>>()?;
     if factor != old.len() || wanted.contains(&None) {
         // Controllers reject an assignment that names a barred broker, even one that has a replica already.
         wanted.iter_mut().for_each(|slot| *slot = slot.filter(|slot| !model.nodes[slot.node()].is_barred));
@@ -197,10 +222,34 @@ fn rebuild(model: &mut Model<'_>, part: usize) -> Result<(), Problem> {
     Ok(())
 }
 
+/// Rebuilds the replica of a lost directory in another directory of its broker, if that is possible.
+///
+/// The executor drops the replica and adds it again. The other replicas must meet min ISR by themselves, because the
+/// controller lowers that minimum to their number in between.
+fn recreate(model: &mut Model<'_>, part: usize) -> Option<()> {
+    let (source, slots) = (model.parts[part].source, model.slots(part));
+    let index = slots.iter().position(|slot| model.is_in_sync(part, *slot) == Some(false))?;
+    let is_sound = |slot: &&Slot| {
+        let is_staying = model.eviction(**slot).is_none() && !model.nodes[slot.node()].is_barred;
+        is_staying && model.is_in_sync(part, **slot) == Some(true)
+    };
+    let others = slots.iter().filter(is_sound).count();
+    let is_asked = matches!(model.request.mode, Mode::Full | Mode::Evacuate)
+        && matches!(model.eviction(slots[index]), Some(Reason::DirectoryLost(_)))
+        && !model.request.replication_factors.contains_key(&source.name.topic);
+    if !is_asked || others + 1 < slots.len() || others < source.in_sync_min.max(1) {
+        return None;
+    }
+    let slot = model.new_slot(part, slots[index].node(), model.request.limits.disk_evacuation_percent)?;
+    model.replace(part, index, slot);
+    Some(())
+}
+
 /// Returns a replica as it stays on its broker, possibly in another directory, or `None` if it must leave the broker.
-fn keep(model: &Model<'_>, slot: Slot) -> Result<Option<Slot>, Problem> {
+fn keep(model: &Model<'_>, part: usize, slot: Slot) -> Result<Option<Slot>, Problem> {
     let node = &model.nodes[slot.node()];
     match eviction(model, slot) {
+        _ if is_awaited_in_vain(model, part, slot) => Ok(None),
         None => Ok(Some(slot)),
         Some(Reason::DirectoryLeaving(_)) if !node.is_up => Err(Problem::BrokerDown(node.id)),
         Some(Reason::DirectoryLeaving(_)) => {

@@ -23,6 +23,8 @@ pub struct Report {
     pub directory_moves: usize,
     /// The bytes to copy within brokers.
     pub directory_bytes: u64,
+    /// The bytes that later plans are expected to copy, into space that these moves free.
+    pub later_bytes: u64,
     /// The number of partitions of which only the leader or the order changes.
     pub leader_moves: usize,
     /// The load of each broker, ordered by id.
@@ -85,9 +87,9 @@ pub enum Provision {
 }
 
 impl Report {
-    /// Returns the byte budget that an approval of this plan grants: its bytes, plus 10%, plus 64 MiB.
+    /// Returns the byte budget that an approval of this plan grants: its bytes and the later ones, plus 10%, plus 64 MiB.
     pub fn budget(&self) -> u64 {
-        let bytes = self.bytes + self.directory_bytes;
+        let bytes = self.bytes + self.directory_bytes + self.later_bytes;
         bytes + bytes / 10 + BUDGET_SLACK_BYTES
     }
 }

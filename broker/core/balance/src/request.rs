@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::{Duration, NodeId, TopicName};
 
-use crate::{BrokerState, Goal, Goals, World};
+use crate::{BrokerState, Dimension, Goal, Goals, World};
 
 /// A request for a plan. A job passes the same request to every [`step`](crate::step).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -71,10 +71,10 @@ pub enum Strategy {
 /// Thresholds, concurrency and timeouts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// A plan brings every broker within this distance of its share. Default: 10.
-    pub balanced_percent: u32,
-    /// An assessment reports brokers beyond this distance of their share. Default: 20.
-    pub skewed_percent: u32,
+    /// A plan brings every broker within this distance of its share, for each [`Dimension`]. Default: 10.
+    pub balanced_percent: [u32; Dimension::ALL.len()],
+    /// An assessment reports brokers beyond this distance of their share, for each [`Dimension`]. Default: 20.
+    pub skewed_percent: [u32; Dimension::ALL.len()],
     /// A directory is full above this usage, and no optional move fills it further. Default: 80.
     pub disk_full_percent: u32,
     /// The usage that a full directory is brought down to. Default: 75.
@@ -206,8 +206,8 @@ impl fmt::Display for Strategy {
 impl Default for Limits {
     fn default() -> Limits {
         Limits {
-            balanced_percent: 10,
-            skewed_percent: 20,
+            balanced_percent: [10; _],
+            skewed_percent: [20; _],
             disk_full_percent: 80,
             disk_relieved_percent: 75,
             disk_evacuation_percent: 90,

@@ -24,6 +24,8 @@ pub struct Broker {
     pub rack: Option<String>,
     /// Whether it is down. A fenced broker takes nothing, and keeps its replicas unless it is leaving or lost.
     pub is_fenced: bool,
+    /// Whether it is expected back soon. A full rebalance waits for such a broker even if it has no replicas.
+    pub is_awaited: bool,
     /// Whether it stays in the cluster.
     pub state: BrokerState,
     /// Its network and CPU capacity. Disk capacity comes from the directories.
@@ -89,7 +91,7 @@ pub enum DirectoryState {
     Leaving,
     /// It has failed and may come back.
     Offline,
-    /// It has failed for good, so its replicas must be rebuilt on other brokers.
+    /// It has failed for good, so its replicas must be rebuilt: on other brokers if they can take them.
     Lost,
 }
 
@@ -202,7 +204,7 @@ impl Broker {
     /// Creates a running, active broker without rack, capacities or known directories.
     pub fn new(id: NodeId) -> Broker {
         let (state, capacity) = (BrokerState::Active, Capacity::default());
-        Broker { id, rack: None, is_fenced: false, state, capacity, directories: Vec::new() }
+        Broker { id, rack: None, is_fenced: false, is_awaited: false, state, capacity, directories: Vec::new() }
     }
 
     /// Returns the index of the directory with this path.

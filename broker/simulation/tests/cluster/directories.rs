@@ -100,6 +100,33 @@ fn a_failed_directory_takes_its_replicas_away_and_no_others() {
 }
 
 #[test]
+fn a_replica_that_is_dropped_from_a_failed_directory_and_added_again_goes_to_a_working_one() {
+    let (mut cluster, mut ledger) = started(13);
+    let lost = (0..PARTITIONS).find(|index| directory(&cluster, 0, *index, 2) == Some(1)).unwrap();
+    let has = |cluster: &Cluster, replicas: usize, in_sync: usize| {
+        (0..3).filter_map(|place| cluster.image(place)).all(|image| {
+            let now = partition(&image, lost);
+            (now.replicas.len(), now.isr.len()) == (replicas, in_sync)
+        })
+    };
+    cluster.break_directory(2, DIRECTORIES[1]);
+    assert!(cluster.until(15_000, |cluster| has(cluster, 3, 2)).unwrap());
+    for to in [vec![1, 2], vec![1, 2, 3]] {
+        let count = to.len();
+        assert!(Ledger::reassign(&mut cluster, 0, lost, Some(to)).unwrap());
+        assert!(cluster.until(30_000, |cluster| has(cluster, count, count)).unwrap(), "{count} replicas");
+        write(&mut cluster, &mut ledger, 0);
+    }
+    // The repaired directory brings its outdated copy back.
+    cluster.end(2, Death::Kill);
+    cluster.start(2);
+    assert!(cluster.until(60_000, |cluster| cluster.serves(2) && has(cluster, 3, 3)).unwrap());
+    write(&mut cluster, &mut ledger, 0);
+    assert_eq!(directory(&cluster, 0, lost, 2), Some(0));
+    assert!(ledger.audit(&mut cluster, 0).unwrap());
+}
+
+#[test]
 fn a_broker_without_its_metadata_directory_hands_its_leaderships_over_and_ends() {
     let (mut cluster, mut ledger) = started(12);
     for round in 0..3 {

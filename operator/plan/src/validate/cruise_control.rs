@@ -5,7 +5,7 @@
 
 use core::fmt::Display;
 
-use ottla_balance::{Capacity, Goal, Goals, Limits, Strategy};
+use ottla_balance::{Capacity, Dimension, Goal, Goals, Limits, Strategy};
 use ottla_vocabulary::NodeId;
 
 use crate::cruise_control::{Balancing, cpu_micros, why_unsupported};
@@ -14,14 +14,14 @@ use crate::finding::{Findings, Reason, Subject};
 use crate::quantity;
 use crate::settings::KeyPattern;
 
-/// Cruise Control's thresholds for its distribution goals. The planner has one for all.
-const THRESHOLDS: [&str; 6] = [
-    "cpu.balance.threshold",
-    "disk.balance.threshold",
-    "network.inbound.balance.threshold",
-    "network.outbound.balance.threshold",
-    "replica.count.balance.threshold",
-    "leader.replica.count.balance.threshold",
+/// Cruise Control's thresholds for its distribution goals, each with the dimensions that it applies to.
+const THRESHOLDS: [(&str, &[Dimension]); 6] = [
+    ("cpu.balance.threshold", &[Dimension::Cpu]),
+    ("disk.balance.threshold", &[Dimension::Disk]),
+    ("network.inbound.balance.threshold", &[Dimension::BytesIn, Dimension::LeaderBytesIn]),
+    ("network.outbound.balance.threshold", &[Dimension::BytesOut]),
+    ("replica.count.balance.threshold", &[Dimension::Replicas]),
+    ("leader.replica.count.balance.threshold", &[Dimension::Leaders]),
 ];
 
 /// Parts of the keys that tune how Cruise Control collects samples, caches proposals, and connects to brokers.
@@ -140,19 +140,13 @@ fn read_limits(config: &Place<'_>, findings: &mut Findings) -> Limits {
         (limits.disk_full_percent, limits.disk_relieved_percent) = (full, full.saturating_sub(margin));
         limits.disk_evacuation_percent = limits.disk_evacuation_percent.max(full);
     }
-    let given = THRESHOLDS.map(|key| setting(config, key, |text| percent(text, 100, 1000), findings));
-    let usual = 100 + limits.balanced_percent;
-    let strictest = given.iter().map(|given| given.unwrap_or(usual)).min().unwrap_or(usual);
-    for (key, _) in THRESHOLDS.iter().zip(given).filter(|(_, given)| given.is_some_and(|given| given != strictest)) {
-        let used = f64::from(strictest) / 100.0;
-        let message = format!(
-            "one threshold applies to all goals, so the strictest is used, {used}; set all of {} alike",
-            THRESHOLDS.join(", ")
-        );
-        warn(&config.field(key), message, findings);
+    for (key, dimensions) in THRESHOLDS {
+        let Some(threshold) = setting(config, key, |text| percent(text, 100, 1000), findings) else { continue };
+        for index in dimensions.iter().map(|dimension| *dimension as usize) {
+            limits.balanced_percent[index] = threshold - 100;
+            limits.skewed_percent[index] = limits.skewed_percent[index].max(2 * (threshold - 100));
+        }
     }
-    limits.balanced_percent = strictest - 100;
-    limits.skewed_percent = limits.skewed_percent.max(2 * limits.balanced_percent);
     limits
 }
 

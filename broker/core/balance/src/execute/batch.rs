@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::{NodeId, TopicName, TopicPartition};
 
-use super::progress::{FLIGHT_BYTES, Flight, STORED_BYTES_MAX, pack};
+use super::progress::{FLIGHT_BYTES, Flight, Recreation, STORED_BYTES_MAX, pack};
 use super::{Step, Wait};
-use crate::{BrokerState, Limits, Move, MoveKind, Partition, Reason, ReplicaState, World};
+use crate::{BrokerState, Limits, Mode, Move, MoveKind, Partition, Reason, ReplicaState, Request, World};
 
 /// The moves in flight, whoever started them.
 #[derive(Default)]
@@ -24,19 +24,19 @@ struct Traffic<'a> {
 /// Starts the moves that fit, in order. Returns the reason if any must wait for something other than the budget.
 pub(super) fn start(
     world: &World,
-    limits: &Limits,
+    request: &Request,
     moves: Vec<Move>,
     mut budget: u64,
     now_ms: i64,
     step: &mut Step,
 ) -> Option<Wait> {
     let partitions: BTreeMap<&TopicPartition, &Partition> = world.partitions.iter().map(|p| (&p.name, p)).collect();
-    let mut traffic = Traffic::new(world);
+    let mut traffic = Traffic::new(world, &moves);
     traffic.leaders = step.progress.flights.values().filter(|flight| flight.is_leader_only).count();
     // A partition without a leader cannot get any worse, and may never get better.
     let endangered = partitions.values().find(|p| p.leader.is_some() && p.is_under_min_in_sync());
     let (mut wait, electing) = (None, step.progress.moving().collect::<BTreeSet<_>>());
-    let down = absent_member(world);
+    let down = absent_member(world, &request.mode);
     let mut stored_bytes: usize = step.progress.flights.keys().map(|name| name.len() + FLIGHT_BYTES).sum();
     for one in moves {
         if STORED_BYTES_MAX <= stored_bytes {
@@ -52,7 +52,7 @@ pub(super) fn start(
             wait = Some(Wait::UnderMinInSync(endangered.name.clone()));
         } else if let Some(id) = down.filter(|_| is_for_shares) {
             wait = wait.or(Some(Wait::BrokerDown(id)));
-        } else if traffic.admit(partition, &one, limits) {
+        } else if traffic.admit(partition, &one, &request.limits) {
             stored_bytes += one.partition.to_string().len() + FLIGHT_BYTES;
             budget -= one.total_bytes();
             launch(partition, one, now_ms, step);
@@ -65,17 +65,22 @@ pub(super) fn start(
     wait
 }
 
-/// Returns a broker that is down, has replicas, and is expected back. Balancing without it would pile its share onto the
-/// others, where the moved partitions would then rest.
-fn absent_member(world: &World) -> Option<NodeId> {
+/// Returns a broker that is down and has a share. Balancing without it would pile that share onto the others, where the
+/// moved partitions would then rest.
+fn absent_member(world: &World, mode: &Mode) -> Option<NodeId> {
     let down = world.brokers.iter().filter(|broker| broker.is_fenced && broker.state == BrokerState::Active);
-    let has_replicas = |id: &NodeId| world.partitions.iter().any(|partition| partition.replica(*id).is_some());
-    down.map(|broker| broker.id).filter(has_replicas).min()
+    let has_replicas = |id: NodeId| world.partitions.iter().any(|partition| partition.replica(id).is_some());
+    down.filter(|one| (one.is_awaited && *mode == Mode::Full) || has_replicas(one.id)).map(|one| one.id).min()
 }
 
 fn launch(partition: &Partition, one: Move, now_ms: i64, step: &mut Step) {
     let is_election = matches!(one.reason, Reason::PreferredLeader(_));
+    let present: Vec<NodeId> = partition.target().map(|replica| replica.broker).collect();
+    let is_recreation = present.iter().any(|id| !one.from.contains(id));
+    let directories = || one.directories.iter().map(|to| (to.broker.0, to.path.clone())).collect();
     let flight = Flight {
+        from: one.from.iter().map(|id| id.0).collect(),
+        recreation: is_recreation.then(|| Recreation { directories: directories(), dropped_ms: None }),
         to: one.to.iter().map(|id| id.0).collect(),
         relocated: one.relocated().map(|destination| (destination.broker.0, destination.path.clone())).collect(),
         is_leader_only: one.kind() == MoveKind::Leader,
@@ -93,18 +98,22 @@ fn launch(partition: &Partition, one: Move, now_ms: i64, step: &mut Step) {
     step.progress.flights.insert(one.partition.to_string(), flight);
     if is_election {
         step.elect.push(one.partition);
+    } else if is_recreation {
+        step.start.push(Move::reassignment(one.partition, present, one.from, one.reason));
     } else {
         step.start.push(one);
     }
 }
 
 impl<'a> Traffic<'a> {
-    fn new(world: &'a World) -> Traffic<'a> {
+    fn new(world: &'a World, planned: &[Move]) -> Traffic<'a> {
         let mut traffic = Traffic::default();
+        let planned: BTreeSet<&TopicPartition> = planned.iter().map(|one| &one.partition).collect();
         for partition in &world.partitions {
             traffic.topics.entry(&partition.name.topic).or_default().1 += 1;
-            // A move without a leader copies nothing, and must not keep the others from starting.
-            if partition.is_reassigning() && partition.leader.is_some() {
+            // A move without a leader copies nothing, and must not keep the others from starting. Neither must
+            // one that the plan replaces.
+            if partition.is_reassigning() && partition.leader.is_some() && !planned.contains(&partition.name) {
                 let adding = partition.replicas.iter().filter(|replica| replica.state == ReplicaState::Adding);
                 traffic.count(partition, adding.map(|replica| replica.broker).collect());
             }

@@ -110,6 +110,8 @@ pub enum Event {
     /// The move should be cancelled and cannot be, because the partition needs its new replicas. It stays in Kafka,
     /// and counts as someone else's from now on.
     Abandoned(TopicPartition),
+    /// A replica was dropped in order to be recreated, and the controller keeps rejecting the new one.
+    LeftShort(TopicPartition),
 }
 
 impl Status {
@@ -190,7 +192,12 @@ impl fmt::Display for Event {
             Event::Abandoned(partition) => write!(
                 f,
                 "the move of {partition} cannot finish, and cancelling it would leave too few replicas in sync; it \
-                 continues when its brokers are back"
+                 continues when its brokers are back, and is replaced when they are given up"
+            ),
+            Event::LeftShort(partition) => write!(
+                f,
+                "the replica of {partition} in a failed log directory was dropped, and its broker takes no new one; \
+                 reassign the partition to restore its replication factor"
             ),
         }
     }

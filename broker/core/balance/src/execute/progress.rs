@@ -55,7 +55,12 @@ pub struct Progress {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct Flight {
+    /// The replicas before the move.
+    pub(super) from: Vec<i32>,
     pub(super) to: Vec<i32>,
+    /// Set if the move recreates a replica on its broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) recreation: Option<Recreation>,
     /// The brokers and target paths of the replicas that move within their broker.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) relocated: Vec<(i32, String)>,
@@ -82,6 +87,16 @@ pub(super) struct Flight {
     /// Why: this target is gone, or else the move is stuck, or else the job is stopping.
     pub(super) gone: Option<i32>,
     pub(super) is_stuck: bool,
+}
+
+/// The state of a move that drops a replica and adds it again.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct Recreation {
+    /// The brokers and paths of the new replicas.
+    pub(super) directories: Vec<(i32, String)>,
+    /// When the replica was first seen dropped.
+    pub(super) dropped_ms: Option<i64>,
 }
 
 /// A pause for one partition.

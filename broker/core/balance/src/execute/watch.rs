@@ -1,12 +1,14 @@
 //! Follows a job's moves in flight: notices which have finished or vanished, and cancels those that must not go on.
 
+mod recreate;
+
 use std::collections::BTreeMap;
 
 use ottla_vocabulary::{NodeId, TopicPartition};
 
 use super::progress::{Flight, Progress};
 use super::{Cancel, Cause, Event, Signals, Step, millis};
-use crate::{BrokerState, Destination, DirectoryState, Limits, Partition, Replica, ReplicaState, World};
+use crate::{BrokerState, Destination, DirectoryState, Limits, Move, Partition, Reason, Replica, ReplicaState, World};
 
 /// How long the cluster may fail to show a move, an election or a cancellation before it counts as rejected. Brokers
 /// learn of changes within milliseconds, but the shell may have crashed between storing and applying.
@@ -23,6 +25,8 @@ struct Watched<'a> {
     signals: &'a Signals,
     now_ms: i64,
     partition: &'a Partition,
+    /// Whether the partition has, or is being moved to, the replicas that the move asked for.
+    has_target: bool,
 }
 
 /// How a move leaves the job.
@@ -31,6 +35,7 @@ enum End {
     Cancelled,
     Vanished,
     Abandoned,
+    LeftShort,
 }
 
 /// Updates the moves in flight, and adds the resulting actions and events to the step.
@@ -48,7 +53,8 @@ pub(super) fn watch(world: &World, limits: &Limits, signals: &Signals, now_ms: i
     // The flights that remain belong to deleted topics, whose moves end with them.
     ours.sort_by_key(|(partition, _)| &partition.name);
     for (partition, mut flight) in ours {
-        let watched = Watched { world, limits, signals, now_ms, partition };
+        let has_target = partition.target().map(|replica| replica.broker.0).eq(flight.to.iter().copied());
+        let watched = Watched { world, limits, signals, now_ms, partition, has_target };
         match watched.follow(&mut flight, step) {
             None => drop(step.progress.flights.insert(partition.name.to_string(), flight)),
             Some(end) => {
@@ -58,6 +64,7 @@ pub(super) fn watch(world: &World, limits: &Limits, signals: &Signals, now_ms: i
                     End::Finished => Some(Event::Finished(name)),
                     End::Vanished => Some(Event::Vanished(name)),
                     End::Abandoned => Some(Event::Abandoned(name)),
+                    End::LeftShort => Some(Event::LeftShort(name)),
                     End::Cancelled => None,
                 });
             }
@@ -68,10 +75,12 @@ pub(super) fn watch(world: &World, limits: &Limits, signals: &Signals, now_ms: i
 impl Watched<'_> {
     /// Returns how a move ended, or `None` if it is still in flight.
     fn follow(&self, flight: &mut Flight, step: &mut Step) -> Option<End> {
-        let partition = self.partition;
-        let has_target = partition.target().map(|replica| replica.broker.0).eq(flight.to.iter().copied());
+        if self.is_preparing_recreation(flight) {
+            return self.prepare_recreation(flight, step);
+        }
+        let (partition, has_target) = (self.partition, self.has_target);
         let is_hidden = |(id, _): &(i32, String)| self.signals.silent.contains(&NodeId(*id));
-        let is_running = (has_target && partition.is_reassigning()) || self.relocating(flight).next().is_some();
+        let is_running = self.is_reassigning() || self.relocating(flight).next().is_some();
         if is_running {
             flight.unseen_ms = None;
             return self.supervise(flight, step);
@@ -82,11 +91,15 @@ impl Watched<'_> {
             return (millis(self.limits.wait_max) <= self.now_ms - since_ms).then_some(End::Vanished);
         }
         let has_arrived = has_target && flight.relocated.iter().all(|(id, path)| self.path(NodeId(*id)) == Some(path));
-        if flight.cancelled_ms.is_some() && !has_arrived {
-            return Some(End::Cancelled);
-        }
         let is_overdue =
             |since_ms: &mut Option<i64>| GRACE_MS <= (self.now_ms - *since_ms.get_or_insert(self.now_ms)).abs();
+        if flight.cancelled_ms.is_some() && !has_arrived {
+            let Some(one) = self.former_order(flight).filter(|_| !is_overdue(&mut flight.unseen_ms)) else {
+                return Some(End::Cancelled);
+            };
+            step.start.push(one);
+            return None;
+        }
         if !has_arrived {
             return is_overdue(&mut flight.unseen_ms).then_some(End::Vanished);
         }
@@ -103,6 +116,19 @@ impl Watched<'_> {
         None
     }
 
+    /// Returns the move that restores the order of the replicas, and so the preferred leader. The controller knows only
+    /// the order of the target when it cancels a reassignment.
+    fn former_order(&self, flight: &Flight) -> Option<Move> {
+        let (present, former) = (self.present(), flight.from.iter().copied().map(NodeId).collect::<Vec<_>>());
+        // Controllers reject an assignment that names a cordoned or unregistered broker.
+        let is_accepted = |id: &NodeId| self.world.broker(*id).is_some_and(|one| one.state == BrokerState::Active);
+        let is_same_set = present.len() == former.len() && former.iter().all(|id| present.contains(id));
+        let is_due = is_same_set && present != former && !self.partition.is_moving() && former.iter().all(is_accepted);
+        let name = self.partition.name.clone();
+        (is_due && self.partition.leader.is_some())
+            .then(|| Move::reassignment(name, present, former, Reason::Cancellation))
+    }
+
     /// Measures a running move, and cancels it if it must not go on.
     fn supervise(&self, flight: &mut Flight, step: &mut Step) -> Option<End> {
         self.measure(flight);
@@ -112,8 +138,9 @@ impl Watched<'_> {
             Some(_) => flight.gone.map_or(Cause::Stop, |id| Cause::TargetGone(NodeId(id))),
             None => self.cause(flight)?,
         };
-        let is_reassignment = self.partition.is_reassigning();
-        if is_reassignment && !self.can_revert() {
+        let is_reassignment = self.is_reassigning();
+        // Cancelling a recreation would lower the replication factor.
+        if is_reassignment && (!self.can_revert() || flight.recreation.is_some()) {
             // A stopping job lets such a move finish.
             flight.cancelled_ms = None;
             return (cause != Cause::Stop).then_some(End::Abandoned);
@@ -194,7 +221,7 @@ impl Watched<'_> {
             End::Finished => (rest_ms, 0, false),
             End::Cancelled if !flight.is_stuck => (0, 0, flight.gone.is_some()),
             End::Cancelled | End::Abandoned => (rest_ms.max(retry_ms), retry_ms, true),
-            End::Vanished => (0, 0, true),
+            End::Vanished | End::LeftShort => (0, 0, true),
         };
         if matches!(end, End::Finished) {
             progress.finished_moves += 1;
@@ -219,8 +246,19 @@ impl Watched<'_> {
         self.adding().any(|replica| self.signals.silent.contains(&replica.broker))
     }
 
+    /// Returns whether the move's own reassignment is in progress, and not someone else's.
+    fn is_reassigning(&self) -> bool {
+        self.has_target && self.partition.is_reassigning()
+    }
+
+    /// Returns the brokers that have a replica once the reassignment in progress, if any, has finished.
+    fn present(&self) -> Vec<NodeId> {
+        self.partition.target().map(|replica| replica.broker).collect()
+    }
+
+    /// Iterates over the replicas that this move is adding.
     fn adding(&self) -> impl Iterator<Item = &Replica> {
-        self.partition.replicas.iter().filter(|replica| replica.state == ReplicaState::Adding)
+        self.partition.replicas.iter().filter(|replica| self.has_target && replica.state == ReplicaState::Adding)
     }
 
     /// Iterates over the replicas that this move is copying within their brokers.

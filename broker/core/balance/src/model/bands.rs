@@ -14,9 +14,14 @@ use crate::{Dimension, Goal, Mode, Skew, repair};
 pub(crate) const WEIGHTS: Vector = [1.0, 1.0, 1.0, 1.0, 0.25, 0.25, 0.25];
 /// The least distance from a share to the edge of its band, so that nothing moves for the sake of noise: 1 MiB of disk,
 /// 16 KiB/s of traffic, a hundredth of a core.
-const SLACK_MIN: Vector = [1_048_576.0, 16_384.0, 16_384.0, 10_000.0, 0.0, 0.0, 16_384.0];
+pub(super) const SLACK_MIN: Vector = [1_048_576.0, 16_384.0, 16_384.0, 10_000.0, 0.0, 0.0, 16_384.0];
+/// Disks count as unequal if the largest is this many times the smallest. Volumes of one class differ by a little.
+const UNEQUAL_DISKS: f64 = 1.1;
 /// The error that a computed share of a count may have.
 const ROUNDING: f64 = 1e-6;
+
+/// The least and the most load of each rack.
+type RackLimits = BTreeMap<usize, (Vector, Vector)>;
 
 /// An amount of imbalance, or a change of it.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -27,21 +32,29 @@ pub(crate) struct Measure {
 }
 
 impl Model<'_> {
-    /// Computes the shares from the members' planned load, and puts bands of this width around them.
-    pub(crate) fn set_bands(&mut self, percent: u32) {
+    /// Computes the shares from the members' planned load, and puts bands of these widths around them.
+    pub(crate) fn set_bands(&mut self, percents: [u32; Dimension::ALL.len()]) {
         let limits = self.rack_limits();
         let members = self.nodes.iter().filter(|node| node.is_member).count().max(1) as f64;
         for dimension in Dimension::ALL {
-            let index = dimension as usize;
+            let (index, weights) = (dimension as usize, self.weights(dimension));
             let total: f64 = self.nodes.iter().filter(|node| node.is_member).map(|node| node.load[index]).sum();
             self.unit[index] = 1.0 / (total / members).max(10.0 * SLACK_MIN[index]).max(1.0);
-            for (node, share) in self.shares(dimension, total, &limits).into_iter().enumerate() {
-                let (lower, upper) = self.band(node, dimension, share, f64::from(percent) / 100.0);
-                let node = &mut self.nodes[node];
+            let oversized = self.find_oversized(dimension, total, &weights);
+            let divisible = (total - oversized.iter().sum::<f64>()).max(0.0);
+            let shares = self.shares(dimension, &weights, divisible, &limits);
+            let others = self.other_weights(dimension, &weights, &oversized);
+            let others = others.map_or_else(|| shares.clone(), |all| self.shares(dimension, &all, divisible, &limits));
+            let width = f64::from(percents[index]) / 100.0;
+            for (node, own) in oversized.into_iter().enumerate() {
+                let (lower, upper) = self.band(node, dimension, [shares[node], others[node]], own, width);
+                let (share, node) = (shares[node] + own, &mut self.nodes[node]);
                 (node.share[index], node.lower[index], node.upper[index]) = (share, lower, upper);
             }
+            if dimension == Dimension::Replicas {
+                self.set_topic_limits(&others);
+            }
         }
-        self.set_topic_limits();
         (0..self.nodes.len()).for_each(|node| self.measure_node(node));
     }
 
@@ -119,7 +132,7 @@ impl Model<'_> {
 
     /// Returns, for each rack, the least and the most load that the rack rule lets it have. With three racks and three
     /// replicas, each rack has a full copy, however many brokers it has.
-    fn rack_limits(&self) -> BTreeMap<usize, (Vector, Vector)> {
+    fn rack_limits(&self) -> RackLimits {
         let sizes = self.rack_sizes();
         // For each replication factor, the load of one follower and of the leader of all such partitions.
         let mut by_factor: BTreeMap<usize, (Vector, Vector)> = BTreeMap::new();
@@ -130,7 +143,7 @@ impl Model<'_> {
             add(following, 1.0, &self.load_of(part, slot, false));
             add(leading, 1.0, &self.load_of(part, slot, true));
         }
-        let mut limits: BTreeMap<usize, (Vector, Vector)> = BTreeMap::new();
+        let mut limits = RackLimits::new();
         for (factor, (following, leading)) in by_factor.into_iter().filter(|(factor, _)| 0 < *factor) {
             let level = self.rack_level(factor);
             let spare = self.rack_room.get(level).map_or(0, |room| room.saturating_sub(factor));
@@ -146,13 +159,12 @@ impl Model<'_> {
         limits
     }
 
-    /// Divides a total among the members in proportion to their capacities, as far as the racks' limits allow.
-    fn shares(&self, dimension: Dimension, total: f64, limits: &BTreeMap<usize, (Vector, Vector)>) -> Vec<f64> {
+    /// Divides a total among the members in proportion to their weights, as far as the racks' limits allow.
+    fn shares(&self, dimension: Dimension, weights: &[f64], total: f64, limits: &RackLimits) -> Vec<f64> {
         let index = dimension as usize;
-        let weights = self.weights(dimension);
         // For each rack: its weight, its least load and its most load.
         let mut racks = vec![(0.0, 0.0, 0.0); self.nodes.len()];
-        for (node, weight) in self.nodes.iter().zip(&weights) {
+        for (node, weight) in self.nodes.iter().zip(weights) {
             let (lower, upper) = limits.get(&node.rack).copied().unwrap_or_default();
             racks[node.rack] = (racks[node.rack].0 + weight, lower[index], upper[index]);
         }
@@ -170,7 +182,7 @@ impl Model<'_> {
             rack if 0.0 < *weight => load(high, rack) * correction * weight / rack.0,
             _ => 0.0,
         };
-        self.nodes.iter().zip(&weights).map(share).collect()
+        self.nodes.iter().zip(weights).map(share).collect()
     }
 
     /// Returns each member's capacity, or 1 for all if a running member's is unknown. Others weigh 0.
@@ -183,18 +195,34 @@ impl Model<'_> {
         self.nodes.iter().map(|node| if node.is_member { weight(node) } else { 0.0 }).collect()
     }
 
-    /// Returns the least and the most load that cost a broker nothing.
-    fn band(&self, node: usize, dimension: Dimension, share: f64, width: f64) -> (f64, f64) {
+    /// Returns the weights of a second division that is just as good, if there is one. Replicas may be counted out in
+    /// proportion to unequal disks, and traffic may stay away from the brokers that have an oversized replica.
+    fn other_weights(&self, dimension: Dimension, weights: &[f64], oversized: &[f64]) -> Option<Vec<f64>> {
+        if dimension == Dimension::Replicas && self.request.goals.contains(Goal::DiskUsageDistribution) {
+            let disks = self.weights(Dimension::Disk);
+            let smallest = disks.iter().copied().filter(|disk| 0.0 < *disk).fold(f64::INFINITY, f64::min);
+            return disks.iter().any(|disk| UNEQUAL_DISKS * smallest < *disk).then_some(disks);
+        }
+        let unless_oversized = |(weight, own): (&f64, &f64)| if 0.0 < *own { 0.0 } else { *weight };
+        oversized.iter().any(|own| 0.0 < *own).then(|| weights.iter().zip(oversized).map(unless_oversized).collect())
+    }
+
+    /// Returns the least and the most load that cost a broker nothing. The band spans its shares of both divisions, and
+    /// comes on top of the load of its oversized replica.
+    fn band(&self, node: usize, dimension: Dimension, shares: [f64; 2], oversized: f64, width: f64) -> (f64, f64) {
         let (node, goals, index) = (&self.nodes[node], self.request.goals, dimension as usize);
-        let slack = (share * width).max(SLACK_MIN[index]);
-        let even = match dimension {
-            // The band of a count always has the whole numbers next to the share.
-            Dimension::Replicas | Dimension::Leaders => (
-                (share - slack - ROUNDING).ceil().min((share + ROUNDING).floor()),
-                (share + slack + ROUNDING).floor().max((share - ROUNDING).ceil()),
-            ),
-            _ => (share - slack, share + slack),
-        };
+        let [one, other] = shares.map(|share| {
+            let slack = (share * width).max(SLACK_MIN[index]);
+            match dimension {
+                // The band of a count always has the whole numbers next to the share.
+                Dimension::Replicas | Dimension::Leaders => (
+                    (share - slack - ROUNDING).ceil().min((share + ROUNDING).floor()),
+                    (share + slack + ROUNDING).floor().max((share - ROUNDING).ceil()),
+                ),
+                _ => (share - slack, share + slack),
+            }
+        });
+        let (share, even) = (shares[0], (one.0.min(other.0), oversized + one.1.max(other.1)));
         let usable = node.capacity[index].map(|capacity| capacity * self.usable_fraction(dimension));
         let limit = match dimension {
             Dimension::BytesIn if goals.contains(Goal::NetworkInboundCapacity) => usable,
@@ -215,8 +243,8 @@ impl Model<'_> {
     }
 
     /// Lets a broker have its share of each topic and half as much again, but at least 2 and at most 40 more. A
-    /// tighter limit would copy much data for little gain.
-    fn set_topic_limits(&mut self) {
+    /// tighter limit would copy much data for little gain. `others` has the brokers' second shares of all replicas.
+    fn set_topic_limits(&mut self, others: &[f64]) {
         let (count, index) = (self.nodes.len(), Dimension::Replicas as usize);
         self.topic_room.fill(0);
         for part in 0..self.parts.len() {
@@ -231,8 +259,8 @@ impl Model<'_> {
         self.nodes.iter_mut().for_each(|node| node.topic_excess = 0);
         for row in self.topic_room.chunks_mut(count.max(1)) {
             let replicas = f64::from(-row.iter().sum::<i32>());
-            for (room, node) in row.iter_mut().zip(&mut self.nodes) {
-                let share = (replicas * node.share[index] / all - ROUNDING).ceil() as i32;
+            for ((room, node), other) in row.iter_mut().zip(&mut self.nodes).zip(others) {
+                let share = (replicas * node.share[index].max(*other) / all - ROUNDING).ceil() as i32;
                 *room += if is_limited && node.is_member { share + (share / 2).clamp(2, 40) } else { i32::MAX / 2 };
                 node.topic_excess -= (*room).min(0);
             }

@@ -26,6 +26,7 @@ impl<'a> Model<'a> {
             topic_count: 0,
             rack_room: Vec::new(),
             unit: ZERO,
+            oversized_min: ZERO,
             price: 0.0,
             reasons: BTreeMap::new(),
             changes: 0,
@@ -77,8 +78,9 @@ impl<'a> Model<'a> {
         let is_open = known.is_empty() || known.iter().any(|disk| disk.state == DirectoryState::Active);
         let is_cordoned = |disk: &Disk<'_>| matches!(disk.state, DirectoryState::Cordoned | DirectoryState::Leaving);
         let is_added = matches!(mode, Mode::AddBrokers(ids) if ids.contains(&id));
-        // An empty broker that is down is most likely a stale registration.
-        let is_member = state == BrokerState::Active && is_open && (is_up || has_replicas || is_added);
+        // An empty broker that is down may be a stale registration. No repair waits for one.
+        let is_awaited = *mode == Mode::Full && source.is_some_and(|broker| broker.is_awaited);
+        let is_member = state == BrokerState::Active && is_open && (is_up || has_replicas || is_added || is_awaited);
         let mut capacity = [None; Dimension::ALL.len()];
         let given = source.map(|broker| broker.capacity).unwrap_or_default();
         for (dimension, value) in [

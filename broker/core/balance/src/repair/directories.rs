@@ -2,7 +2,7 @@
 
 use super::{Pauses, choose, impediment, settle};
 use crate::model::{Model, Slot};
-use crate::{DirectoryState, Mode, Obstacle, Reason};
+use crate::{Dimension, DirectoryState, Mode, Obstacle, Reason};
 
 /// The least distance from a directory's share to the edge of its band.
 const SLACK_BYTES_MIN: f64 = (1 << 20) as f64;
@@ -37,7 +37,7 @@ pub(crate) fn relieve(model: &mut Model<'_>, trigger_percent: u32, pauses: &Paus
 /// Moves replicas between the directories of each broker, until their usage is within the band.
 pub(crate) fn balance_directories(model: &mut Model<'_>) {
     for node in 0..model.nodes.len() {
-        let bands = bands(model, node);
+        let bands = bands(model, node, model.request.limits.balanced_percent);
         let is_free = |part: &usize| model.parts[*part].is_free;
         let mut parts: Vec<usize> = model.nodes[node].held.iter().map(|part| *part as usize).filter(is_free).collect();
         parts.sort_by_key(|part| (model.parts[*part].bytes(), *part));
@@ -55,11 +55,24 @@ pub(crate) fn balance_directories(model: &mut Model<'_>) {
 /// Returns the sum over all brokers of the bytes outside their directories' bands, relative to the broker's bytes.
 pub(crate) fn directory_imbalance(model: &Model<'_>) -> f64 {
     let of_node = |node: usize| {
-        let bands = bands(model, node);
+        let bands = bands(model, node, model.request.limits.balanced_percent);
         let outside: f64 = bands.iter().map(|band| band.outside(model, 0.0)).sum();
         outside / bands.iter().map(|band| band.share).sum::<f64>().max(1.0)
     };
     (0..model.nodes.len()).map(of_node).sum()
+}
+
+/// Returns how far a broker's directories are beyond the bands of a skew, in percent of its bytes. Nearly empty ones do
+/// not count.
+pub(crate) fn directory_skew(model: &Model<'_>, node: usize) -> u64 {
+    let bands = bands(model, node, model.request.limits.skewed_percent);
+    let is_used = |band: &Band| {
+        let disk = &model.disks[band.disk];
+        disk.total.is_some_and(|total| total / 10 <= disk.held)
+    };
+    let outside: f64 = bands.iter().map(|band| band.outside(model, 0.0)).sum();
+    let percent = 100.0 * outside / bands.iter().map(|band| band.share).sum::<f64>().max(1.0);
+    if bands.iter().any(is_used) { percent.ceil() as u64 } else { 0 }
 }
 
 /// Moves replicas off a directory until it is within `percent`, and tries to move few bytes more than that needs.
@@ -118,7 +131,7 @@ fn refuge(model: &Model<'_>, part: usize, index: usize, percent: u32) -> Option<
 }
 
 /// Returns the bands of a broker's active directories, or none if it has nothing to balance.
-fn bands(model: &Model<'_>, node: usize) -> Vec<Band> {
+fn bands(model: &Model<'_>, node: usize, percents: [u32; Dimension::ALL.len()]) -> Vec<Band> {
     let is_active = |disk: &usize| model.disks[*disk].state == DirectoryState::Active;
     let disks: Vec<usize> = model.nodes[node].disks.clone().filter(is_active).collect();
     if disks.len() < 2 || !model.nodes[node].is_up {
@@ -129,7 +142,7 @@ fn bands(model: &Model<'_>, node: usize) -> Vec<Band> {
     let band = |disk: &usize| {
         let fraction = model.disks[*disk].total.zip(capacity).map(|(own, all)| own as f64 / all as f64);
         let share = bytes as f64 * fraction.unwrap_or(1.0 / disks.len() as f64);
-        let slack = (share * f64::from(model.request.limits.balanced_percent) / 100.0).max(SLACK_BYTES_MIN);
+        let slack = (share * f64::from(percents[Dimension::Disk as usize]) / 100.0).max(SLACK_BYTES_MIN);
         Band { disk: *disk, share, slack }
     };
     disks.iter().map(band).collect()

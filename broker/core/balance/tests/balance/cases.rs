@@ -165,6 +165,40 @@ fn larger_disks_get_more_data() {
 }
 
 #[test]
+fn counts_may_follow_unequal_disks() {
+    let mut before = world("1 2", &"1 2 2 2 ".repeat(10));
+    add_disks(&mut before, &[100 * GIB], || 0);
+    before.brokers[1].directories[0].space = Some(Space { total_bytes: 300 * GIB, free_bytes: 270 * GIB });
+    let goals = [Goal::DiskUsageDistribution, Goal::ReplicaDistribution, Goal::TopicReplicaDistribution];
+    let plan = plan(&before, &Request { goals: goals.into_iter().collect(), ..Request::default() }).unwrap();
+    assert_eq!((plan.moves.len(), plan.report.score_before), (0, 100.0));
+}
+
+#[test]
+fn each_dimension_has_its_own_threshold() {
+    let moves = |dimension: Dimension| {
+        let mut request = Request::default();
+        request.limits.balanced_percent[dimension as usize] = 50;
+        lines(&world("1 2", "1=6 1=4 2=3 2=1"), &request).len()
+    };
+    assert_eq!([Dimension::Disk, Dimension::Cpu].map(moves), [0, 2]);
+}
+
+#[test]
+fn partitions_with_several_shares_of_traffic_are_kept_apart_and_displace_nothing() {
+    let moves = |hot: &[usize]| {
+        let mut before = world("1 2 3 4 5 6", &"1 2 3 4 5 6 ".repeat(20));
+        for (index, partition) in before.partitions.iter_mut().enumerate() {
+            partition.load.bytes_in = if hot.contains(&index) { 500 << 20 } else { 1 << 20 };
+        }
+        lines(&before, &Request::default())
+    };
+    assert_eq!(moves(&[0]), [""; 0]);
+    let together = moves(&[0, 6]);
+    assert!(matches!(&together[..], [only] if only.starts_with("t-0: [1] -> ")), "{together:?}");
+}
+
+#[test]
 fn a_full_directory_sheds_few_bytes_and_prefers_its_own_broker() {
     let mut before = world("1 2", "1=50 1=20 1=11 1=4");
     add_disks(&mut before, &[100 * GIB], || 0);

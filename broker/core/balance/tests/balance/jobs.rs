@@ -1,8 +1,10 @@
 //! Runs jobs against a model of Kafka's reassignments, with faults.
 
+mod repairs;
+
 use ottla_balance::{
-    BrokerState, Cause, Event, FutureReplica, Goal, Mode, Move, MoveKind, Partition, Progress, Replica, ReplicaState,
-    Request, Signals, Status, Step, Wait, World, plan, step,
+    BrokerState, Cause, DirectoryState, Event, FutureReplica, Goal, Mode, Move, MoveKind, Partition, Progress, Reason,
+    Replica, ReplicaState, Request, Signals, Status, Step, Wait, World, plan, step,
 };
 use ottla_vocabulary::{NodeId, Timestamp};
 
@@ -53,7 +55,10 @@ impl Job {
         assert_eq!(self.progress, step.progress);
         assert!(!step.status.is_final() || self.progress.moving_count() == 0);
         assert!(self.progress.spent_bytes() <= self.request.bytes_max.unwrap_or(u64::MAX));
-        check_moves(&self.world, &self.request, &step.start);
+        // The two halves of a recreation change the replication factor.
+        let is_half = |one: &&Move| matches!(one.reason, Reason::DirectoryLost(_)) && one.from.len() != one.to.len();
+        let whole: Vec<Move> = step.start.iter().filter(|one| !is_half(one)).cloned().collect();
+        check_moves(&self.world, &self.request, &whole);
         self.events.extend(step.events.iter().cloned());
         for partition in self.world.partitions.iter_mut().filter(|_| !self.rejects) {
             let was_safe = !partition.is_under_min_in_sync();
@@ -88,10 +93,15 @@ impl Job {
     }
 
     fn copy(&mut self) {
-        let up: Vec<NodeId> = self.world.brokers.iter().filter(|b| !b.is_fenced).map(|broker| broker.id).collect();
+        let brokers = &self.world.brokers;
+        let is_up = |replica: &&mut Replica| {
+            let broker = brokers.iter().find(|broker| broker.id == replica.broker && !broker.is_fenced);
+            broker
+                .is_some_and(|one| replica.directory.is_none_or(|at| one.directories[at].state != DirectoryState::Lost))
+        };
         for partition in self.world.partitions.iter_mut().filter(|partition| partition.leader.is_some()) {
             let size = partition.bytes();
-            for replica in partition.replicas.iter_mut().filter(|replica| up.contains(&replica.broker)) {
+            for replica in partition.replicas.iter_mut().filter(is_up) {
                 replica.bytes = size.min(replica.bytes + self.rate);
                 replica.is_in_sync = replica.bytes == size;
                 if let Some(future) = &mut replica.future {
@@ -128,13 +138,16 @@ impl Job {
 fn begin(partition: &mut Partition, one: &Move) {
     let named = |id| one.directories.iter().find(|d| d.broker == id).map(|d| d.path[1..].parse::<usize>().unwrap());
     let target = one.to.iter().map(|&id| match partition.replica(id) {
+        Some(old) if old.state == ReplicaState::Removing => Replica { state: ReplicaState::Settled, ..*old },
         Some(old) => Replica { future: named(id).map(|directory| FutureReplica { directory, bytes: 0 }), ..*old },
         None => {
             let directory = named(id).or(Some(0));
             Replica { is_in_sync: false, state: ReplicaState::Adding, directory, ..Replica::new(id, 0) }
         }
     });
-    let removed = one.removed().map(|id| Replica { state: ReplicaState::Removing, ..*partition.replica(id).unwrap() });
+    let removed = partition.replicas.iter().filter(|old| !one.to.contains(&old.broker));
+    let removed = removed.filter(|old| old.state != ReplicaState::Adding || old.is_in_sync);
+    let removed = removed.map(|old| Replica { state: ReplicaState::Removing, ..*old });
     partition.replicas = target.chain(removed).collect();
 }
 

@@ -68,8 +68,9 @@ pub(crate) fn check_moves(world: &World, request: &Request, moves: &[Move]) {
 }
 
 fn check_move(world: &World, request: &Request, partition: &Partition, one: &Move) {
-    assert!(partition.leader.is_some() && !partition.is_moving(), "{one}");
-    assert!(partition.replicas.iter().map(|replica| replica.broker).eq(one.from.iter().copied()), "{one}");
+    let is_stranded = partition.target().any(|replica| world.broker(replica.broker).is_none_or(|one| one.is_fenced));
+    assert!(partition.leader.is_some() && (!partition.is_moving() || is_stranded), "{one}");
+    assert!(partition.target().map(|replica| replica.broker).eq(one.from.iter().copied()), "{one}");
     let factor = request.replication_factors.get(&one.partition.topic);
     assert!(one.to.len() == one.from.len() || Some(&one.to.len()) == factor, "{one}");
     assert_eq!(one.to.iter().collect::<BTreeSet<_>>().len(), one.to.len(), "{one}");

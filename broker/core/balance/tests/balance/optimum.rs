@@ -204,7 +204,7 @@ fn counts_are_evened_with_as_few_moves_as_min_cost_flow_needs() {
         let (brokers, racks, factor) = [(5, 5, 3), (6, 3, 2), (6, 3, 3), (8, 4, 3), (7, 7, 1)][seed as usize % 5];
         let sizes = vec![GIB; 5 + dice.below(30) as usize];
         let world = small(dice, brokers, racks, factor, &sizes);
-        let limits = Limits { balanced_percent: 0, ..Limits::default() };
+        let limits = Limits { balanced_percent: [0; _], ..Limits::default() };
         let request =
             Request { goals: [Goal::ReplicaDistribution].into_iter().collect(), limits, ..Request::default() };
         let report = plan(&world, &request).unwrap().report;
