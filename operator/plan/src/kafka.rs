@@ -8,6 +8,7 @@ use ottla_pki::Role;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
+use crate::absences;
 use crate::access;
 use crate::addresses;
 use crate::adoption;
@@ -40,6 +41,7 @@ use crate::quotas;
 use crate::racks;
 use crate::reconfigure;
 use crate::recovery;
+use crate::refused_healing;
 use crate::relabel;
 use crate::removal;
 use crate::remove_volume;
@@ -95,10 +97,11 @@ pub(crate) fn plan(
         return plan;
     }
     let (cluster, mut decided, mut findings) = validate_and_decide(kafka, pools, inquiry, settings, now);
-    let mut renewal = None;
+    let (mut renewal, mut healing) = (None, None);
     if !findings.refusals.is_empty() {
         // The running cluster is left as it is.
         renewal = renew_refused(kafka, inquiry, settings, now, &mut findings);
+        healing = refused_healing::decide(kafka, inquiry, settings, now, &mut findings);
         decided = Plan { objects: decided.objects, ..Plan::default() };
     }
     let cluster = cluster.filter(|_| findings.refusals.is_empty());
@@ -126,6 +129,9 @@ pub(crate) fn plan(
         let mut plan = Plan { notes, status, pool_statuses, ..suspended::plan(kafka, inquiry, settings) };
         if let Some(renewal) = renewal {
             renewal.add_to(&mut plan, inquiry);
+        }
+        if let Some(healing) = healing {
+            healing.add_to(&mut plan, inquiry.world, now);
         }
         return plan;
     };
@@ -197,6 +203,7 @@ fn decide(
     inquiry.need_ports(platform::missing_ports(cluster));
     let removal = removal::decide(kafka, cluster, inquiry, now, findings);
     upkeep::observe(cluster, world, findings);
+    let absent_voters = absences::observe(cluster, world, now, findings);
     backup::observe(kafka, cluster, world);
     cruise_control::observe(cluster, world, findings);
     let replacement = lost_disks::decide(cluster, inquiry, now, findings);
@@ -250,6 +257,7 @@ fn decide(
     let of_volumes = (volume_removal.moves, volume_removal.occupied);
     decide_for_pods(&mut plan, cluster, &certificates, of_volumes, inquiry, now, findings);
     replacement.add_to(&mut plan);
+    plan.waits.extend(absent_voters);
     // Last, so that they hold back no restart.
     plan.actions.extend(quotas.action.into_iter().chain(console.actions).chain(unguarding));
     Plan { issued: certificates.issued, log_levels, console: console.publishing, ..plan }

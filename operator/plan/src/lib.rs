@@ -11,6 +11,7 @@
 //! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
 //! - `founding`, `removal`, `add_volume` and `remove_volume` handle the changes whose order matters most.
 //! - [`lost_disks`] replaces volumes that are gone, and [`upkeep`] lists the facts for healing and automatic rebalances.
+//!   `absences` handles nodes that stay down, and `refused_healing` heals a cluster whose resource is refused.
 //! - [`hibernation`] stops and wakes a whole cluster, and [`recovery`] brings a deleted one back from its volumes.
 //! - [`cruise_control`] holds the settings for rebalances.
 //! - [`console`] prepares a cluster for the web console.
@@ -34,6 +35,7 @@
 //! assert_eq!(plan.status["conditions"][0]["reason"], "Creating");
 //! ```
 
+mod absences;
 mod accepted;
 mod access;
 mod add_volume;
@@ -77,6 +79,7 @@ pub mod quotas;
 pub mod racks;
 mod reconfigure;
 pub mod recovery;
+mod refused_healing;
 pub mod relabel;
 mod removal;
 mod remove_volume;

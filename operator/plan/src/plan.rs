@@ -57,7 +57,8 @@ pub struct Plan {
     pub users: Option<crate::model::UserController>,
     /// The levels at which the operator logs its work for this cluster.
     pub log_levels: crate::logging::OperatorLevels,
-    /// The facts for healing and automatic rebalances. `None` for a paused or refused cluster.
+    /// The facts for healing and automatic rebalances. `None` for a paused cluster, or a refused one without an
+    /// accepted spec.
     pub upkeep: Option<crate::upkeep::Upkeep>,
     /// The settings for rebalances.
     pub balancing: crate::cruise_control::Balancing,

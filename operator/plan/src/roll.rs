@@ -128,6 +128,7 @@ pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs
             due.extend(examine_pool(pool, set, objects, inputs, world, &mut roll));
         }
     }
+    roll.waits.retain(|wait| !wait.pod().is_some_and(|pod| cluster.upkeep.is_emptied(pod)));
     // One at a time. Nodes that are down come first, because restarting them costs no availability. Controllers come
     // before the brokers that depend on them, and the active controller is the last of them.
     let active = active_controller(cluster, &due, inquiry);

@@ -148,13 +148,14 @@ pub(crate) fn joined(kafka: &Kafka, cluster: Option<&Cluster>, world: &World) ->
     nodes.filter(|node| known.contains(&node.id.0.into()) || is_ready(&node.pod)).map(|node| node.id).collect()
 }
 
-/// Returns whether every node that has joined the cluster and should run is ready.
+/// Returns whether every node that has joined the cluster and should run is ready, except for emptied brokers.
 pub(crate) fn are_nodes_up(cluster: Option<&Cluster>, joined: &BTreeSet<NodeId>, world: &World) -> bool {
     let pools = cluster.into_iter().flat_map(|cluster| &cluster.pools);
     let mut nodes =
         pools.flat_map(|pool| pool.nodes.iter().take(pool.started)).filter(|node| joined.contains(&node.id));
     let is_up = |pod: &Value| world::is_ready(pod) && !world::is_terminating(pod);
-    nodes.all(|node| world.named(ObjectKind::Pod, &node.pod).is_some_and(is_up))
+    let is_emptied = |pod: &str| cluster.is_some_and(|cluster| cluster.upkeep.is_emptied(pod));
+    nodes.all(|node| world.named(ObjectKind::Pod, &node.pod).is_some_and(is_up) || is_emptied(&node.pod))
 }
 
 /// Returns whether a wait is for a node that has yet to join the cluster, and that no client relies on.

@@ -26,6 +26,8 @@ pub const HEALING_GRACES: &str = "ottla.io/healing-graces";
 pub const STATUS_KEY: &str = "autoRebalance.json";
 /// The entry of the healing ConfigMap with the warnings, as a list of texts.
 pub const WARNINGS_KEY: &str = "warnings.json";
+/// The entry of the healing ConfigMap with the ids of the brokers that have long been down and have no replicas.
+pub const EMPTIED_KEY: &str = "emptied.json";
 
 /// The topics that brokers and the console create. No resource describes them, so they lose replicas when the cluster shrinks.
 pub const INTERNAL_TOPICS: [&str; 4] =
@@ -83,6 +85,10 @@ pub struct Broker {
     pub is_leaving: bool,
     /// Whether one of its volumes is gone for good.
     pub is_volume_lost: bool,
+    /// Whether its pod has been down for longer than the grace period of a broker.
+    pub is_overdue: bool,
+    /// Whether it has long been down and has no replicas, so that no partition depends on it.
+    pub is_emptied: bool,
 }
 
 /// A mode of `autoRebalance`, in order of precedence.
@@ -163,6 +169,11 @@ impl Upkeep {
     pub fn allows_maintenance(&self, now: Timestamp) -> bool {
         window::allows_maintenance(&self.maintenance, now)
     }
+
+    /// Returns whether a pod belongs to a broker that [is emptied](Broker::is_emptied).
+    pub(crate) fn is_emptied(&self, pod: &str) -> bool {
+        self.brokers.values().any(|broker| broker.is_emptied && broker.pod == pod)
+    }
 }
 
 /// Returns the name of the ConfigMap that remembers a cluster's problems and since when it has them.
@@ -196,7 +207,7 @@ pub(crate) fn observe(cluster: &mut Cluster, world: &World, findings: &mut Findi
     let broker = |(id, pod, is_leaving): (NodeId, &String, bool)| {
         let found = world.named(ObjectKind::Pod, pod);
         let is_ready = found.is_some_and(|pod| world::is_ready(pod) && !world::is_terminating(pod));
-        (id, Broker { pod: pod.clone(), is_ready, is_leaving, is_volume_lost: false })
+        (id, Broker { pod: pod.clone(), is_ready, is_leaving, ..Broker::default() })
     };
     cluster.upkeep.brokers = of_pools.chain(departing).map(broker).collect();
     cluster.upkeep.maintenance.clone_from(&cluster.maintenance);
@@ -233,7 +244,7 @@ pub(crate) fn conclude(
 }
 
 /// Returns an entry of the healing ConfigMap, unless that is left over from an earlier cluster of the same name.
-fn entry(upkeep: &Upkeep, key: &str, world: &World) -> Option<Value> {
+pub(crate) fn entry(upkeep: &Upkeep, key: &str, world: &World) -> Option<Value> {
     let config = world.named(ObjectKind::ConfigMap, &config_map(&upkeep.cluster));
     let config = config.filter(|config| world::is_owned_by(config, &upkeep.owner.uid))?;
     serde_json::from_str(config["data"][key].as_str()?).ok()

@@ -1,6 +1,7 @@
 //! Lost volumes are replaced without a person, but never too early, during an outage, or at the cost of the only copy.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_plan::names::MANUAL_ROLLING_UPDATE;
 use ottla_plan::question::ObservedPartition;
 use ottla_plan::upkeep::{self, Healing, Mode};
 use ottla_plan::{Object, ObjectKind};
@@ -20,7 +21,10 @@ struct Cluster {
 impl Cluster {
     /// Returns five nodes, and a partition whose ISR is given.
     fn new(in_sync: &[i32]) -> Cluster {
-        let mut pools = vec![pool("a", 5, &json!(["controller", "broker"]))];
+        Cluster::of(vec![pool("a", 5, &json!(["controller", "broker"]))], in_sync)
+    }
+
+    fn of(mut pools: Vec<KafkaNodePool>, in_sync: &[i32]) -> Cluster {
         let (mut namespace, kafka) = built_of(&mut pools);
         let (replicas, in_sync) =
             (vec![NodeId(0), NodeId(1), NodeId(3)], in_sync.iter().copied().map(NodeId).collect());
@@ -43,6 +47,34 @@ impl Cluster {
         self.unschedule(id);
         let key = ObjectKind::PersistentVolumeClaim.named(format!("data-my-cluster-a-{id}"));
         self.namespace.set_status(key, json!({"phase": "Lost"}));
+    }
+
+    /// Changes the metadata of a pod.
+    fn change_pod(&mut self, pod: &str, change: impl FnOnce(&mut serde_json::Value)) {
+        let key = ObjectKind::Pod.named(pod);
+        let mut body = self.namespace.world.remove(&key).unwrap();
+        change(&mut body["metadata"]);
+        self.namespace.world.insert(Object { key, body });
+    }
+
+    /// Stores what the balancer does once a broker is down and has no replicas.
+    fn report_emptied(&mut self, id: i32) {
+        let labels = json!({"strimzi.io/cluster": "my-cluster", "app.kubernetes.io/managed-by": "ottla-operator"});
+        let metadata = json!({"uid": "u", "labels": labels, "ownerReferences": [{"uid": UID}]});
+        let body = json!({"metadata": metadata, "data": {upkeep::EMPTIED_KEY: format!("[{id}]")}});
+        self.namespace.world.insert(Object { key: ObjectKind::ConfigMap.named("my-cluster-healing"), body });
+        self.namespace.partitions.retain(|partition| !partition.replicas.contains(&NodeId(id)));
+    }
+
+    /// Asks for the restart of the first node, and returns whether it happens.
+    fn is_restarted(&mut self) -> bool {
+        let uid = |namespace: &Namespace| {
+            namespace.world.named(ObjectKind::Pod, "my-cluster-a-0").unwrap()["metadata"]["uid"].clone()
+        };
+        let before = uid(&self.namespace);
+        self.change_pod("my-cluster-a-0", |metadata| metadata["annotations"][MANUAL_ROLLING_UPDATE] = json!("true"));
+        self.is_replaced_after(0);
+        uid(&self.namespace) != before
     }
 
     fn annotate(&mut self, key: &str, value: &str) {
@@ -121,6 +153,71 @@ fn a_broker_that_is_down_and_has_no_replicas_makes_no_outage() {
 }
 
 #[test]
+fn an_emptied_broker_holds_up_neither_readiness_nor_restarts_nor_evictions() {
+    let pools = vec![pool("a", 5, &json!(["broker"])), pool("b", 1, &json!(["controller"]))];
+    let mut cluster = Cluster::of(pools, &[0, 1, 3]);
+    let budget = |cluster: &Cluster| {
+        let (_, budget) = cluster.namespace.world.of_kind(ObjectKind::PodDisruptionBudget).next().unwrap();
+        json!([budget["spec"]["minAvailable"], budget["spec"]["selector"]["matchExpressions"][0]["values"]])
+    };
+    cluster.unschedule(4);
+    assert!(!cluster.is_restarted());
+    cluster.report_emptied(4);
+    assert!(cluster.is_restarted());
+    assert_eq!((state(&cluster.kafka.status), budget(&cluster)), ("Ready".to_owned(), json!([4, ["my-cluster-a-4"]])));
+    cluster.assert_says("pod my-cluster-a-4 is down, and its broker has no replicas");
+
+    let ready = json!({"conditions": [{"type": "Ready", "status": "True"}]});
+    cluster.namespace.set_status(ObjectKind::Pod.named("my-cluster-a-4"), ready);
+    cluster.is_replaced_after(0);
+    assert_eq!(budget(&cluster), json!([5, null]));
+}
+
+#[test]
+fn an_emptied_broker_that_votes_allows_only_the_restarts_that_the_quorum_can_spare() {
+    for (lagging, is_restarted) in [(&[4][..], true), (&[2, 4], false)] {
+        let mut cluster = Cluster::new(&[0, 1, 3]);
+        cluster.unschedule(4);
+        cluster.report_emptied(4);
+        cluster.namespace.lagging.extend(lagging.iter().copied().map(NodeId));
+        assert_eq!(cluster.is_restarted(), is_restarted);
+        assert_eq!(state(&cluster.kafka.status), "NotReady Updating");
+    }
+}
+
+#[test]
+fn a_controller_that_stays_down_and_a_pod_that_does_not_stop_keep_their_volumes_and_ask_for_a_person() {
+    let mut cluster = Cluster::new(&[1]);
+    cluster.unschedule(0);
+    assert!(!cluster.is_replaced_after(12 * GRACE_MS));
+    cluster.assert_says("the quorum misses its controller. Repair it, or give it new disks");
+
+    let mut cluster = Cluster::new(&[1]);
+    let deadline = ottla_plan::status::text_of(cluster.namespace.now());
+    cluster.change_pod("my-cluster-a-0", |metadata| metadata["deletionTimestamp"] = json!(deadline));
+    assert!(!cluster.is_replaced_after(GRACE_MS));
+    cluster.assert_says("pod my-cluster-a-0 does not stop, so node machine-0 is most likely unreachable");
+}
+
+#[test]
+fn a_refused_cluster_is_healed_by_its_last_accepted_spec_and_a_paused_one_is_not() {
+    for (annotation, is_replaced) in [
+        ((upkeep::HEALING, "automatic"), true),
+        ((upkeep::HEALING, "off"), false),
+        ((ottla_plan::names::PAUSE, "true"), false),
+    ] {
+        let mut cluster = Cluster::new(&[1]);
+        cluster.pools[0].spec["replicas"] = json!("many");
+        cluster.annotate(annotation.0, annotation.1);
+        cluster.lose_claim(0);
+        assert_eq!(cluster.is_replaced_after(GRACE_MS), is_replaced, "{annotation:?}");
+        let brokers = cluster.namespace.plan(&cluster.kafka, &cluster.pools).upkeep.map(|upkeep| upkeep.brokers.len());
+        let expected = if annotation.1 == "true" { ("Paused", None) } else { ("Rejected", Some(5)) };
+        assert_eq!((cluster.kafka.status["phase"].as_str().unwrap(), brokers), expected);
+    }
+}
+
+#[test]
 fn wrong_annotations_are_named_and_the_rest_applies() {
     let mut cluster = Cluster::new(&[1]);
     cluster.annotate(upkeep::HEALING, "no");
@@ -162,7 +259,7 @@ fn the_balancer_learns_which_partition_a_restart_waits_for() {
     assert_eq!(namespace.plan(&kafka, &pools).upkeep.unwrap().awaited_partition, None);
     let key = ObjectKind::Pod.named("my-cluster-a-0");
     let mut body = namespace.world.remove(&key).unwrap();
-    body["metadata"]["annotations"][ottla_plan::names::MANUAL_ROLLING_UPDATE] = json!("true");
+    body["metadata"]["annotations"][MANUAL_ROLLING_UPDATE] = json!("true");
     namespace.world.insert(Object { key, body });
     let upkeep = namespace.plan(&kafka, &pools).upkeep.unwrap();
     assert_eq!((upkeep.awaited_partition.as_deref(), upkeep.is_rolling), (Some("orders-0"), false));
