@@ -256,7 +256,7 @@ fn decide(
     let outcome = cluster.upkeep.as_ref().zip(observation.as_ref().ok()).map(|(upkeep, Observation { world, .. })| {
         let defaults: &Request = &cluster.default_request(world);
         automatic::decide(
-            &automatic::Inputs { upkeep, world, defaults, rebalances: &rebalances, now },
+            &automatic::Inputs { upkeep, world, defaults, rebalances: &rebalances, rests: memories.jobs.rests(), now },
             &mut memories.healing,
         )
     });
@@ -341,28 +341,22 @@ async fn write_all<S: Store>(
 /// Writes the ConfigMap before the status that refers to it, and removes an annotation only after the status shows its
 /// effect.
 async fn write_update<S: Store>(store: &mut S, resource: &KafkaRebalance, update: &Update) -> Result<(), S::Error> {
-    let mut result = Ok(());
+    let (mut result, mut status) = (Ok(()), update.status.clone());
     if let Some(changes) = &update.config_map {
-        let present = store.config_map(resource.name()).await?;
-        match ottla_balancing::render_config_map(resource, present.as_ref(), changes) {
-            Some(wanted) if present.is_some_and(|present| is_same(&wanted.body, &present)) => {}
-            // A quota on ConfigMaps must not keep the status from being written.
-            Some(wanted) => result = store.write(Write::ConfigMap(&wanted)).await,
-            None if update.status == resource.status => {}
-            None => {
-                let note = format!(
-                    "ConfigMap {} belongs to something else, so it does not show the load and the progress; the \
-                     rebalance is not affected. Give the KafkaRebalance another name",
-                    resource.name()
-                );
-                store
-                    .write(Write::Event(Some(resource), &Event { is_warning: true, reason: "ForeignObject", note }))
-                    .await?;
+        for name in ottla_balancing::config_map_names(resource, &resource.status) {
+            let present = store.config_map(&name).await?;
+            let wanted = ottla_balancing::render_config_map(resource, &name, present.as_ref(), changes);
+            let Some(wanted) = wanted else { continue };
+            if !present.is_some_and(|present| is_same(&wanted.body, &present)) {
+                // A quota on ConfigMaps must not keep the status from being written.
+                result = store.write(Write::ConfigMap(&wanted)).await;
             }
+            ottla_balancing::refer_to_config_map(&mut status, &name);
+            break;
         }
     }
-    if update.status != resource.status {
-        store.write(Write::Status(resource, &update.status)).await?;
+    if status != resource.status {
+        store.write(Write::Status(resource, &status)).await?;
     }
     if !update.answered.is_empty() {
         store.write(Write::Answer(resource, &update.answered)).await?;
@@ -409,6 +403,48 @@ mod tests {
             self.1.push(if let Write::Event(_, event) = write { event.reason } else { "written" });
             Ok(())
         }
+    }
+
+    /// A store in which the ConfigMap `r` is someone else's. It keeps the last ConfigMap and status that are written.
+    #[derive(Default)]
+    struct Taken(Option<Object>, Value);
+
+    impl Store for Taken {
+        type Error = Infallible;
+
+        async fn rebalances(&mut self) -> Result<Vec<KafkaRebalance>, Infallible> {
+            Ok(Vec::new())
+        }
+
+        async fn config_map(&mut self, name: &str) -> Result<Option<Value>, Infallible> {
+            Ok((name == "r").then(|| json!({"data": {}})))
+        }
+
+        async fn write(&mut self, write: Write<'_>) -> Result<(), Infallible> {
+            match write {
+                Write::ConfigMap(object) => self.0 = Some(object.clone()),
+                Write::Status(_, status) => self.1 = status.clone(),
+                _ => {}
+            }
+            Ok(())
+        }
+    }
+
+    #[tokio::test]
+    async fn a_rebalance_whose_name_is_taken_refers_to_a_config_map_of_another_name() {
+        let status = |name: &str| {
+            let (progress, result) =
+                (json!({"rebalanceProgressConfigMap": name}), json!({"afterBeforeLoadConfigMap": name}));
+            json!({"progress": progress, "optimizationResult": result})
+        };
+        let entries = Entries::from([("moves.txt".to_owned(), "none".to_owned())]);
+        let (name, answered, events) = ("r".to_owned(), Keys::new(), Vec::new());
+        let update = Update { name, config_map: Some((entries, &[])), status: status("r"), answered, events };
+        let mut store = Taken::default();
+        let Ok(()) = write_update(&mut store, &KafkaRebalance::new("n", "r", json!({})), &update).await;
+        let written = store.0.unwrap();
+        assert!(written.key.name.starts_with("r-rebalance-") && written.body["data"]["moves.txt"] == "none");
+        assert_eq!(store.1, status(&written.key.name));
     }
 
     #[tokio::test]

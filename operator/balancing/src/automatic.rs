@@ -15,7 +15,7 @@ mod resources;
 #[cfg(test)]
 mod tests;
 
-use ottla_balance::{BrokerState, DirectoryState, Request, World};
+use ottla_balance::{BrokerState, DirectoryState, Progress, Request, World};
 use ottla_crds::KafkaRebalance;
 use ottla_plan::upkeep::Upkeep;
 use ottla_vocabulary::{NodeId, Timestamp};
@@ -39,6 +39,8 @@ pub struct Inputs<'a> {
     pub defaults: &'a Request,
     /// The cluster's KafkaRebalances, and all templates of its namespace.
     pub rebalances: &'a [KafkaRebalance],
+    /// The state of the latest job, whose partitions may be resting.
+    pub rests: &'a Progress,
     /// The current time.
     pub now: Timestamp,
 }
@@ -106,11 +108,15 @@ pub fn decide(inputs: &Inputs<'_>, memory: &mut Memory) -> Outcome {
     outcome
 }
 
-/// Marks the brokers that are leaving, and the brokers and directories that healing has given up. Every plan must see this,
-/// because a move may keep no replica on a cordoned broker.
+/// Marks the brokers that are leaving or expected back, and the brokers and directories that healing has given up. Every
+/// plan must see this, because a move may keep no replica on a cordoned broker.
 pub fn mark(upkeep: &Upkeep, rebalances: &[KafkaRebalance], world: &mut World) {
-    for broker in world.brokers.iter_mut().filter(|broker| upkeep.draining.contains(&broker.id)) {
-        broker.state = BrokerState::Leaving;
+    for broker in &mut world.brokers {
+        let known = upkeep.brokers.get(&broker.id);
+        broker.is_awaited = known.is_some_and(|one| !one.is_leaving && !one.is_overdue && !one.is_emptied);
+        if upkeep.draining.contains(&broker.id) {
+            broker.state = BrokerState::Leaving;
+        }
     }
     // Other rebalances empty whatever is marked, so a resource that is stopped or not yet approved marks nothing.
     for resource in rebalances.iter().filter(|one| crate::is_active(one)) {

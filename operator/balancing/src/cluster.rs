@@ -25,9 +25,9 @@ pub struct Cluster {
     pub owner: OwnerReference,
     /// How its brokers are reached, if it has ever been deployed.
     pub access: Option<Access>,
-    /// The facts about its brokers. `None` while it is paused or refused.
+    /// The facts about its brokers. `None` while it is paused, or refused without an accepted spec.
     pub upkeep: Option<Upkeep>,
-    /// Its settings for rebalances. They are the defaults while it is paused or refused.
+    /// Its settings for rebalances. They are the defaults while `upkeep` is `None`.
     pub balancing: Balancing,
     /// Whether one of the balancer's ConfigMaps exists.
     pub has_memory: bool,

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use ottla_balance::{BrokerLoad, BrokerState, Bytes, Plan, Provision, Report, Request, Wait, World};
+use ottla_balance::{BrokerLoad, BrokerState, Bytes, Mode, Plan, Provision, Report, Request, Wait, World};
 use ottla_crds::{KafkaRebalance, Kind};
-use ottla_plan::{Object, ObjectKind, names, validate};
+use ottla_plan::{Object, ObjectKind, fingerprint, names, validate};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Map, Value, json};
 
@@ -17,6 +17,10 @@ const MOVES: &str = "moves.txt";
 const MINUTES_LEFT: &str = "estimatedTimeToCompletionInMinutes";
 const PERCENT_DONE: &str = "completedByteMovementPercentage";
 const EXECUTOR: &str = "executorState.json";
+
+/// The fields of the status that name the ConfigMap.
+pub(crate) const PROGRESS_FIELD: &str = "rebalanceProgressConfigMap";
+const LOAD_FIELD: &str = "afterBeforeLoadConfigMap";
 
 /// Cruise Control's MB and KB.
 const MEBIBYTE: u64 = 1 << 20;
@@ -66,10 +70,30 @@ impl Gauges {
     }
 }
 
-/// Renders the ConfigMap of a KafkaRebalance, given the present one and the entries to set and to remove. Returns
-/// `None` if the present one belongs to something else.
+/// Returns the names that the ConfigMap of a KafkaRebalance may have, in order of preference. Its own name may be taken,
+/// and a status that names the spare one keeps it.
+pub fn config_map_names(resource: &KafkaRebalance, status: &Value) -> Vec<String> {
+    let name = resource.name();
+    // A name has at most 253 characters, and no dot before a dash.
+    let stem = name.get(..220).unwrap_or(name).trim_end_matches('.');
+    let spare = format!("{stem}-rebalance-{}", &fingerprint::of_text(name)[24..]);
+    if status["progress"][PROGRESS_FIELD] == spare.as_str() { vec![spare] } else { vec![name.to_owned(), spare] }
+}
+
+/// Makes a status refer to the ConfigMap of this name, wherever it refers to one.
+pub fn refer_to_config_map(status: &mut Value, name: &str) {
+    for (section, field) in [("progress", PROGRESS_FIELD), ("optimizationResult", LOAD_FIELD)] {
+        if let Some(value) = status.get_mut(section).and_then(|section| section.get_mut(field)) {
+            *value = json!(name);
+        }
+    }
+}
+
+/// Renders the ConfigMap of a KafkaRebalance, given the present one of that name and the entries to set and to remove.
+/// Returns `None` if the present one belongs to something else.
 pub fn render_config_map(
     resource: &KafkaRebalance,
+    name: &str,
     present: Option<&Value>,
     (set, removed): &(Entries, &[&str]),
 ) -> Option<Object> {
@@ -85,15 +109,19 @@ pub fn render_config_map(
     // Without the cluster's label, progress does not trigger a plan for the Kafka resource.
     let labels = json!({names::KIND: Kind::KafkaRebalance.name(), names::MANAGED_BY: names::OPERATOR});
     let owner = validate::owner(&resource.metadata, Kind::KafkaRebalance);
-    let (name, namespace) = (resource.name(), resource.namespace());
+    let namespace = resource.namespace();
     let metadata = json!({"name": name, "namespace": namespace, "labels": labels, "ownerReferences": [owner]});
     Some(Object::new(ObjectKind::ConfigMap, &json!({"metadata": metadata, "data": data})))
 }
 
 /// Describes a plan in a few words.
 pub(crate) fn summary(report: &Report) -> String {
+    let later = match report.later_bytes {
+        0 => String::new(),
+        bytes => format!("; later moves copy {} more, once these have freed space", Bytes(bytes)),
+    };
     format!(
-        "{} replica moves copy {}, {} leaders change, and the score goes from {:.0} to {:.0}",
+        "{} replica moves copy {}, {} leaders change, and the score goes from {:.0} to {:.0}{later}",
         report.replica_moves + report.directory_moves,
         Bytes(report.bytes + report.directory_bytes),
         report.leader_moves,
@@ -116,12 +144,15 @@ pub(crate) fn optimization_result(name: &str, report: &Report, request: &Request
     let led = world.partitions.iter().filter(|partition| partition.leader.is_some()).count();
     let monitored =
         if world.partitions.is_empty() { 100.0 } else { 100.0 * led as f64 / world.partitions.len() as f64 };
+    // An approval covers these two amounts.
+    let (later, later_within) =
+        if request.mode == Mode::Disks { (0, report.later_bytes) } else { (report.later_bytes, 0) };
     json!({
-        "afterBeforeLoadConfigMap": name,
+        LOAD_FIELD: name,
         "numReplicaMovements": report.replica_moves,
-        "dataToMoveMB": report.bytes / MEBIBYTE,
+        "dataToMoveMB": (report.bytes + later) / MEBIBYTE,
         "numIntraBrokerReplicaMovements": report.directory_moves,
-        "intraBrokerDataToMoveMB": report.directory_bytes / MEBIBYTE,
+        "intraBrokerDataToMoveMB": (report.directory_bytes + later_within) / MEBIBYTE,
         "numLeaderMovements": report.leader_moves,
         "onDemandBalancednessScoreBefore": number(report.score_before),
         "onDemandBalancednessScoreAfter": number(report.score_after),

@@ -31,7 +31,7 @@ mod skew;
 mod tests;
 
 pub use cluster::Cluster;
-pub use figures::{Balance, Entries, Gauges, render_config_map};
+pub use figures::{Balance, Entries, Gauges, config_map_names, refer_to_config_map, render_config_map};
 pub use memory::Memory;
 pub use pass::{Event, Inputs, Observed, Pass, Update, plan_pass};
 pub use rebalance::unserved;

@@ -42,6 +42,12 @@ pub(crate) struct Jobs {
     pub(crate) rests: Progress,
 }
 
+impl Jobs {
+    pub(crate) fn rests(&self) -> &Progress {
+        self.running.as_ref().map_or(&self.rests, |job| &job.progress)
+    }
+}
+
 impl Memory {
     /// Reads the memory from its ConfigMap. If that is damaged, moves in flight finish as if someone else had started
     /// them, and their rebalance goes on from there.
@@ -56,6 +62,11 @@ impl Memory {
         let jobs = serde_json::to_string(&self.jobs).expect("jobs are a tree of plain values");
         let skew = self.skew.clone().map(|message| (SKEW_KEY.to_owned(), message));
         [(JOBS_KEY.to_owned(), jobs)].into_iter().chain(skew).collect()
+    }
+
+    /// Returns the state of the running job or else of the last one, which says which partitions rest.
+    pub fn rests(&self) -> &Progress {
+        self.jobs.rests()
     }
 
     /// Returns whether moves of this balancer may be in flight.

@@ -91,7 +91,7 @@ pub fn plan_pass(inputs: &Inputs<'_>, memory: &mut Memory) -> Pass {
     let (mut proposals, mut waiting) = (0, None);
     let mut move_events = advance.as_ref().map(move_events).unwrap_or_default();
     for rebalance in &rebalances {
-        let mut update = rebalance.decide(inputs, memory.jobs.running.as_ref(), advance.as_ref());
+        let mut update = rebalance.decide(inputs, &memory.jobs, advance.as_ref());
         if advance.as_ref().is_some_and(|advance| advance.job.session == rebalance.session()) {
             update.events.append(&mut move_events);
         }

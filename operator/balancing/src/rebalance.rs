@@ -1,6 +1,6 @@
 //! The next status of one KafkaRebalance, given what it asks for and what has become of its job.
 
-use ottla_balance::{Bytes, Mode, Obstacle, Plan, Status, Wait, World, plan};
+use ottla_balance::{Bytes, Mode, Obstacle, Plan, Status, Wait, World, plan, plan_after};
 use ottla_crds::KafkaRebalance;
 use ottla_plan::finding::{Finding, Reason, Subject};
 use ottla_plan::{fingerprint, names, status};
@@ -8,6 +8,7 @@ use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 use crate::job::{self, Advance, Job};
+use crate::memory::Jobs;
 use crate::pass::{Event, Inputs, Update};
 use crate::spec::Spec;
 use crate::state::{ANNOTATION, INVALID, Intent, NO_CLUSTER, Reply, State, decide_intent, is_auto_approved};
@@ -91,11 +92,11 @@ impl<'a> Rebalance<'a> {
         format!("{uid}/{}", self.resource.status["sessionId"].as_str().unwrap_or_default())
     }
 
-    /// Returns what to write for the resource. `running` is the cluster's job after this pass's step.
-    pub(crate) fn decide(&self, inputs: &Inputs<'_>, running: Option<&Job>, advance: Option<&Advance>) -> Update {
+    /// Returns what to write for the resource. `jobs` is the cluster's state after this pass's step.
+    pub(crate) fn decide(&self, inputs: &Inputs<'_>, jobs: &Jobs, advance: Option<&Advance>) -> Update {
         let session = self.session();
         let own = advance.filter(|advance| advance.job.session == session);
-        let is_moving = running.is_some_and(|job| job.session == session);
+        let is_moving = jobs.running.as_ref().is_some_and(|job| job.session == session);
         let mut next = match self.intent {
             Intent::Template => return self.update(status_of_template(self.resource), Entries::new(), false),
             Intent::Pause => Next::new(State::ReconciliationPaused, "", ""),
@@ -110,9 +111,9 @@ impl<'a> Rebalance<'a> {
                     format!("no move is in flight; the annotation {ANNOTATION}=refresh asks for a new proposal");
                 Next::new(State::Stopped, "", message)
             }
-            Intent::Propose => self.propose(inputs, ""),
+            Intent::Propose => self.propose(inputs, jobs, ""),
             Intent::Approve => Next::new(State::Rebalancing, "Approved", "the first moves are about to start"),
-            Intent::Run => self.run(inputs, running, own),
+            Intent::Run => self.run(inputs, jobs, own),
         };
         if let Some(own) = own.filter(|_| next.state != State::Ready && next.proposal.is_none()) {
             next.entries = figures::progress(&own.job, inputs.now);
@@ -128,7 +129,7 @@ impl<'a> Rebalance<'a> {
     }
 
     /// Computes a proposal. Its message starts with `preface`.
-    fn propose(&self, inputs: &Inputs<'_>, preface: &str) -> Next {
+    fn propose(&self, inputs: &Inputs<'_>, jobs: &Jobs, preface: &str) -> Next {
         let pending = |why: &dyn std::fmt::Display| {
             Next::new(State::PendingProposal, "Waiting", format!("{preface}waiting, because {why}"))
         };
@@ -142,7 +143,12 @@ impl<'a> Rebalance<'a> {
             return pending(&Wait::Silent(*broker));
         }
         let request = spec.request_for(observed.world);
-        let planned = plan(observed.world, &request).map_err(|error| (INVALID, format!("spec.{error}")));
+        // Only generated rebalances leave resting partitions alone.
+        let planned = match spec.is_generated {
+            true => plan_after(observed.world, &request, jobs.rests(), inputs.now),
+            false => plan(observed.world, &request),
+        };
+        let planned = planned.map_err(|error| (INVALID, format!("spec.{error}")));
         // The operator's own rebalances move what they can, and report the rest when they end.
         let checked =
             |planned| if spec.is_generated { Ok(planned) } else { check(planned, &request.mode, observed.world) };
@@ -162,13 +168,13 @@ impl<'a> Rebalance<'a> {
         let proposal = json!({
             "sessionId": stamp(inputs.cluster) + &unique[8..],
             "optimizationResult": figures::optimization_result(name, &planned.report, &request, observed.world),
-            "progress": {"rebalanceProgressConfigMap": name},
+            "progress": {figures::PROGRESS_FIELD: name},
         });
         let entries = figures::proposal(&planned);
         Next { proposal: Some(proposal), entries, ..Next::new(State::ProposalReady, "", message) }
     }
 
-    fn run(&self, inputs: &Inputs<'_>, running: Option<&Job>, own: Option<&Advance>) -> Next {
+    fn run(&self, inputs: &Inputs<'_>, jobs: &Jobs, own: Option<&Advance>) -> Next {
         let waiting =
             |reason: &str, why: &str| Next::new(State::Rebalancing, reason, format!("waiting, because {why}"));
         let suspension = inputs.cluster.why_unavailable().filter(|_| self.spec.is_none());
@@ -176,7 +182,7 @@ impl<'a> Rebalance<'a> {
             return waiting("ClusterUnavailable", why);
         }
         let Some(Advance { job, step, .. }) = own else {
-            return match running {
+            return match &jobs.running {
                 Some(other) => waiting("Queued", &format!("KafkaRebalance {} is in progress", other.name)),
                 None => waiting("Queued", "another rebalance is ending"),
             };
@@ -197,7 +203,7 @@ impl<'a> Rebalance<'a> {
                 Next::new(State::Ready, "", format!("{done}, which is the limit for one automatic rebalance"))
             }
             Status::OverBudget { .. } => {
-                self.propose(inputs, &format!("{done}, and the rest exceeds what was approved: "))
+                self.propose(inputs, jobs, &format!("{done}, and the rest exceeds what was approved: "))
             }
             Status::Blocked => failed(listed(&step.obstacles)),
             Status::GaveUp(_) => failed(step.status.to_string()),

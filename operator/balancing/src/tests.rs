@@ -322,3 +322,18 @@ fn hibernation_does_not_make_moves_look_stuck() {
     assert_eq!((rig.started, rig.moving()), (5, 5));
     assert_eq!(rig.run("r"), "Ready");
 }
+
+#[test]
+fn the_proposal_of_a_generated_rebalance_leaves_out_the_partitions_that_rest() {
+    const GENERATED: &str = "c-auto-rebalancing-imbalance";
+    let mut rig = Rig::moving_replicas();
+    assert_eq!(rig.run("r"), "Ready");
+    // Only the partitions that have just moved are left, all on one broker.
+    rig.world.partitions.retain(|partition| partition.replica(NodeId(1)).is_some());
+    rig.create(GENERATED, json!({}));
+    rig.annotate(GENERATED, "ottla.io/purpose", "imbalance");
+    rig.create("own", json!({}));
+    rig.settle("own");
+    let moves = |name| rig.status(name)["optimizationResult"]["numReplicaMovements"].clone();
+    assert_eq!([GENERATED, "own"].map(moves), [json!(0), json!(2)]);
+}

@@ -16,7 +16,7 @@ use super::throttle::{self, Owner, Throttle};
 type Destinations = BTreeMap<NodeId, BTreeMap<String, BTreeSet<PartitionName>>>;
 
 /// Cancels moves, elects leaders and starts moves, at most at `rate` bytes per second and broker. It also makes the throttles
-/// match the moves in flight, so call it for every step: the final one clears them. Returns warnings, as sentences.
+/// match the moves in flight, so call it for every step: the final one clears the job's own. Returns warnings, as sentences.
 ///
 /// `admin` must be the client that made the observation.
 ///
@@ -99,23 +99,40 @@ fn add_destinations(all: &mut Destinations, partition: &TopicPartition, destinat
     }
 }
 
-/// Returns the throttle for the job's moves that are in flight or about to start, and for those of an interrupted job.
+/// Returns the throttle for the job's moves that are in flight or about to start, and for those of other jobs, which may
+/// be running or may have been interrupted.
 fn wanted_throttle(observation: &Observation, step: &Step, rate: Option<u64>) -> Throttle {
-    if rate.is_none() || step.status.is_final() {
-        return Throttle::default();
-    }
     let ours: BTreeSet<TopicPartition> = step.progress.moving().collect();
-    let is_inherited = |partition: &Partition| {
+    let (own, others): (Vec<&Partition>, Vec<&Partition>) =
+        observation.world.partitions.iter().partition(|one| ours.contains(&one.name));
+    let has_future = |partition: &&Partition| partition.replicas.iter().any(|replica| replica.future.is_some());
+    let is_covered = |partition: &&&Partition| {
         partition.is_reassigning() && observation.throttles.covers(Owner::Balancer, &name(&partition.name))
     };
-    let in_flight = || observation.world.partitions.iter().filter(|one| ours.contains(&one.name) || is_inherited(one));
-    let is_relocating = in_flight().flat_map(|partition| &partition.replicas).any(|replica| replica.future.is_some())
-        || step.start.iter().any(|one| one.relocated().next().is_some());
-    let starting = step.start.iter().map(|one| (name(&one.partition), throttle::reassignment(&one.from, &one.to)));
+    let in_flight = |partition: &&Partition| (name(&partition.name), reassignment(partition));
+    let mut moves: BTreeMap<_, _> = others.iter().filter(is_covered).map(in_flight).collect();
+    let [replication, directory] = observation.throttles.marked_rates();
+    let replication = replication.filter(|_| !moves.is_empty());
+    let directory = directory.filter(|_| others.iter().any(has_future));
+
+    let rate = rate.filter(|_| !step.status.is_final());
+    let own_replication = rate.filter(|_| observation.has_apache_brokers);
+    if own_replication.is_some() {
+        moves.extend(own.iter().map(in_flight));
+        moves.extend(step.start.iter().map(|one| (name(&one.partition), throttle::reassignment(&one.from, &one.to))));
+    }
+    let is_relocating = own.iter().any(has_future) || step.start.iter().any(|one| one.relocated().next().is_some());
+    // Kafka has one rate for all. A new job sets its own, so that it can speed up the moves of an interrupted one. After
+    // that the lower rate applies, so that two jobs do not take turns.
+    let is_new = step.progress.batches <= u64::from(!step.start.is_empty());
+    let shared = |own: Option<u64>, other: Option<u64>| match is_new {
+        true => own.or(other),
+        false => own.into_iter().chain(other).min(),
+    };
     Throttle {
-        replication_rate: rate.filter(|_| observation.has_apache_brokers),
-        moves: in_flight().map(|partition| (name(&partition.name), reassignment(partition))).chain(starting).collect(),
-        directory_rate: rate.filter(|_| is_relocating),
+        replication_rate: shared(own_replication, replication),
+        moves,
+        directory_rate: shared(rate.filter(|_| is_relocating || directory.is_some()), directory),
     }
 }
 
@@ -144,14 +161,14 @@ fn name(partition: &TopicPartition) -> PartitionName {
 
 #[cfg(test)]
 mod tests {
-    use ottla_balance::{Broker, Mode, Progress, Request, Signals, World, step};
+    use ottla_balance::{Broker, Mode, Progress, Request, Signals, Status, World, step};
     use ottla_vocabulary::Timestamp;
 
     use super::throttle::{LISTS, Present};
     use super::*;
 
     #[test]
-    fn the_moves_of_an_interrupted_job_stay_throttled() {
+    fn the_moves_of_another_job_stay_throttled() {
         let moving = |text| {
             let mut partition = Partition::new(TopicPartition::from_folder(text).unwrap(), &[NodeId(2), NodeId(1)], 9);
             (partition.replicas[0].state, partition.replicas[1].state) = (ReplicaState::Adding, ReplicaState::Removing);
@@ -163,11 +180,22 @@ mod tests {
         };
         let list = "1:2,2147483646:1,0:2,2147483647:1".to_owned();
         let lists = [("a".to_owned(), [(LISTS[1].to_owned(), list)].into())].into();
-        let throttles = Present { lists, ..Present::default() };
+        let rates =
+            [(String::new(), [("leader.replication.throttled.rate".to_owned(), "5713".to_owned())].into())].into();
+        let throttles = Present { lists, rates };
         let observation = Observation { world, has_apache_brokers: true, throttles, ..Observation::default() };
         let request = Request::new(Mode::RemoveBrokers([NodeId(1)].into()));
-        let step = step(&observation.world, &request, &Signals::default(), &Progress::default(), Timestamp(0));
-        let throttled: Vec<_> = wanted_throttle(&observation, &step, Some(1000)).moves.into_keys().collect();
-        assert_eq!(throttled, [("a".to_owned(), 0)]);
+        let mut step = step(&observation.world, &request, &Signals::default(), &Progress::default(), Timestamp(0));
+        let rate = |step: &Step, rate| {
+            let wanted = wanted_throttle(&observation, step, rate);
+            assert_eq!(Vec::from_iter(wanted.moves.into_keys()), [("a".to_owned(), 0)]);
+            wanted.replication_rate.unwrap()
+        };
+        let rates = [None, Some(1000), Some(9000)];
+        assert_eq!(rates.map(|own| rate(&step, own)), [5713, 1000, 9000]);
+        step.progress.batches = 2;
+        assert_eq!(rates.map(|own| rate(&step, own)), [5713, 1000, 5713]);
+        step.status = Status::Done;
+        assert_eq!(rates.map(|own| rate(&step, own)), [5713; 3]);
     }
 }

@@ -224,6 +224,14 @@ impl Present {
         own.any(|entry| entry.split_once(':').is_some_and(|(partition, _)| partition.parse() == Ok(*number)))
     }
 
+    /// Returns our rates that are in force: between brokers, and between directories.
+    pub(super) fn marked_rates(&self) -> [Option<u64>; 2] {
+        [&RATES[..2], &RATES[2..]].map(|keys| {
+            let found = self.rates.values().flat_map(|rates| keys.iter().filter_map(|key| rates.get(*key)));
+            found.filter(|rate| is_marked(rate)).filter_map(|rate| rate.parse().ok()).min()
+        })
+    }
+
     /// Returns a sentence for each rate of someone else's that applies in place of a wanted one.
     pub(super) fn foreign_rates(&self, wanted: &Throttle) -> Vec<String> {
         let mut sentences = Vec::new();

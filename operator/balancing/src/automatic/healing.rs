@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_balance::{Assessment, Broker, Dimension, DirectoryState, Goals, Skew, assess};
+use ottla_balance::{Assessment, Broker, Dimension, DirectoryState, Goals, Reason, Skew, assess};
 use ottla_plan::upkeep::{self, Healing, Mode};
 use ottla_vocabulary::NodeId;
 
-use super::purpose::Order;
+use super::purpose::{Order, with_disks};
 use super::resources;
 use super::{Demand, Inputs, Memory, Need, Outcome, Purpose, brokers_text, count_replicas};
 use crate::State;
@@ -17,6 +17,8 @@ const LOST_PERCENT_MAX: usize = 10;
 const URGENT_PERCENT: u32 = 90;
 /// The part of the cluster's bytes that may be copied in a day to even out the load.
 const DAILY_PERCENT_MAX: u64 = 5;
+/// The same for the repair of racks. Adding racks to a cluster moves up to two thirds of its data, which then takes days.
+const RACKS_DAILY_PERCENT_MAX: u64 = 20;
 /// The least daily allowance. In a small cluster, a twentieth of the bytes is less than one partition.
 const DAILY_BYTES_MIN: u64 = 1 << 30;
 /// A broker may be seen as down for this long before the news of its restart arrives.
@@ -30,12 +32,14 @@ pub(super) fn demands(
     memory: &mut Memory,
     outcome: &mut Outcome,
 ) -> Vec<(Purpose, Demand)> {
-    let Inputs { upkeep, world, defaults, .. } = inputs;
+    let Inputs { upkeep, world, defaults, now, .. } = inputs;
+    memory.spent.retain(|(at, _)| now.0 - DAY_MS < *at);
     let assessment = assess(world, defaults.goals, &defaults.limits);
     let mut held: BTreeMap<NodeId, usize> = BTreeMap::new();
     for replica in world.partitions.iter().flat_map(|partition| &partition.replicas) {
         *held.entry(replica.broker).or_default() += 1;
     }
+    note_restarted(inputs, memory);
     let is_healing = upkeep.healing != Healing::Off && upkeep.has_been_ready;
     let mut demands = match is_healing {
         false => {
@@ -48,8 +52,9 @@ pub(super) fn demands(
             (Purpose::FullDirectories, full_directories(inputs, &assessment, memory)),
         ],
     };
+    note_emptied(inputs, &held, memory);
     // Balance means little while replicas are missing or are about to move anyway.
-    let is_degraded = world.brokers.iter().any(|broker| broker.is_fenced && held.contains_key(&broker.id));
+    let is_degraded = world.brokers.iter().any(|one| one.is_fenced && (one.is_awaited || held.contains_key(&one.id)));
     // The status of a deleted resource is no longer updated.
     let mut active = inputs.rebalances.iter().filter(|resource| crate::is_active(resource));
     let is_moving = active.any(|resource| State::of(resource) == Some(State::Rebalancing));
@@ -69,6 +74,31 @@ pub(super) fn demands(
     demands
 }
 
+/// Updates the brokers that the cluster can do without. One that a restart by the operator has broken is not among them,
+/// or the roll would go on and break the next.
+fn note_emptied(inputs: &Inputs<'_>, held: &BTreeMap<NodeId, usize>, memory: &mut Memory) {
+    let Inputs { upkeep, world, now, .. } = *inputs;
+    memory.emptied.clear();
+    let empty = world.brokers.iter().filter(|broker| broker.is_fenced && !held.contains_key(&broker.id));
+    for id in empty.map(|broker| broker.id).filter(|id| upkeep.brokers.contains_key(id)) {
+        let is_overdue = upkeep.graces.broker_ms <= memory.age(format!("broker/{id}"), now);
+        if is_overdue && !memory.restarted.contains(&id.0) {
+            memory.emptied.insert(id.0);
+        }
+    }
+}
+
+/// Updates the brokers that are down since the operator has restarted them.
+fn note_restarted(inputs: &Inputs<'_>, memory: &mut Memory) {
+    let Inputs { upkeep, world, now, .. } = *inputs;
+    memory.restarted.retain(|id| world.broker(NodeId(*id)).is_some_and(|broker| broker.is_fenced));
+    // A roll also restarts a pod that has long been down, and is not the cause then.
+    let was_up =
+        |id: &NodeId| memory.since(&format!("broker/{id}")).is_none_or(|since| now.0 - RESTART_NOTICE_MS < since);
+    let restarting = upkeep.restarting.filter(was_up);
+    memory.restarted.extend(restarting.map(|id| id.0));
+}
+
 fn lost_brokers(
     inputs: &Inputs<'_>,
     held: &BTreeMap<NodeId, usize>,
@@ -77,12 +107,6 @@ fn lost_brokers(
 ) -> Demand {
     let Inputs { upkeep, world, now, .. } = *inputs;
     let is_absent = |broker: &Broker| broker.is_fenced && held.contains_key(&broker.id);
-    memory.restarted.retain(|id| world.broker(NodeId(*id)).is_some_and(|broker| broker.is_fenced));
-    // A roll also restarts a pod that has long been down, and is not the cause then.
-    let was_up =
-        |id: &NodeId| memory.since(&format!("broker/{id}")).is_none_or(|since| now.0 - RESTART_NOTICE_MS < since);
-    let restarting = upkeep.restarting.filter(was_up);
-    memory.restarted.extend(restarting.map(|id| id.0));
     let outage = upkeep::outage(world.brokers.iter().map(|broker| (broker.rack.as_deref(), is_absent(broker))));
     outcome.is_outage = outage.is_some();
     // After a long outage, the last broker to return gets its full grace period.
@@ -186,7 +210,7 @@ fn full_directories(inputs: &Inputs<'_>, assessment: &Assessment, memory: &mut M
 }
 
 fn racks(inputs: &Inputs<'_>, assessment: &Assessment, memory: &mut Memory) -> Demand {
-    let Inputs { upkeep, now, .. } = *inputs;
+    let Inputs { upkeep, world, now, .. } = *inputs;
     let shared = &assessment.shared_racks;
     let first = shared.first().filter(|_| upkeep.graces.racks_ms <= memory.age("racks".to_owned(), now));
     match first {
@@ -197,7 +221,22 @@ fn racks(inputs: &Inputs<'_>, assessment: &Assessment, memory: &mut Memory) -> D
                 "{} partition(s), such as {first}, have more replicas in one rack than necessary",
                 shared.len()
             );
-            Demand::Due(Need { why, measure: shared.len() as u64, ..Need::default() })
+            // The assessment lists partitions in order. A day's allowance must cover the largest, or it would never move.
+            let affected = world.partitions.iter().filter(|one| shared.binary_search(&one.name).is_ok());
+            let least = affected.map(|one| one.bytes().saturating_mul(one.replicas.len() as u64)).max().unwrap_or(0);
+            let left = allowance(RACKS_DAILY_PERCENT_MAX, least, inputs, memory);
+            // A person who approves a proposal has seen its bytes.
+            let bytes_max = (upkeep.healing != Healing::Propose).then_some(left);
+            if bytes_max.is_some_and(|left| left < least) && resources::find(Purpose::Racks, inputs).is_none() {
+                memory.warnings.push(
+                    "some partitions have more replicas in one rack than necessary, and their repair has used up its bytes \
+                     for a day. It goes on by itself, or at once with a KafkaRebalance"
+                        .to_owned(),
+                );
+                return Demand::Quiet;
+            }
+            let order = Order { bytes_max, ..Order::default() };
+            Demand::Due(Need { why, measure: shared.len() as u64, order, ..Need::default() })
         }
     }
 }
@@ -213,7 +252,6 @@ fn leaders(inputs: &Inputs<'_>, assessment: &Assessment, memory: &mut Memory) ->
 
 fn imbalance(inputs: &Inputs<'_>, memory: &mut Memory) -> Demand {
     let Inputs { upkeep, world, defaults, now, .. } = *inputs;
-    memory.spent.retain(|(at, _)| now.0 - DAY_MS < *at);
     if !upkeep.modes.contains_key(&Mode::Imbalance) {
         return Demand::Void("autoRebalance has no mode imbalance");
     }
@@ -221,17 +259,34 @@ fn imbalance(inputs: &Inputs<'_>, memory: &mut Memory) -> Demand {
     let template = resources::template(Purpose::Imbalance, inputs).ok().flatten();
     let names = template.and_then(|template| template.spec["goals"].as_array()).filter(|names| !names.is_empty());
     let goals = names.and_then(|names| Goals::parse(names.iter().filter_map(|name| name.as_str())).ok());
-    let skews = assess(world, goals.unwrap_or(defaults.goals), &defaults.limits).skews;
-    match uneven("imbalance", &skews, inputs, memory) {
+    let assessment = assess(world, with_disks(goals.unwrap_or(defaults.goals)), &defaults.limits);
+    let need = uneven("imbalance", &assessment.skews, inputs, memory);
+    let of_directories = uneven_directories(&assessment, inputs, memory);
+    let measure = need.iter().chain(&of_directories).map(|need| need.measure).sum();
+    match need.or(of_directories).map(|need| Need { measure, ..need }) {
         _ if !upkeep.allows_maintenance(now) => Demand::Void("no maintenance window is open"),
         None => Demand::Quiet,
         Some(mut need) => {
-            let all: u64 = world.partitions.iter().flat_map(|one| &one.replicas).map(|replica| replica.bytes).sum();
-            let spent: u64 = memory.spent.iter().map(|(_, bytes)| bytes).sum();
-            need.order.bytes_max = Some((all / 100 * DAILY_PERCENT_MAX).max(DAILY_BYTES_MIN).saturating_sub(spent));
+            need.order.bytes_max = Some(allowance(DAILY_PERCENT_MAX, 0, inputs, memory));
             Demand::Due(need)
         }
     }
+}
+
+/// Returns the bytes that are left of a day's allowance: a part of the cluster's bytes, or `least` if that is more.
+fn allowance(percent: u64, least: u64, inputs: &Inputs<'_>, memory: &Memory) -> u64 {
+    let all: u64 = inputs.world.partitions.iter().flat_map(|one| &one.replicas).map(|replica| replica.bytes).sum();
+    let spent: u64 = memory.spent.iter().map(|(_, bytes)| bytes).sum();
+    (all / 100 * percent).max(DAILY_BYTES_MIN).max(least).saturating_sub(spent)
+}
+
+/// Returns the need to even out the directories within brokers, once it has outlasted its grace period.
+fn uneven_directories(assessment: &Assessment, inputs: &Inputs<'_>, memory: &mut Memory) -> Option<Need> {
+    let Inputs { upkeep, now, .. } = *inputs;
+    let (broker, _) = assessment.uneven_directories.first().filter(|_| !upkeep.shares_disk)?;
+    let measure = assessment.uneven_directories.iter().map(|(_, percent)| percent).sum();
+    let is_due = upkeep.graces.imbalance_ms <= memory.age("directories".to_owned(), now);
+    is_due.then(|| Need { why: Reason::UnevenDirectories(*broker).to_string(), measure, ..Need::default() })
 }
 
 /// Returns the need to even out these skews, the worst first, once they have outlasted their grace period.

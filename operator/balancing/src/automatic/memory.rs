@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_plan::upkeep::{STATUS_KEY, WARNINGS_KEY};
+use ottla_plan::upkeep::{EMPTIED_KEY, STATUS_KEY, WARNINGS_KEY};
 use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -25,13 +25,15 @@ pub struct Memory {
     since: BTreeMap<String, i64>,
     /// The absent brokers that the operator itself has stopped.
     pub(super) restarted: BTreeSet<i32>,
+    /// The brokers that have long been down and have no replicas.
+    pub(super) emptied: BTreeSet<i32>,
     /// The brokers that need no filling. `None` without the mode `add-brokers`.
     pub(super) filled: Option<BTreeSet<i32>>,
     /// The rebalances that exist, by purpose.
     pub(super) rounds: BTreeMap<String, Round>,
     /// When rebalances ended without gain in the last hour, by purpose.
     pub(super) failures: BTreeMap<String, Vec<i64>>,
-    /// The times and byte budgets of the last day's rebalances for uneven load.
+    /// The times and byte budgets of the last day's rebalances for racks and uneven load.
     pub(super) spent: Vec<(i64, u64)>,
     /// `status.autoRebalance`.
     pub(super) status: Value,
@@ -75,8 +77,9 @@ impl Memory {
     /// Returns the entries of its ConfigMap. They change only when a problem or a rebalance begins or ends.
     pub fn data(&self) -> BTreeMap<String, String> {
         let status = Some((STATUS_KEY, self.status.clone())).filter(|(_, status)| !status.is_null());
+        let emptied = (!self.emptied.is_empty()).then(|| (EMPTIED_KEY, json!(self.emptied)));
         let entries = [(MEMORY_KEY, json!(self)), (WARNINGS_KEY, json!(self.warnings))].into_iter().chain(status);
-        entries.map(|(key, value)| (key.to_owned(), value.to_string())).collect()
+        entries.chain(emptied).map(|(key, value)| (key.to_owned(), value.to_string())).collect()
     }
 
     /// Starts a decision, and returns the warnings of the last one.

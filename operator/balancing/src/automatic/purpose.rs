@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_balance::{Mode, Request};
+use ottla_balance::{Goal, Goals, Mode, Request};
 use ottla_crds::KafkaRebalance;
 use ottla_plan::upkeep;
 use ottla_vocabulary::{NodeId, TopicName};
 use serde::{Deserialize, Serialize};
 
-/// Strimzi's finalizer on the resources of `autoRebalance`.
+/// Strimzi's finalizer on the resources of `autoRebalance`. The operator removes it and never sets it, because it would
+/// keep a namespace from being deleted once the operator is gone.
 pub const FINALIZER: &str = "strimzi.io/auto-rebalancing";
 /// The annotation that names the purpose of a generated resource.
 pub(super) const PURPOSE: &str = "ottla.io/purpose";
@@ -142,6 +143,9 @@ impl Order {
             Purpose::Leaders => Mode::Leaders,
             Purpose::Imbalance => Mode::Full,
         };
+        if purpose == Purpose::Imbalance {
+            request.goals = with_disks(request.goals);
+        }
         if purpose == Purpose::LostBrokers {
             request.limits.finish_percent = RETURN_FINISH_PERCENT;
         }
@@ -149,6 +153,11 @@ impl Order {
         request.replication_factors.extend(factors.filter_map(|(topic, n)| Some((TopicName::new(topic).ok()?, *n))));
         request.bytes_max = request.bytes_max.into_iter().chain(self.bytes_max).min();
     }
+}
+
+/// Returns the goals of the mode `imbalance`. Unless a user has chosen them, it also evens out the disks of each broker.
+pub(super) fn with_disks(goals: Goals) -> Goals {
+    goals.iter().chain((goals == Goals::default()).then_some(Goal::IntraBrokerDiskUsageDistribution)).collect()
 }
 
 /// Returns why a resource was generated, or `None` if it is a user's.

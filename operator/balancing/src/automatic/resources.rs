@@ -225,7 +225,8 @@ fn try_plan(purpose: Purpose, order: &Order, inputs: &Inputs<'_>) -> Result<u64,
     let (mut world, mut request): (_, Request) = (inputs.world.clone(), inputs.defaults.clone());
     mark_lost(purpose, order, &mut world);
     order.adjust(purpose, &mut request);
-    let plan = ottla_balance::plan(&world, &request).map_err(|error| error.to_string())?;
+    let plan =
+        ottla_balance::plan_after(&world, &request, inputs.rests, inputs.now).map_err(|error| error.to_string())?;
     match plan.moves.is_empty() {
         true => Err(plan.obstacles.first().map_or("its replicas fit nowhere else".to_owned(), Obstacle::to_string)),
         false => Ok(plan.report.budget()),
@@ -254,6 +255,5 @@ fn render(purpose: Purpose, need: &Need, template: Option<&KafkaRebalance>, inpu
     resource.metadata.annotations = Some(annotations.collect());
     resource.metadata.labels = Some([(names::CLUSTER.to_owned(), upkeep.cluster.clone())].into());
     resource.metadata.owner_references = Some(vec![upkeep.owner.clone()]);
-    resource.metadata.finalizers = purpose.mode().map(|_| vec![FINALIZER.to_owned()]);
     resource
 }

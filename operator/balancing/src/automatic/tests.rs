@@ -1,5 +1,7 @@
 //! Automatic rebalances on a cluster in memory, with a fake clock.
 
+mod limits;
+
 use ottla_balance::{Broker, Directory, Partition, Space};
 use ottla_plan::upkeep::{self, Healing, Mode};
 use ottla_plan::window::Window;
@@ -77,7 +79,14 @@ impl Cluster {
             let (world, defaults) = (self.marked(), Request::default());
             let (upkeep, rebalances) = (&self.upkeep, &self.rebalances);
             let outcome = decide(
-                &Inputs { upkeep, world: &world, defaults: &defaults, rebalances, now: self.now },
+                &Inputs {
+                    upkeep,
+                    world: &world,
+                    defaults: &defaults,
+                    rebalances,
+                    rests: &Progress::default(),
+                    now: self.now,
+                },
                 &mut self.memory,
             );
             self.rebalances.retain(|resource| !outcome.delete.iter().any(|name| name == resource.name()));
@@ -347,7 +356,7 @@ fn scaling_uses_templates_and_reports_as_strimzi_does() {
     assert_eq!(cluster.wait(1), [ADD]);
     let adding = json!({"mode": "add-brokers", "brokers": [3]});
     assert_eq!(cluster.status(), json!(["RebalanceOnScaleUp", [adding]]));
-    assert_eq!(cluster.resource(ADD).metadata.finalizers, Some(vec![FINALIZER.to_owned()]));
+    assert_eq!(cluster.resource(ADD).metadata.finalizers, None, "it would outlive the operator");
 
     cluster.drain(2);
     assert_eq!(cluster.wait(1), NONE);

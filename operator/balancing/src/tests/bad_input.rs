@@ -84,7 +84,7 @@ fn a_rebalance_recovers_when_its_cluster_is_corrected() {
 #[test]
 fn a_config_map_of_the_same_name_is_not_taken_over() {
     let (resource, theirs) = (KafkaRebalance::new("n", "r", json!({})), json!({"metadata": {"name": "r"}}));
-    assert_eq!(render_config_map(&resource, Some(&theirs), &(Entries::new(), &[])), None);
+    assert_eq!(render_config_map(&resource, "r", Some(&theirs), &(Entries::new(), &[])), None);
 }
 
 fn warnings(plan: &ottla_plan::Plan) -> Vec<&str> {
@@ -100,6 +100,8 @@ fn cruise_control_gives_the_defaults_of_a_rebalance() {
         "config": {
             "default.goals": "com.linkedin.kafka.cruisecontrol.analyzer.goals.RackAwareGoal,\n DiskCapacityGoal",
             "disk.capacity.threshold": 0.95,
+            "cpu.balance.threshold": 1.5,
+            "network.inbound.balance.threshold": 1.05,
             "num.concurrent.leader.movements": 7,
             "num.concurrent.partition.movements.per.broker": "3",
             "default.replication.throttle": 1000,
@@ -125,6 +127,8 @@ fn cruise_control_gives_the_defaults_of_a_rebalance() {
     assert_eq!(Vec::from_iter(request.goals.iter()), [Goal::RackAware, Goal::DiskCapacity]);
     let limits = request.limits;
     assert_eq!((limits.leader_moves, limits.moves_per_broker, limits.disk_full_percent), (9, 3, 95));
+    assert_eq!(limits.balanced_percent, [10, 5, 10, 50, 10, 10, 5]);
+    assert_eq!(limits.skewed_percent, [20, 20, 20, 100, 20, 20, 20]);
     assert_eq!((request.strategies, throttle, warnings), (vec![Strategy::PrioritizeSmall], Some(1000), Vec::new()));
 }
 
@@ -135,7 +139,7 @@ fn a_wrong_setting_of_cruise_control_gets_a_warning_and_its_default() {
         (json!({"config": {"default.goals": "FastGoal"}}), "[\"default.goals\"]: unknown goal \"FastGoal\""),
         (json!({"config": {"default.replication.throttle": 0}}), "must be at least 1 (got 0); the default is used"),
         (json!({"config": {"disk.capacity.threshold": 80}}), "must be from 0.01 to 1 (got 80)"),
-        (json!({"config": {"cpu.balance.threshold": 1.5}}), "the strictest is used, 1.1;"),
+        (json!({"config": {"cpu.balance.threshold": 0.5}}), "must be from 1 to 10 (got 0.5)"),
         (json!({"config": {"self.healing.enabled": true}}), "[\"self.healing.enabled\"] has no effect"),
         (json!({"brokerCapacity": {"inboundNetwork": "0KB/s"}}), "inboundNetwork: must be above 0"),
         (json!({"apiUsers": users}), "apiUsers has no effect: the REST API of Cruise Control is not served"),

@@ -106,7 +106,8 @@ impl Rig {
         for update in pass.updates {
             let resource = self.resource(&update.name).clone();
             if let Some(changes) = &update.config_map {
-                let rendered = render_config_map(&resource, self.config_maps.get(&update.name), changes).unwrap();
+                let rendered =
+                    render_config_map(&resource, &update.name, self.config_maps.get(&update.name), changes).unwrap();
                 self.config_maps.insert(update.name.clone(), rendered.body);
             }
             let resource = self.resource(&update.name);

@@ -128,7 +128,9 @@ impl Cluster {
             self.await_state(NAME, "ProposalReady");
         };
         await_proposal();
-        assert_eq!(self.get("kafkarebalance", NAME)["metadata"]["finalizers"], json!(["strimzi.io/auto-rebalancing"]));
+        assert_eq!(self.get("kafkarebalance", NAME)["metadata"]["finalizers"], json!(null));
+        let patch = json!({"metadata": {"finalizers": ["strimzi.io/auto-rebalancing"]}});
+        self.kubectl(&format!("patch kafkarebalance {NAME} --type=merge --patch {patch}"));
         self.kubectl(&format!("delete kafkarebalance {NAME} --timeout 120s"));
         await_proposal();
         let uid = self.get("kafkarebalance", NAME)["metadata"]["uid"].to_string();
