@@ -343,7 +343,7 @@ async fn write_all<S: Store>(
 async fn write_update<S: Store>(store: &mut S, resource: &KafkaRebalance, update: &Update) -> Result<(), S::Error> {
     let (mut result, mut status) = (Ok(()), update.status.clone());
     if let Some(changes) = &update.config_map {
-        for name in ottla_balancing::config_map_names(resource, &resource.status) {
+        for name in ottla_balancing::config_map_names(resource) {
             let present = store.config_map(&name).await?;
             let wanted = ottla_balancing::render_config_map(resource, &name, present.as_ref(), changes);
             let Some(wanted) = wanted else { continue };

@@ -72,12 +72,13 @@ impl Gauges {
 
 /// Returns the names that the ConfigMap of a KafkaRebalance may have, in order of preference. Its own name may be taken,
 /// and a status that names the spare one keeps it.
-pub fn config_map_names(resource: &KafkaRebalance, status: &Value) -> Vec<String> {
+pub fn config_map_names(resource: &KafkaRebalance) -> Vec<String> {
     let name = resource.name();
     // A name has at most 253 characters, and no dot before a dash.
     let stem = name.get(..220).unwrap_or(name).trim_end_matches('.');
     let spare = format!("{stem}-rebalance-{}", &fingerprint::of_text(name)[24..]);
-    if status["progress"][PROGRESS_FIELD] == spare.as_str() { vec![spare] } else { vec![name.to_owned(), spare] }
+    let has_spare = resource.status["progress"][PROGRESS_FIELD] == spare.as_str();
+    if has_spare { vec![spare] } else { vec![name.to_owned(), spare] }
 }
 
 /// Makes a status refer to the ConfigMap of this name, wherever it refers to one.

@@ -85,9 +85,9 @@ pub struct Broker {
     pub is_leaving: bool,
     /// Whether one of its volumes is gone for good.
     pub is_volume_lost: bool,
-    /// Whether its pod has been down for longer than the grace period of a broker.
+    /// True if its pod has been down for longer than the grace period of a broker.
     pub is_overdue: bool,
-    /// Whether it has long been down and has no replicas, so that no partition depends on it.
+    /// True if it has long been down and has no replicas, so that no partition depends on it.
     pub is_emptied: bool,
 }
 

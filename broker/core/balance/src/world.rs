@@ -24,7 +24,7 @@ pub struct Broker {
     pub rack: Option<String>,
     /// Whether it is down. A fenced broker takes nothing, and keeps its replicas unless it is leaving or lost.
     pub is_fenced: bool,
-    /// Whether it is expected back soon. A full rebalance waits for such a broker even if it has no replicas.
+    /// True if the broker is expected back soon. A full rebalance then waits for it, even if it has no replicas.
     pub is_awaited: bool,
     /// Whether it stays in the cluster.
     pub state: BrokerState,

@@ -122,8 +122,8 @@ fn wanted_throttle(observation: &Observation, step: &Step, rate: Option<u64>) ->
         moves.extend(step.start.iter().map(|one| (name(&one.partition), throttle::reassignment(&one.from, &one.to))));
     }
     let is_relocating = own.iter().any(has_future) || step.start.iter().any(|one| one.relocated().next().is_some());
-    // Kafka has one rate for all. A new job sets its own, so that it can speed up the moves of an interrupted one. After
-    // that the lower rate applies, so that two jobs do not take turns.
+    // Kafka has one rate for all moves. A new job sets its own, so that it can speed up those of an interrupted job.
+    // After that the lower rate applies, so that two jobs do not keep overwriting each other's.
     let is_new = step.progress.batches <= u64::from(!step.start.is_empty());
     let shared = |own: Option<u64>, other: Option<u64>| match is_new {
         true => own.or(other),

@@ -74,8 +74,8 @@ pub(super) fn demands(
     demands
 }
 
-/// Updates the brokers that the cluster can do without. One that a restart by the operator has broken is not among them,
-/// or the roll would go on and break the next.
+/// Records the brokers that have long been down and have no replicas. A broker that has been down since the operator
+/// restarted it is left out, because the roll would otherwise go on and break the next one.
 fn note_emptied(inputs: &Inputs<'_>, held: &BTreeMap<NodeId, usize>, memory: &mut Memory) {
     let Inputs { upkeep, world, now, .. } = *inputs;
     memory.emptied.clear();
@@ -88,7 +88,7 @@ fn note_emptied(inputs: &Inputs<'_>, held: &BTreeMap<NodeId, usize>, memory: &mu
     }
 }
 
-/// Updates the brokers that are down since the operator has restarted them.
+/// Records the brokers that have been down since the operator restarted them.
 fn note_restarted(inputs: &Inputs<'_>, memory: &mut Memory) {
     let Inputs { upkeep, world, now, .. } = *inputs;
     memory.restarted.retain(|id| world.broker(NodeId(*id)).is_some_and(|broker| broker.is_fenced));

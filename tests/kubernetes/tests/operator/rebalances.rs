@@ -135,7 +135,7 @@ impl Cluster {
         await_proposal();
         let uid = self.get("kafkarebalance", NAME)["metadata"]["uid"].to_string();
         self.kubectl(&format!("annotate kafkarebalance {NAME} strimzi.io/rebalance=approve"));
-        // The partitions that have just moved rest, so some imbalance remains, and a new proposal takes the name at once.
+        // Some imbalance remains, because partitions that have just moved rest. A new proposal may reuse the name.
         let is_gone = || !self.kubectl("get kafkarebalances --output json").contains(&uid);
         eventually("it has ended and is gone", || is_gone() && self.on_volume(0, 0) + self.on_volume(0, 1) < 6);
     }

@@ -95,7 +95,7 @@ pub(super) struct Flight {
 pub(super) struct Recreation {
     /// The brokers and paths of the new replicas.
     pub(super) directories: Vec<(i32, String)>,
-    /// When the replica was first seen dropped.
+    /// The time at which the drop was first observed.
     pub(super) dropped_ms: Option<i64>,
 }
 

@@ -25,7 +25,7 @@ struct Watched<'a> {
     signals: &'a Signals,
     now_ms: i64,
     partition: &'a Partition,
-    /// Whether the partition has, or is being moved to, the replicas that the move asked for.
+    /// True if the partition has, or is being moved to, the replicas that the move asked for.
     has_target: bool,
 }
 

@@ -25,10 +25,10 @@ impl Watched<'_> {
         let is_overdue = patience_ms <= (self.now_ms - *flight.unseen_ms.get_or_insert(self.now_ms)).abs();
         let present = self.present();
         if !present.iter().map(|id| id.0).eq(flight.from.iter().copied()) {
-            // The facts may lag, and a drop that went unnoticed would never be made up for.
+            // The metadata may lag. If the move ended before its drop showed, nothing would add the replica again.
             return is_overdue.then_some(End::Vanished);
         }
-        // A drop waits for the other replicas to be in sync. If they are not, the second reassignment takes it back.
+        // A drop waits for the other replicas to be in sync. If they are not, the second reassignment undoes it.
         if self.partition.is_reassigning() && !is_overdue {
             return None;
         }

@@ -1,4 +1,4 @@
-//! Jobs that meet what an earlier move, someone else or a failed directory has left behind.
+//! Jobs that start with stranded moves, foreign moves or a failed directory.
 
 use ottla_balance::plan_after;
 
