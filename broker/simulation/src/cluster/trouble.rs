@@ -91,29 +91,7 @@ pub struct Tally {
 /// # Errors
 /// The first violation.
 pub fn run(seed: u64, mutant: Option<Mutant>) -> Result<Tally, Violation> {
-    let mut random = Random::new(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x7);
-    let loses_disks = seed % DISKS_EVERY == 3;
-    let scenario =
-        if loses_disks { Scenario::of_disks(&mut random, seed / DISKS_EVERY) } else { Scenario::of(&mut random) };
-    tracing::info!(?scenario, "begin");
-    let mut run = Run {
-        cluster: Cluster::with_features(scenario.layout, seed, &scenario.features),
-        commits: (!scenario.syncs).then(Commits::default),
-        copiers: None,
-        namesakes: loses_disks.then(|| Namesakes::new(scenario.layout, random.fork())),
-        scenario,
-        random,
-        reported: BTreeSet::new(),
-        network_faults: NetworkFaults::default(),
-        ledger: Ledger::default(),
-        table: None,
-        tally: Tally::default(),
-    };
-    if run.commits.is_some() && seed % COPIERS_EVERY == 1 {
-        let delays = |trouble: &Trouble| matches!(trouble, Trouble::HeldMessages | Trouble::RepeatedMessages);
-        run.copiers = Some(Copiers::new(seed, run.brokers(), run.scenario.troubles.iter().any(delays)));
-        run.scenario.steps = COPIERS_STEPS;
-    }
+    let mut run = Run::new(seed);
     if let Some(mutant) = mutant {
         run.cluster.plant(mutant);
     }
@@ -180,6 +158,33 @@ struct Run {
 }
 
 impl Run {
+    fn new(seed: u64) -> Run {
+        let mut random = Random::new(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x7);
+        let loses_disks = seed % DISKS_EVERY == 3;
+        let scenario =
+            if loses_disks { Scenario::of_disks(&mut random, seed / DISKS_EVERY) } else { Scenario::of(&mut random) };
+        tracing::info!(?scenario, "begin");
+        let mut run = Run {
+            cluster: Cluster::with_features(scenario.layout, seed, &scenario.features),
+            commits: (!scenario.syncs).then(Commits::default),
+            copiers: None,
+            namesakes: loses_disks.then(|| Namesakes::new(scenario.layout, random.fork())),
+            scenario,
+            random,
+            reported: BTreeSet::new(),
+            network_faults: NetworkFaults::default(),
+            ledger: Ledger::default(),
+            table: None,
+            tally: Tally::default(),
+        };
+        if run.commits.is_some() && seed % COPIERS_EVERY == 1 {
+            let delays = |trouble: &Trouble| matches!(trouble, Trouble::HeldMessages | Trouble::RepeatedMessages);
+            run.copiers = Some(Copiers::new(seed, run.brokers(), run.scenario.troubles.iter().any(delays)));
+            run.scenario.steps = COPIERS_STEPS;
+        }
+        run
+    }
+
     /// Waits until the cluster serves, and creates the topics of the workloads.
     fn begin(&mut self) -> Kept {
         let serve = |cluster: &Cluster| (0..cluster.len()).all(|place| cluster.serves(place));
