@@ -230,7 +230,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     ("pki", &["vocabulary"]),
     ("plan", &["metrics", "balance", "crds", "config", "vocabulary", "authorization", "pki"]),
     ("connect-plan", &["metrics", "plan", "crds", "mirroring", "vocabulary", "config", "pki"]),
-    ("http-plan", &["connect-plan", "plan", "crds", "bridge-api", "vocabulary", "pki"]),
+    ("http-plan", &["connect-plan", "plan", "crds", "bridge-api", "config", "vocabulary", "pki"]),
     ("balancing", &["balance", "plan", "crds", "vocabulary"]),
     ("coordination", &["config"]),
     ("worker", &["metrics", "http", "client", "config", "logging", "coordination", "mirror", "mirroring"]),
