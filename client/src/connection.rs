@@ -117,7 +117,7 @@ impl Connection {
         &mut self,
         version_max: i16,
         requests: &[Request],
-        read: impl FnMut(&Socket, Asked) -> Result<(), ClientError>,
+        read: impl FnMut(&Socket, Asked) -> Result<Duration, ClientError>,
     ) -> Result<(), ClientError> {
         self.socket().await?;
         let mut socket = self.socket.take().expect("it is connected");

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ottla_wire::exchange::Asked;
 use ottla_wire::{ErrorCode, FindCoordinatorRequest, FindCoordinatorResponse, Message};
 use tokio::time::Instant;
 
@@ -15,12 +16,15 @@ use crate::connection::{Answer, Connection};
 use crate::error::ClientError;
 use crate::leaders::Leaders;
 use crate::metadata::address;
+use crate::socket::Socket;
 
 /// The last version that asks for a single coordinator. Every broker serves it.
 const FIND_COORDINATOR_VERSION: i16 = 3;
 /// The first pause before a retry. The usual cause is a previous transaction whose markers are still being written,
 /// which takes a few milliseconds.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
+/// The most requests in one pipeline. They must fit into the socket's buffers, however large the responses are.
+const PIPELINED_MAX: usize = 100;
 
 /// The key by which a coordinator is looked up.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -74,6 +78,39 @@ impl Coordinators {
             }
             backoff.wait().await;
         }
+    }
+
+    /// Makes one attempt for each key whose coordinator is known, and pipelines the requests to one coordinator. Returns
+    /// the results of the attempts that have succeeded.
+    pub(crate) async fn try_all<'a, Request: Message<'a>, T>(
+        &mut self,
+        version_max: i16,
+        requests: Vec<(Key, Request)>,
+        read: fn(&Socket, Asked) -> Result<T, ClientError>,
+    ) -> BTreeMap<Key, T> {
+        let mut pipelines: BTreeMap<String, (Vec<Key>, Vec<Request>)> = BTreeMap::new();
+        for (key, request) in requests {
+            if let Some(address) = self.addresses.get(&key) {
+                let (keys, requests) = pipelines.entry(address.clone()).or_default();
+                keys.push(key);
+                requests.push(request);
+            }
+        }
+        let mut results = BTreeMap::new();
+        for (address, (keys, requests)) in pipelines {
+            let Some(connection) = self.connections.get_mut(&address) else { continue };
+            let mut keys = keys.into_iter();
+            for chunk in requests.chunks(PIPELINED_MAX) {
+                let exchange = connection.call_all(version_max, chunk, |socket, asked| {
+                    results.extend(keys.next().zip(read(socket, asked).ok()));
+                    Ok(Duration::ZERO)
+                });
+                if exchange.await.is_err() {
+                    break;
+                }
+            }
+        }
+        results
     }
 
     async fn connection(&mut self, leaders: &Leaders, key: &Key) -> Result<&mut Connection, ClientError> {

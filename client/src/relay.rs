@@ -30,6 +30,8 @@ use crate::producer::new_identity;
 const VERSION_WITH_NAMES: i16 = 12;
 /// The longest wait for a quota's throttle time, as in Java's brokers with default windows.
 const THROTTLE_MAX: Duration = Duration::from_secs(30);
+/// The same for produce requests, whose batches count against the quota again if they time out and are resent.
+const PRODUCE_THROTTLE_MAX: Duration = Duration::from_secs(600);
 /// How long an import is retried, like a producer's batch by default.
 const IMPORT_MAX: Duration = Duration::from_secs(120);
 
@@ -264,7 +266,7 @@ impl Link {
         &mut self,
         bursts: &[(Route, Burst)],
     ) -> Result<Vec<Vec<Result<Offset, ClientError>>>, ClientError> {
-        self.connection.wait_until_unmuted(THROTTLE_MAX).await;
+        self.connection.wait_until_unmuted(PRODUCE_THROTTLE_MAX).await;
         let depth = bursts.iter().map(|(_, burst)| burst.len()).max().unwrap_or(0);
         let timeout_ms = self.connection.server_timeout();
         let requests: Vec<_> = (0..depth).map(|round| produce_request(bursts, round, timeout_ms)).collect();
@@ -283,7 +285,7 @@ impl Link {
                 }
             }
             (round, throttle_time_ms) = (round + 1, response.throttle_time_ms);
-            Ok(())
+            Ok(Duration::from_millis(u64::try_from(throttle_time_ms).unwrap_or(0)).min(PRODUCE_THROTTLE_MAX))
         });
         exchange.await?;
         self.connection.on_throttle(throttle_time_ms);

@@ -1,6 +1,7 @@
 //! One connection to a broker, in plaintext or over TLS, with an optional SASL login. Each exchange has a timeout and a
 //! limit on the response size.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use ottla_wire::Message;
 use rustix::net::sockopt;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use crate::admin::Settings;
 use crate::error::ClientError;
@@ -199,33 +200,47 @@ impl Socket {
         Ok(asked)
     }
 
-    /// Sends several requests without waiting in between, and passes each response to `read`, in order. The responses
-    /// must be small: the broker cannot send more than the socket buffers hold until all requests are written.
+    /// Sends several requests without waiting in between, and passes each response to `read`, in order. `read` returns
+    /// the response's throttle time. The broker reads no request during that time, so it does not count as a delay.
     pub(crate) async fn call_all<'a, Request: Message<'a>>(
         &mut self,
         bounds: Bounds,
         requests: &[Request],
-        mut read: impl FnMut(&Socket, Asked) -> Result<(), ClientError>,
+        mut read: impl FnMut(&Socket, Asked) -> Result<Duration, ClientError>,
     ) -> Result<(), ClientError> {
         self.renew_login().await?;
-        let address = self.address.clone();
+        let (address, millis) = (self.address.clone(), bounds.timeout.as_millis());
         let broken = |error| ClientError::Broken { address: address.clone(), error };
-        let exchanging = async {
-            let mut all_asked = Vec::new();
-            for request in requests {
-                let (frame, asked) = self.frame(bounds, request)?;
-                self.write(&frame).await.map_err(broken)?;
-                all_asked.push(asked);
+        let late = || ClientError::Timeout { address: address.clone(), request: Request::NAME, millis };
+        let mut deadline = Instant::now() + bounds.timeout;
+        let (mut unsent, mut unanswered) = (requests.iter(), VecDeque::new());
+        // The frame that is being written, and the number of its bytes that are out.
+        let mut writing = None;
+        loop {
+            if writing.is_none()
+                && let Some(request) = unsent.next()
+            {
+                writing = Some((self.frame(bounds, request)?, 0));
             }
-            for asked in all_asked {
-                self.read().await.map_err(broken)?;
-                read(self, asked)?;
+            if let Some(((frame, asked), sent)) = &mut writing {
+                // If a write stalls, an unread response may say that the broker throttles.
+                let stalled = if unanswered.is_empty() { deadline } else { Instant::now() + bounds.timeout / 4 };
+                if let Ok(written) = timeout_at(stalled.min(deadline), self.write_from(frame, sent)).await {
+                    written.map_err(broken)?;
+                    unanswered.push_back(*asked);
+                    writing = None;
+                    continue;
+                }
             }
-            Ok(())
-        };
-        let exchanged = tokio::time::timeout(bounds.timeout, exchanging).await;
-        let millis = bounds.timeout.as_millis();
-        exchanged.unwrap_or_else(|_| Err(ClientError::Timeout { address, request: Request::NAME, millis }))
+            let Some(asked) = unanswered.pop_front() else {
+                return if writing.is_none() { Ok(()) } else { Err(late()) };
+            };
+            timeout_at(deadline, self.read()).await.map_err(|_| late())?.map_err(broken)?;
+            let throttle = read(self, asked)?;
+            if !throttle.is_zero() {
+                deadline = deadline.max(Instant::now() + throttle + bounds.timeout);
+            }
+        }
     }
 
     async fn renew_login(&mut self) -> Result<(), ClientError> {
@@ -276,15 +291,22 @@ impl Socket {
     }
 
     async fn write_and_read(&mut self, frame: &[u8]) -> std::io::Result<()> {
-        self.write(frame).await?;
+        self.write_from(frame, &mut 0).await?;
         self.read().await
     }
 
-    async fn write(&mut self, frame: &[u8]) -> std::io::Result<()> {
-        self.stream.write_all(frame).await?;
-        self.counted.on_sent(frame.len());
+    /// Writes a frame from the byte `sent` on, and advances `sent`. So a cancelled write can be continued.
+    async fn write_from(&mut self, frame: &[u8], sent: &mut usize) -> std::io::Result<()> {
+        while *sent < frame.len() {
+            match self.stream.write(&frame[*sent..]).await? {
+                0 => return Err(std::io::ErrorKind::WriteZero.into()),
+                count => *sent += count,
+            }
+        }
         // The TLS layer may buffer writes.
-        self.stream.flush().await
+        self.stream.flush().await?;
+        self.counted.on_sent(frame.len());
+        Ok(())
     }
 
     async fn read(&mut self) -> std::io::Result<()> {
@@ -368,6 +390,36 @@ mod tests {
             }
         });
         address
+    }
+
+    #[tokio::test]
+    async fn pipelined_requests_do_not_time_out_while_the_broker_throttles() {
+        const THROTTLE: Duration = Duration::from_secs(100);
+        // With the small buffer, the writes stall too.
+        for (buffer_bytes, announced, is_answered) in
+            [(8, THROTTLE, true), (4096, THROTTLE, true), (8, Duration::ZERO, false), (4096, Duration::ZERO, false)]
+        {
+            let mut socket = Socket::connect(&broker(0).await, &Settings::default()).await.unwrap();
+            let (near, mut far) = tokio::io::duplex(buffer_bytes);
+            let _open = std::mem::replace(&mut socket.stream, Box::new(near));
+            tokio::time::pause();
+            let throttling = async {
+                loop {
+                    let mut request = vec![0; far.read_u32().await.unwrap() as usize];
+                    far.read_exact(&mut request).await.unwrap();
+                    far.write_u32(0).await.unwrap();
+                    tokio::time::sleep(THROTTLE).await;
+                }
+            };
+            let bounds = Bounds { version_max: 0, timeout: Duration::from_secs(10) };
+            let requests = vec![DescribeClusterRequest::default(); 3];
+            let result = tokio::select! {
+                result = socket.call_all(bounds, &requests, |_, _| Ok(announced)) => result,
+                never = throttling => never,
+            };
+            assert_eq!(result.is_ok(), is_answered, "{buffer_bytes} bytes: {result:?}");
+            tokio::time::resume();
+        }
     }
 
     #[tokio::test]

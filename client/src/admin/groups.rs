@@ -13,6 +13,7 @@ use ottla_wire::{
 use super::members::PartitionName;
 use super::share::if_present;
 use super::{Admin, check, unanswered};
+use crate::batch::Answers;
 use crate::connection::Answer;
 use crate::consumer::{Offsets, numbers_by_topic};
 use crate::coordinators::Key;
@@ -117,6 +118,30 @@ impl Admin {
     /// See [`ClientError`].
     pub async fn group_commits(&mut self, id: &str) -> Result<Commits, ClientError> {
         self.call_group(id, offsets::FETCH_VERSION, &offsets::fetch_all(id), offsets::read_commits).await
+    }
+
+    /// Like [`Admin::group_commits`], for many groups. Once their coordinators are known, each coordinator takes one round
+    /// trip for a hundred groups.
+    ///
+    /// # Errors
+    /// The first retriable error that outlasts the timeout. Any other error is the result of its group.
+    pub async fn commits_of_groups(&mut self, ids: &[String]) -> Result<Answers<Commits>, ClientError> {
+        let requests = ids.iter().map(|id| (Key::Group(id.clone()), offsets::fetch_all(id))).collect();
+        let pipelined = self
+            .coordinators
+            .try_all(offsets::FETCH_VERSION, requests, |socket, asked| offsets::commits_in(&socket.answer(asked)?));
+        let (mut found, mut answers) = (pipelined.await, Answers::new());
+        for id in ids {
+            let commits = match found.remove(&Key::Group(id.clone())) {
+                Some(commits) => Ok(commits),
+                None => self.group_commits(id).await,
+            };
+            match commits {
+                Err(error) if error.is_retriable() => return Err(error),
+                settled => answers.insert(id.clone(), settled),
+            };
+        }
+        Ok(answers)
     }
 
     /// Like [`Admin::set_group_offsets`], with each offset's metadata.

@@ -84,7 +84,11 @@ pub(crate) fn read_fetched(answer: &Answer<'_>) -> Result<Offsets, ClientError> 
 
 /// Like [`read_fetched`], with each offset's metadata.
 pub(crate) fn read_commits(answer: &Answer<'_>) -> Result<Commits, ClientError> {
-    let response: OffsetFetchResponse<'_> = answer.read()?;
+    commits_in(&answer.read()?)
+}
+
+/// Like [`read_commits`], for a decoded response.
+pub(crate) fn commits_in(response: &OffsetFetchResponse<'_>) -> Result<Commits, ClientError> {
     check("OffsetFetch", response.error_code, None)?;
     let mut offsets = Commits::new();
     for topic in &response.topics {
