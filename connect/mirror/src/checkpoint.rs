@@ -4,12 +4,14 @@
 //! Reading the source is separate from the rest. After the source has failed, the offsets that were read last are
 //! therefore still translated with the last runs that the source tasks save.
 
+mod others;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::time::Duration;
 
 use ottla_client::admin::groups::Commits;
-use ottla_client::{Admin, ClientError, ErrorCode, Offsets};
+use ottla_client::{Admin, ClientError, Edge, ErrorCode, OffsetQuery, Offsets};
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::client::Role;
 use ottla_mirroring::formats::Checkpoint;
@@ -24,12 +26,15 @@ use crate::endpoint::LazyAdmin;
 use crate::internal::{Follower, InternalTopic, Writer};
 use crate::report::{Failure, MeterId, Unit, is_denied};
 use crate::{Context, SettingError};
+use others::Others;
 
 /// How often unchanged offsets are compared with the target again, where their group may have been deleted.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The latest checkpoint of each group and target partition.
 type Checkpoints = BTreeMap<(String, PartitionName), Checkpoint>;
+/// The target partitions with records of another source: where those records end, and the runs topic that says so.
+type Shared = BTreeMap<PartitionName, (Offset, String)>;
 
 /// The last successful reading of the source.
 #[derive(Debug, Default)]
@@ -50,6 +55,7 @@ struct Followers {
     pages: Follower<Pages>,
     syncs: Follower<Syncs>,
     checkpoints: Follower<Checkpoints>,
+    others: Others,
 }
 
 /// The half of the task that writes to the target.
@@ -72,9 +78,14 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
     let followers = Followers {
         pages: Follower::new(settings.policy.runs_topic(), target.clone(), Pages::replay),
         syncs: Follower::new(settings.syncs_topic(), syncs, Syncs::replay),
-        checkpoints: Follower::new(settings.policy.checkpoints_topic(), target, |all: &mut Checkpoints, key, value| {
-            all.extend(Checkpoint::decode(key, value).map(|one| (identity(&one), one)));
-        }),
+        checkpoints: Follower::new(
+            settings.policy.checkpoints_topic(),
+            target.clone(),
+            |all: &mut Checkpoints, key, value| {
+                all.extend(Checkpoint::decode(key, value).map(|one| (identity(&one), one)));
+            },
+        ),
+        others: Others::default(),
     };
     let translator = Translator {
         context,
@@ -85,11 +96,13 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
         synced: (BTreeMap::new(), Instant::now()),
     };
     let source = LazyAdmin::new(context.endpoint(Role::SourceAdmin)?);
+    let target_admin = LazyAdmin::new(context.endpoint(Role::TargetAdmin)?);
     let (sender, observed) = watch::channel(Observed::default());
     tokio::join!(
         followers.pages.run(report),
         followers.syncs.run(report),
         followers.checkpoints.run(report),
+        Box::pin(followers.others.run(context, target_admin, &target)),
         observe(context, source, &sender, interval),
         translator.run(observed, interval),
     );
@@ -132,9 +145,9 @@ async fn read_groups(
     topics: &mut BTreeSet<String>,
 ) -> Result<Observed, ClientError> {
     let mut observed = Observed { ids: topic_ids(source, topics.iter()).await?, groups: BTreeMap::new() };
-    for group in groups {
+    for (group, commits) in source.commits_of_groups(groups).await? {
         let attempt = format!("read the offsets of group {group} in {}", context.source());
-        let commits = match source.group_commits(group).await {
+        let commits = match commits {
             Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(Commits::new()),
             // The other groups are translated regardless.
             Err(error) if is_denied(&error) => Err(Failure::of(&attempt, &error)),
@@ -142,7 +155,7 @@ async fn read_groups(
         };
         let Some(mut commits) = context.report.outcome(&attempt, commits) else { continue };
         commits.retain(|(topic, _), _| context.settings.topics.selects(topic));
-        observed.groups.insert(group.clone(), commits);
+        observed.groups.insert(group, commits);
     }
     *topics = observed.groups.values().flat_map(Commits::keys).map(|(topic, _)| topic.clone()).collect();
     Ok(observed)
@@ -186,7 +199,8 @@ impl Translator<'_> {
         let policy = &self.context.settings.policy;
         let names: Vec<String> = observed.borrow().ids.keys().map(|topic| policy.remote_topic(topic)).collect();
         let target_ids = topic_ids(self.target.get().await?, names.iter()).await?;
-        let translated = self.translate_all(&observed.borrow(), &target_ids);
+        let (mut translated, shared) = self.translate_all(&observed.borrow(), &target_ids);
+        self.hold_back(&mut translated, shared).await?;
         let (mut changed, mut retreats) = (Vec::new(), BTreeMap::<&str, Vec<Retreat<'_>>>::new());
         {
             let latest = self.followers.checkpoints.contents.lock();
@@ -221,10 +235,11 @@ impl Translator<'_> {
         &self,
         observed: &Observed,
         target_ids: &BTreeMap<String, TopicId>,
-    ) -> Vec<(Checkpoint, Translation)> {
+    ) -> (Vec<(Checkpoint, Translation)>, Shared) {
         let (pages, syncs) = (self.followers.pages.contents.lock(), self.followers.syncs.contents.lock());
-        let Some(pages) = pages.as_ref() else { return Vec::new() };
-        let no_syncs = Syncs::default();
+        let others = &self.followers.others;
+        let Some(pages) = pages.as_ref().filter(|_| others.are_read()) else { return Default::default() };
+        let (no_syncs, mut shared) = (Syncs::default(), Shared::new());
         let history = (pages, syncs.as_ref().unwrap_or(&no_syncs));
         let commits = observed.groups.iter().flat_map(|(group, commits)| commits.iter().map(move |one| (group, one)));
         let translated = commits.filter_map(|(group, (partition, (offset, metadata)))| {
@@ -232,9 +247,42 @@ impl Translator<'_> {
             let ids = TopicIds { source: *observed.ids.get(&partition.0)?, target: *target_ids.get(&topic)? };
             let found = translate(history, partition, (&topic, ids), *offset)?;
             let (group, partition, metadata) = (group.clone(), (topic, partition.1), metadata.clone());
+            let of_same_alias =
+                pages.foreign_end(&partition, ids).map(|end| (end, self.context.settings.policy.runs_topic()));
+            shared.extend(others.foreign_end(&partition, ids).max(of_same_alias).map(|end| (partition.clone(), end)));
             Some((Checkpoint { group, partition, source: *offset, target: found.target, metadata }, found))
         });
-        translated.collect()
+        let translated = translated.collect();
+        (translated, shared)
+    }
+
+    /// Limits the translations in partitions that still have records of another source to the start of the log.
+    async fn hold_back(
+        &mut self,
+        translated: &mut [(Checkpoint, Translation)],
+        mut shared: Shared,
+    ) -> Result<(), ClientError> {
+        let (names, mut starts) = (Vec::from_iter(shared.keys().cloned()), Offsets::new());
+        if !names.is_empty() {
+            starts = self.target.get().await?.offsets(&names, OffsetQuery::Edge(Edge::Beginning)).await?;
+        }
+        let start = |partition: &PartitionName| starts.get(partition).copied().unwrap_or(Offset::ZERO);
+        shared.retain(|partition, (end, _)| start(partition) < *end);
+        for (checkpoint, found) in translated.iter_mut().filter(|(one, _)| shared.contains_key(&one.partition)) {
+            checkpoint.target = checkpoint.target.min(start(&checkpoint.partition));
+            *found = Translation { source: checkpoint.source, target: checkpoint.target };
+        }
+        let failure = shared.first_key_value().map(|((topic, _), (_, runs))| {
+            let failure = Failure::lasting(format!(
+                "cannot translate offsets in topic {topic} of {}, which also has the records of another source; groups \
+                 stay at its start, so that they skip none. Exclude the topic from the checkpoint connector, or delete \
+                 topic {runs} if the other mirror is gone and the groups do not need its records",
+                self.context.target()
+            ));
+            if self.context.settings.sync_groups.is_some() { failure } else { failure.logged() }
+        });
+        self.context.report.outcome("shared topics", failure.map_or(Ok(()), Err));
+        Ok(())
     }
 
     fn on_written(&mut self, checkpoint: &Checkpoint, latency: Duration) {

@@ -103,7 +103,10 @@ impl Context {
         if let Some(error) = ottla_mirroring::validate(kind, config).into_iter().next() {
             return Err(error);
         }
-        Ok(Context { config: config.clone(), worker: worker.clone(), settings: Settings::parse(config)?, report })
+        let keys = ["config.storage.topic", "offset.storage.topic", "status.storage.topic"];
+        let storage_topics = keys.into_iter().filter_map(|key| Some(worker.get(key)?.trim().to_owned())).collect();
+        let settings = Settings { storage_topics, ..Settings::parse(config)? };
+        Ok(Context { config: config.clone(), worker: worker.clone(), settings, report })
     }
 
     /// Returns how the client with this role reaches its cluster.

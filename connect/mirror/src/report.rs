@@ -233,6 +233,11 @@ impl Report {
         meter.current = meter.current.merged(Window { count: 1.0, sum: value, min: value, max: value });
         (meter.total, meter.last) = (meter.total + value, Some(value));
     }
+
+    /// Removes the last value of a meter, which then has no sample of it.
+    pub(crate) fn forget(&self, id: MeterId) {
+        self.state.lock().meters[id.0].last = None;
+    }
 }
 
 impl Failure {

@@ -1,12 +1,16 @@
 //! The source task: one loop that moves the batches of all its partitions.
 //!
 //! The loop never waits for one broker. It starts requests, at most one to each leader on either side, and handles
-//! whichever ends first. A partition that starts, or has lost track of its writes, goes through `recover` first. `save`
-//! stores the progress, and `partition` holds the reactions to a single partition's results.
+//! whichever ends first. A partition that starts, or has lost track of its writes, goes through `recover` first, on one
+//! of the `lanes`. `save` stores the progress, `survey` watches the ends of the source's logs, and `partition` holds the
+//! reactions to a single partition's results.
 
+mod lanes;
+mod meters;
 mod partition;
 mod recover;
 mod save;
+mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -25,9 +29,10 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::{Commit, Context, SettingError};
+use lanes::{Lanes, Recovered};
 use partition::Partition;
-use recover::{Recovered, Recoverer};
 use save::{Saver, SyncWriter, Unsaved};
+use survey::{Ends, Surveyor};
 
 /// The bytes of queued batches that the tasks of a connector share. Responses and requests in flight add to them.
 const QUEUED_BYTES_MAX: usize = 8 * 1024 * 1024;
@@ -60,8 +65,13 @@ struct Mirror<'a> {
     fetches: JoinSet<Done<Result<Found, ClientError>>>,
     produces: JoinSet<Done<Vec<Result<Offset, ClientError>>>>,
     /// `None` while a recovery runs.
-    recoverer: Option<Recoverer>,
-    recoveries: JoinSet<(Recoverer, Recovered)>,
+    recoverer: Option<Lanes>,
+    recoveries: JoinSet<Lanes>,
+    recovered: mpsc::UnboundedReceiver<Recovered>,
+    /// `None` while a survey runs.
+    surveyor: Option<Surveyor>,
+    surveys: JoinSet<(Surveyor, Ends)>,
+    next_survey: Instant,
     /// `None` while a save runs.
     saver: Option<Saver>,
     saves: JoinSet<(Saver, Vec<Unsaved>)>,
@@ -105,6 +115,7 @@ impl<'a> Mirror<'a> {
             Partition::new(context, name, stored)
         });
         let (source, target) = (context.endpoint(Role::SourceConsumer)?, context.endpoint(Role::Writer)?);
+        let (results, recovered) = mpsc::unbounded_channel();
         Ok(Mirror {
             context,
             partitions: partitions.collect(),
@@ -116,8 +127,12 @@ impl<'a> Mirror<'a> {
             turn: 0,
             fetches: JoinSet::new(),
             produces: JoinSet::new(),
-            recoverer: Some(Recoverer::new(context, &source, &target)?),
+            recoverer: Some(Lanes::new(context, (&source, &target), results)?),
             recoveries: JoinSet::new(),
+            recovered,
+            surveyor: Some(Surveyor::new(context, &source)?),
+            surveys: JoinSet::new(),
+            next_survey: Instant::now() + survey::INTERVAL,
             saver: Some(Saver::new(context, commits)?),
             saves: JoinSet::new(),
             next_save: Instant::now(),
@@ -135,6 +150,7 @@ impl<'a> Mirror<'a> {
             self.start_produces();
             self.start_fetches();
             self.start_recovery();
+            self.start_survey();
             if self.next_save <= Instant::now() || self.partitions.iter().any(Partition::needs_save) {
                 self.start_save();
             }
@@ -146,7 +162,9 @@ impl<'a> Mirror<'a> {
             tokio::select! {
                 Some(done) = self.fetches.join_next() => self.on_fetched(joined(done)),
                 Some(done) = self.produces.join_next() => self.on_produced(joined(done)),
-                Some(done) = self.recoveries.join_next() => self.on_recovered(joined(done)),
+                Some(done) = self.recoveries.join_next() => self.recoverer = Some(joined(done)),
+                Some(first) = self.recovered.recv() => self.on_recovered(first),
+                Some(done) = self.surveys.join_next() => self.on_surveyed(joined(done)),
                 Some(done) = self.saves.join_next() => self.on_saved(joined(done)),
                 () = self.source.look_up(&source_topics, has_source_failed) => {
                     self.partitions.iter_mut().for_each(|partition| partition.follow_source(self.context, &self.source));
@@ -287,15 +305,30 @@ impl<'a> Mirror<'a> {
         let due = self.partitions.iter_mut().enumerate().filter(|(_, partition)| is_due(partition));
         let requests: Vec<_> = due.map(|(index, partition)| (index, partition.begin_recovery())).collect();
         self.recoveries.spawn(async move {
-            let recovered = recoverer.recover(requests).await;
-            (recoverer, recovered)
+            recoverer.recover(requests).await;
+            recoverer
         });
     }
 
-    fn on_recovered(&mut self, (recoverer, recovered): (Recoverer, Recovered)) {
-        self.recoverer = Some(recoverer);
-        for (index, result) in recovered {
+    fn on_recovered(&mut self, first: Recovered) {
+        for (index, result) in std::iter::successors(Some(first), |_| self.recovered.try_recv().ok()) {
             self.partitions[index].on_recovered(self.context, result, self.codec);
+        }
+    }
+
+    fn start_survey(&mut self) {
+        let Some(mut surveyor) = self.surveyor.take_if(|_| self.next_survey <= Instant::now()) else { return };
+        let subjects = self.partitions.iter().enumerate().map(|(index, partition)| partition.subject(index)).collect();
+        self.surveys.spawn(async move {
+            let ends = Box::pin(surveyor.survey(subjects)).await;
+            (surveyor, ends)
+        });
+    }
+
+    fn on_surveyed(&mut self, (surveyor, ends): (Surveyor, Ends)) {
+        (self.surveyor, self.next_survey) = (Some(surveyor), Instant::now() + survey::INTERVAL);
+        for (index, end) in ends {
+            self.partitions[index].on_surveyed(self.context, end);
         }
     }
 

@@ -6,7 +6,7 @@
 //! | [`filter`], [`policy`], [`topics`] | which topics are mirrored, under which names, with which configuration |
 //! | [`batches`], [`copier`] | the way of a batch from the source to the target |
 //! | [`progress`], [`offsets`], [`recovery`] | continuing after a restart without losing or repeating a record |
-//! | [`runs`], [`translation`], [`formats`] | translating the offsets of groups |
+//! | [`runs`], [`translation`], [`sharing`], [`formats`] | translating the offsets of groups |
 //! | [`identical`] | keeping the offsets of the source, and the cut-over |
 
 pub mod batches;
@@ -22,6 +22,7 @@ pub mod progress;
 pub mod recovery;
 pub mod runs;
 pub mod settings;
+pub mod sharing;
 pub mod topics;
 pub mod translation;
 pub mod worker;

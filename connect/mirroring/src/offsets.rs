@@ -28,6 +28,17 @@ pub enum Stored {
     Cursor(Cursor),
 }
 
+impl Stored {
+    /// Returns the next offset to read, if one is stored.
+    pub fn position(&self) -> Option<Offset> {
+        match self {
+            Stored::Nothing => None,
+            Stored::Position(position) => Some(*position),
+            Stored::Cursor(cursor) => Some(cursor.position),
+        }
+    }
+}
+
 /// Returns Connect's source partition for a partition of the cluster with this alias, with the keys in Java's order.
 pub fn source_partition(alias: &str, (topic, partition): &PartitionName) -> Value {
     json!({"cluster": alias, "partition": partition, "topic": topic})

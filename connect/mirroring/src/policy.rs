@@ -2,6 +2,8 @@
 
 /// The name of the heartbeats topic.
 pub const HEARTBEATS_TOPIC: &str = "heartbeats";
+/// The start of the name of every runs topic.
+const RUNS_PREFIX: &str = "mm2-offset-runs";
 
 /// `DefaultReplicationPolicy` or `IdentityReplicationPolicy`, for one pair of clusters.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,7 +54,12 @@ impl Policy {
 
     /// Returns the name of the runs topic on the target. Its form makes both runtimes treat it as internal.
     pub fn runs_topic(&self) -> String {
-        format!("mm2-offset-runs{0}{1}{0}internal", self.internal_separator, self.source)
+        format!("{RUNS_PREFIX}{0}{1}{0}internal", self.internal_separator, self.source)
+    }
+
+    /// Returns whether a topic of the target has the runs of a source with another alias.
+    pub fn is_other_runs_topic(&self, topic: &str) -> bool {
+        topic.starts_with(RUNS_PREFIX) && topic.ends_with("internal") && topic != self.runs_topic()
     }
 
     /// Returns the name of the checkpoints topic on the target.

@@ -61,6 +61,8 @@ pub struct Settings {
     pub admin_timeout: Duration,
     /// The topic filter.
     pub topics: Filter,
+    /// The topics of the target in which the workers store their state. No topic is copied into them.
+    pub storage_topics: Vec<String>,
     /// Whether heartbeats are mirrored regardless of the topic filter.
     pub mirrors_heartbeats: bool,
     /// The replication factor of mirrored topics; `None` for the brokers' default.
@@ -121,7 +123,7 @@ impl Settings {
     pub fn mirrored_name(&self, topic: &str) -> Option<String> {
         let is_selected = self.topics.selects(topic) || (self.mirrors_heartbeats && self.policy.is_heartbeats(topic));
         let is_mirrored = is_selected && !self.policy.is_internal(topic) && !self.policy.is_cycle(topic);
-        is_mirrored.then(|| self.policy.remote_topic(topic))
+        is_mirrored.then(|| self.policy.remote_topic(topic)).filter(|copy| !self.storage_topics.contains(copy))
     }
 
     /// Returns whether the user has asked to cut a source topic over.
@@ -174,6 +176,21 @@ pub fn codec(producer: &Config) -> Result<Option<Codec>, SettingError> {
     codec.map(Some).ok_or_else(|| SettingError::new("compression.type", message))
 }
 
+/// Replaces the values that an error message quotes with the placeholders that they come from, because they may be secret.
+pub fn conceal(message: &str, written: &Config, resolved: &Config) -> String {
+    let mut message = message.to_owned();
+    for (key, placeholder) in written {
+        let Some(value) = resolved.get(key).filter(|value| *value != placeholder) else { continue };
+        let upper_case = value.trim().to_ascii_uppercase();
+        for form in [value.as_str(), value.trim(), upper_case.as_str()].into_iter().chain(list(value)) {
+            for quoted in [format!("\"{form}\""), format!("{form:?}")] {
+                message = message.replace(&quoted, &format!("\"{placeholder}\""));
+            }
+        }
+    }
+    message
+}
+
 /// Splits a value of Kafka's type `LIST`.
 pub fn list(value: &str) -> impl Iterator<Item = &str> {
     value.split(',').map(str::trim).filter(|entry| !entry.is_empty())
@@ -199,6 +216,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         policy,
         admin_timeout: Duration::from_millis(reader.number::<u32>("admin.timeout.ms", 1).into()),
         topics: Filter { include: reader.patterns("topics"), exclude: reader.patterns("topics.exclude") },
+        storage_topics: Vec::new(),
         mirrors_heartbeats: reader.boolean("heartbeats.replication.enabled"),
         replication_factor: reader.replication_factor("replication.factor"),
         refresh_topics: reader.interval("refresh.topics"),

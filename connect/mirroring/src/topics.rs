@@ -1,4 +1,4 @@
-//! Decides which configuration and which ACLs a mirrored topic gets.
+//! Decides which configuration, which retention and which ACLs a mirrored topic gets.
 
 use std::collections::BTreeMap;
 
@@ -45,6 +45,14 @@ pub fn plan_config(
         (wanted != target.get(key).map(String::as_str)).then(|| (key.clone(), wanted.map(str::to_owned)))
     });
     changes.collect()
+}
+
+/// Returns whether the records that a source topic no longer has are deleted from its copy. They are not if the user has
+/// given the copies a retention of their own.
+pub fn follows_log_start(settings: &Settings, topic: &str) -> bool {
+    let has_same_retention =
+        settings.sync_configs.is_some() && !RETENTION_KEYS.iter().any(|key| settings.excluded_configs.matches(key));
+    settings.keeps_offsets && has_same_retention && !settings.is_cut_over(topic)
 }
 
 /// Returns the target's rule for a rule of the source, if it has one. Only the mirror may write to a mirrored topic, so

@@ -11,7 +11,7 @@ use ottla_vocabulary::Offset;
 
 use crate::formats::{Checkpoint, Fields, OffsetSync};
 use crate::kind::PartitionName;
-use crate::runs::{Page, Run, TopicIds};
+use crate::runs::{Page, Run, TopicIds, is_same_topic};
 
 /// The number of offset syncs at which a partition's older ones are thinned out. Java keeps half as many.
 const SYNCS_MAX: usize = 128;
@@ -66,6 +66,15 @@ impl Pages {
             first_lost = first_lost.min(run.source);
         }
         None
+    }
+
+    /// Returns the end of the records that another source with the same alias has written among those of this source. The
+    /// records of a source topic that was deleted all precede them.
+    pub fn foreign_end(&self, partition: &PartitionName, ids: TopicIds) -> Option<Offset> {
+        let pages = self.0.get(partition)?.iter().filter(|page| is_same_topic(page.ids.target, ids.target));
+        let start = pages.clone().filter(|page| page.ids.agree(ids)).map(|page| page.first.target).min()?;
+        let foreign = pages.filter(|page| !page.ids.agree(ids) && page.first.target < page.last.target_end());
+        foreign.map(|page| page.last.target_end()).max().filter(|end| start < *end)
     }
 }
 

@@ -84,10 +84,12 @@ pub(crate) async fn run(
         let class = config.get("connector.class").map_or("", String::as_str);
         let kind = Kind::of_class(class).ok_or_else(|| unknown_class(class))?;
         let resolved = worker.properties.resolve(&config).await.map_err(|errors| errors.to_string())?;
-        match job.task {
-            None => run_connector(&worker, (&job, version), (kind, &config, resolved), &activity, &mut running).await,
-            Some(_) => run_task(&worker, &job, (kind, resolved), (&activity, &orders), &mut running).await,
-        }
+        let used = resolved.clone();
+        let result = match job.task {
+            None => run_connector(&worker, (&job, version), (kind, &config, used), &activity, &mut running).await,
+            Some(_) => run_task(&worker, &job, (kind, used), (&activity, &orders), &mut running).await,
+        };
+        result.map_err(|trace| worker.properties.conceal(&trace, &config, &resolved))
     });
     let grace = if job.task.is_some() { worker.properties.settings.stop_timeout } else { Duration::ZERO };
     let overdue = async {

@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use ottla_config::providers::{Providers, is_declaration};
 use ottla_config::{ConfigErrors, Properties};
 use ottla_coordination::Config;
 use ottla_coordination::settings::WorkerSettings;
 use ottla_http::program;
 use ottla_mirror::{Endpoint, read_endpoint};
+use ottla_mirroring::settings::conceal;
 use ottla_mirroring::worker::{UNKNOWN, unsupported};
 
 /// The settings that a connector inherits from its worker.
@@ -19,6 +20,8 @@ const CONVERTERS: [&str; 3] = ["key.converter", "value.converter", "header.conve
 pub(crate) struct WorkerProperties {
     /// All properties, with placeholders resolved.
     pub(crate) all: Config,
+    /// The same with their placeholders.
+    written: Config,
     pub(crate) settings: WorkerSettings,
     /// The cluster that holds the group and the internal topics.
     pub(crate) endpoint: Endpoint,
@@ -38,11 +41,18 @@ impl WorkerProperties {
                 None => {}
             }
         }
-        let settings = WorkerSettings::read(&file).map_err(|why| anyhow!(why))?;
-        let all = to_config(&file);
+        let text = std::fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
+        let (all, written) = (to_config(&file), to_config(&Properties::parse(&text)?));
+        let invalid = |why: &str| anyhow!(conceal(why, &written, &all));
+        let settings = WorkerSettings::read(&file).map_err(|why| invalid(&why))?;
         let client_id = all.get("client.id").cloned().unwrap_or_else(|| format!("connect-{}", settings.group_id));
-        let endpoint = read_endpoint(&all, &client_id).map_err(|why| anyhow!("{why}"))?;
-        Ok(WorkerProperties { all, settings, endpoint, path: path.to_owned() })
+        let endpoint = read_endpoint(&all, &client_id).map_err(|why| invalid(&why.to_string()))?;
+        Ok(WorkerProperties { all, written, settings, endpoint, path: path.to_owned() })
+    }
+
+    /// Removes the values of placeholders from an error about a connector, which also uses settings of its worker.
+    pub(crate) fn conceal(&self, message: &str, written: &Config, resolved: &Config) -> String {
+        conceal(&conceal(message, written, resolved), &self.written, &self.all)
     }
 
     /// Resolves the placeholders of a connector or a task with the worker's providers, and adds inherited settings.

@@ -4,7 +4,7 @@
 //! sends the partition through recovery, so that a problem in one partition holds no memory that the others need.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ottla_client::relay::{Burst, Found, Position, Relay, Route};
@@ -20,10 +20,12 @@ use ottla_records::{BatchError, Codec, Decompressor};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset};
 use tokio::time::Instant;
 
+use super::meters::Meters;
 use super::recover::{Reason, Request};
 use super::save::Unsaved;
+use super::survey::Subject;
 use crate::Context;
-use crate::report::{Failure, MeterId, Unit, now};
+use crate::report::{Failure, now};
 
 /// The pause before a partition with a lasting problem tries again.
 const PROBLEM_PAUSE: Duration = Duration::from_secs(5);
@@ -75,37 +77,6 @@ enum State {
     Waiting(Stored, Reason, Instant),
     Recovering(Stored, Reason),
     Copying(Box<Copier>),
-}
-
-struct Meters {
-    records: MeterId,
-    bytes: MeterId,
-    age: MeterId,
-    latency: MeterId,
-    lag: MeterId,
-    queued: Arc<AtomicU64>,
-}
-
-impl Meters {
-    fn new(context: &Context, source: &PartitionName, target_topic: &str) -> Meters {
-        let (policy, partition) = (&context.settings.policy, ("partition", source.1.to_string()));
-        let labels = [("source", &*policy.source), ("target", &*policy.target), ("topic", target_topic)];
-        let mut labels = Vec::from(labels.map(|(label, value)| (label, value.to_owned())));
-        labels.push(partition.clone());
-        let meter = |name, unit| context.report.meter(name, unit, labels.clone());
-        // Strimzi's dashboard selects the lag by the client id of Java's consumer.
-        let connector = context.config.get("name").map_or("", String::as_str);
-        let client_id = format!("{}->{}|{connector}|replication-consumer", policy.source, policy.target);
-        let consumer = vec![("clientid", client_id), ("topic", source.0.clone()), partition];
-        Meters {
-            records: meter("kafka_connect_mirror_mirrorsourceconnector_record", Unit::Count),
-            bytes: meter("kafka_connect_mirror_mirrorsourceconnector_byte", Unit::Count),
-            age: meter("kafka_connect_mirror_mirrorsourceconnector_record_age", Unit::Millis),
-            latency: meter("kafka_connect_mirror_mirrorsourceconnector_replication_latency", Unit::Millis),
-            lag: context.report.meter("kafka_consumer_fetch_manager_records_lag", Unit::Gauge, consumer),
-            queued: context.report.queue(),
-        }
-    }
 }
 
 impl Side {
@@ -274,7 +245,7 @@ impl Partition {
         });
         self.meters.queued.store(copier.queued_records(), Ordering::Relaxed);
         if let Some(end) = fetched.end {
-            context.report.measure(self.meters.lag, (end.0 - copier.fetch_offset().0).max(0) as f64);
+            self.meters.on_fetched(context, copier.fetch_offset(), end);
         }
         match accepted {
             // A batch that exceeds the limit is sent whole when this partition is the first of a fetch.
@@ -462,6 +433,29 @@ impl Partition {
                 self.source.report(context, failure);
                 self.wait(stored, reason, RECOVERY_PAUSE_STEP);
             }
+        }
+    }
+
+    /// Describes the partition for a survey. `index` identifies it in its task.
+    pub(super) fn subject(&self, index: usize) -> Subject {
+        let (source, target) = (self.source.name.clone(), self.target.name.clone());
+        Subject {
+            index,
+            source,
+            target,
+            needs_end: self.meters.is_lag_stale(),
+            cursor: self.copier().map(Copier::cursor),
+        }
+    }
+
+    /// Takes the end of the source that a survey has found, if it has found one.
+    pub(super) fn on_surveyed(&self, context: &Context, end: Option<Offset>) {
+        let position = match &self.state {
+            State::Copying(copier) => Some(copier.fetch_offset()),
+            State::Waiting(stored, ..) | State::Recovering(stored, _) => stored.position(),
+        };
+        if self.meters.is_lag_stale() {
+            self.meters.set_lag(context, position.zip(end));
         }
     }
 

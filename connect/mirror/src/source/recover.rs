@@ -59,9 +59,6 @@ pub(super) struct Request {
     pub(super) reason: Reason,
 }
 
-/// The result for each partition, by its index in the task.
-pub(super) type Recovered = Vec<(usize, Result<Progress, Failure>)>;
-
 /// The connections for recovery.
 pub(super) struct Recoverer {
     context: Context,
@@ -75,7 +72,9 @@ pub(super) struct Recoverer {
 }
 
 /// What the clusters have said about all requested partitions.
-struct Facts {
+pub(super) struct Facts {
+    source_routes: Routes,
+    target_routes: Routes,
     source_starts: Edges,
     source_ends: Edges,
     target_ends: Edges,
@@ -88,6 +87,15 @@ struct Facts {
 }
 
 type Edges = BTreeMap<PartitionName, Result<Offset, ClientError>>;
+type Routes = BTreeMap<PartitionName, Result<Route, ClientError>>;
+
+impl Facts {
+    /// Returns whether the target has records after a partition's cursor.
+    pub(super) fn has_tail(&self, request: &Request) -> bool {
+        let end = self.target_ends.get(&request.target);
+        matches!((request.stored, end), (Stored::Cursor(cursor), Some(Ok(end))) if cursor.target_end < *end)
+    }
+}
 
 impl Recoverer {
     pub(super) fn new(context: &Context, source: &Endpoint, target: &Endpoint) -> Result<Recoverer, SettingError> {
@@ -105,21 +113,16 @@ impl Recoverer {
         })
     }
 
-    /// Makes one attempt to recover each partition.
-    pub(super) async fn recover(&mut self, requests: Vec<(usize, Request)>) -> Recovered {
-        let facts = self.gather(&requests).await;
-        let mut recovered = Vec::new();
-        for (index, request) in &requests {
-            let result = match &facts {
-                Ok(facts) => self.recover_one(request, facts).await,
-                Err(failure) => Err(failure.clone()),
-            };
-            recovered.push((*index, result));
-        }
-        recovered
+    /// Looks up the brokers' addresses, which is all that [`Recoverer::recover_one`] needs besides the facts.
+    pub(super) async fn find_brokers(&mut self) -> Result<(), Failure> {
+        let context = &self.context;
+        let failure = |attempt: &str, cluster: String, error| Failure::of(format_args!("{attempt} {cluster}"), &error);
+        self.source.refresh(&[]).await.map_err(|error| failure("read from", context.source(), error))?;
+        self.target.refresh(&[]).await.map_err(|error| failure("write to", context.target(), error))
     }
 
-    async fn gather(&mut self, requests: &[(usize, Request)]) -> Result<Facts, Failure> {
+    /// Asks the clusters about all requested partitions at once.
+    pub(super) async fn gather(&mut self, requests: &[(usize, Request)]) -> Result<Facts, Failure> {
         let context = &self.context;
         let on_source = |error| Failure::of(format_args!("read from {}", context.source()), &error);
         let on_target = |error| Failure::of(format_args!("write to {}", context.target()), &error);
@@ -152,7 +155,10 @@ impl Recoverer {
             let configs = admin.topic_configs(&topics(&targets)).await.map_err(on_target)?;
             importing.extend(configs.into_iter().map(|(topic, config)| (topic, config.map(|config| imports(&config)))));
         }
+        let (source_routes, target_routes) = (routes(&self.source, &sources), routes(&self.target, &targets));
         Ok(Facts {
+            source_routes,
+            target_routes,
             compacted: names.into_iter().filter(is_compacted).map(str::to_owned).collect(),
             source_starts: self.source.edges(sources.clone(), Edge::Beginning, isolation(context)).await,
             source_ends: self.source.edges(sources, Edge::End, isolation(context)).await,
@@ -163,13 +169,14 @@ impl Recoverer {
         })
     }
 
-    async fn recover_one(&mut self, request: &Request, facts: &Facts) -> Result<Progress, Failure> {
+    /// Makes one attempt to recover a partition.
+    pub(super) async fn recover_one(&mut self, request: &Request, facts: &Facts) -> Result<Progress, Failure> {
         let (topic, partition) = (request.source.0.as_str(), request.source.1);
         let reading = format!("read partition {partition} of topic {topic} in {}", self.context.source());
         let writing =
             format!("write to partition {partition} of topic {} in {}", request.target.0, self.context.target());
-        let source = self.source.route(&request.source).map_err(|error| Failure::of(&reading, &error))?;
-        let target = self.target.route(&request.target).map_err(|error| Failure::of(&writing, &error))?;
+        let source = facts.source_routes[&request.source].as_ref().map_err(|error| Failure::of(&reading, error))?;
+        let target = facts.target_routes[&request.target].as_ref().map_err(|error| Failure::of(&writing, error))?;
         let source_start = edge(&facts.source_starts, &request.source, &reading)?;
         let source_end = edge(&facts.source_ends, &request.source, &reading)?;
         let target_end = edge(&facts.target_ends, &request.target, &writing)?;
@@ -185,14 +192,13 @@ impl Recoverer {
                 source_end,
                 truncated: if let Reason::Truncated(end) = request.reason { Some(end) } else { None },
             };
-            let start =
-                self.start_identical(request.stored, (&source, &target), (logs, standing), facts.producer).await;
+            let start = self.start_identical(request.stored, (source, target), (logs, standing), facts.producer).await;
             let start = start.map_err(|error| Failure::of(format_args!("{reading}, or its copy"), &error))?;
             return start.map_err(|obstacle| Failure::lasting(format!("cannot {writing}: {obstacle}")));
         }
         let mut stored = request.stored;
         if let Some(record) = witness(stored, logs, source_end)
-            && self.is_in_both((&source, &target), record).await.map_err(|error| Failure::of(&reading, &error))?
+            && self.is_in_both((source, target), record).await.map_err(|error| Failure::of(&reading, &error))?
         {
             tracing::info!(topic, partition, "a topic has a new id and the same records; continuing after them");
             stored = Stored::Position(Offset(record.source.0 + 1));
@@ -214,10 +220,10 @@ impl Recoverer {
                 ));
             }
             Recovery::Compare(cursor) => {
-                let tail = self.read_tail(&target, cursor, target_end).await;
+                let tail = self.read_tail(target, cursor, target_end).await;
                 match tail.map_err(|error| Failure::of(&writing, &error))? {
                     Some(tail) => self
-                        .compare(&source, (tail, cursor), source_end, facts.producer)
+                        .compare(source, (tail, cursor), source_end, facts.producer)
                         .await
                         .map_err(|error| Failure::of(&reading, &error))?,
                     None => abandon_tail(cursor, target_end, facts.producer),
@@ -429,7 +435,11 @@ async fn read(
     Ok(true)
 }
 
-fn topics<'a>(partitions: &[&'a PartitionName]) -> Vec<&'a str> {
+fn routes(relay: &Relay, partitions: &[&PartitionName]) -> Routes {
+    partitions.iter().map(|name| ((*name).clone(), relay.route(name))).collect()
+}
+
+pub(super) fn topics<'a>(partitions: &[&'a PartitionName]) -> Vec<&'a str> {
     Vec::from_iter(partitions.iter().map(|(topic, _)| topic.as_str()).collect::<BTreeSet<_>>())
 }
 

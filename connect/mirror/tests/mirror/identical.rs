@@ -142,6 +142,26 @@ async fn a_topic_that_is_cut_over_keeps_its_configuration_and_needs_no_last_save
     assert_eq!(retention_bytes(&mut pair.target, "a.orders").await.unwrap(), "-1");
 }
 
+#[tokio::test]
+async fn the_start_of_a_copy_follows_the_source() {
+    let mut pair = Pair::of(Cluster::ottla().await, Cluster::ottla().await, "ottla.identical.offsets=true");
+    pair.source.create("orders", 1, &[FOREVER]).await;
+    let mut producer = Producer::connect(&pair.source.bootstrap, Default::default()).await.unwrap();
+    producer.send("orders", &records(0, 0..20, 9)).await.unwrap();
+    let at = |topic: &str, offset| BTreeMap::from([((topic.to_owned(), 0), Offset(offset))]);
+    let (mut task, copy) = (None, [("a.orders".to_owned(), 0)]);
+    for start in [5, 12] {
+        pair.source.admin.delete_records(&at("orders", start)).await.unwrap();
+        if task.is_none() {
+            task = Some(pair.task(Kind::Source, pair.connector(Kind::Source).first_task().await));
+        }
+        let (admin, query) = (&mut pair.target.admin, OffsetQuery::Edge(Edge::Beginning));
+        until("the start", async || admin.offsets(&copy, query).await.ok().filter(|all| *all == at("a.orders", start)))
+            .await;
+        wait_until_identical(&mut pair, "orders").await;
+    }
+}
+
 async fn retention_bytes(cluster: &mut Cluster, topic: &str) -> Option<String> {
     cluster.admin.topic_configs(&[topic]).await.ok()?.remove(topic)?.ok()?.remove("retention.bytes")?.value
 }

@@ -3,9 +3,12 @@
 // In tests, a panic is the way to fail.
 #![allow(clippy::unwrap_used)]
 
+mod delays;
+mod gate;
 mod identical;
 mod losses;
 mod pair;
+mod sharing;
 
 use std::collections::BTreeMap;
 

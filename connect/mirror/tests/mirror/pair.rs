@@ -16,6 +16,8 @@ use serde_json::{Value, json};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
+use crate::gate::Gate;
+
 /// Long enough for a machine that is busy with other tests.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -25,7 +27,7 @@ pub(crate) struct Pair {
     pub(crate) target: Cluster,
     pub(crate) store: Store,
     pub(crate) config: Config,
-    worker: Config,
+    pub(crate) worker: Config,
 }
 
 pub(crate) struct Cluster {
@@ -141,6 +143,19 @@ impl Cluster {
     pub(crate) async fn ottla() -> Cluster {
         Cluster::start(|folder, properties| Broker::Ottla(OttlaBroker::start_configured(folder, &properties).unwrap()))
             .await
+    }
+
+    /// Starts our broker behind a gate.
+    pub(crate) async fn gated() -> (Cluster, Gate) {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let advertised = format!("advertised.listeners=PLAINTEXT://{}", listener.local_addr().unwrap());
+        let cluster = Cluster::start(|folder, mut properties| {
+            properties.push(advertised);
+            Broker::Ottla(OttlaBroker::start_configured(folder, &properties).unwrap())
+        })
+        .await;
+        let gate = Gate::open(listener, cluster.bootstrap[0].clone());
+        (cluster, gate)
     }
 
     pub(crate) async fn apache() -> Cluster {

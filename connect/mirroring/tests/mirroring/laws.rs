@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_mirroring::formats::{Checkpoint, OffsetSync};
 use ottla_mirroring::runs::{Page, Run, TopicIds};
+use ottla_mirroring::sharing::Extents;
 use ottla_mirroring::translation::{Pages, Syncs, supersedes, translate};
 use ottla_vocabulary::{Offset, TopicId, Uuid};
 use proptest::prelude::*;
@@ -124,6 +125,22 @@ fn write(pages: &mut Pages, ids: TopicIds, number: i64, (source, target, count):
 
 fn translated(pages: &Pages, syncs: &Syncs, ids: TopicIds, committed: i64) -> Option<i64> {
     translate((pages, syncs), &("original".into(), 0), ("copy", ids), Offset(committed)).map(|found| found.target.0)
+}
+
+#[test]
+fn a_recreated_or_renamed_source_is_no_other_source() {
+    let (mut pages, mut extents, copy) = (Pages::default(), Extents::default(), ("copy".to_owned(), 0));
+    write(&mut pages, ids(1), 0, (0, 0, 50));
+    write(&mut pages, ids(2), 1, (0, 50, 10));
+    assert_eq!(pages.foreign_end(&copy, ids(2)), None);
+    write(&mut pages, ids(1), 2, (50, 60, 10));
+    assert_eq!(pages.foreign_end(&copy, ids(2)), Some(Offset(70)));
+
+    let runs = vec![Run { source: Offset(0), target: Offset(0), count: 50 }];
+    let (key, value) = Page { ids: ids(1), number: 0, runs }.encode(&copy);
+    extents.replay(&key, &value);
+    let new_target = TopicIds { target: TopicId(Uuid([8; 16])), ..ids(2) };
+    assert_eq!([ids(1), ids(2), new_target].map(|ids| extents.foreign_end(&copy, ids)), [None, Some(Offset(50)), None]);
 }
 
 #[test]

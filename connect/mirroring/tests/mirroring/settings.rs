@@ -6,7 +6,7 @@ use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceT
 use ottla_mirroring::client::{self, Role};
 use ottla_mirroring::offsets::{self, Stored};
 use ottla_mirroring::recovery::{Logs, Recovery, decide_recovery};
-use ottla_mirroring::topics::{Origin, mirrored_rule, plan_config};
+use ottla_mirroring::topics::{Origin, follows_log_start, mirrored_rule, plan_config};
 use ottla_mirroring::{Kind, Settings, unsupported, validate};
 use ottla_vocabulary::{Offset, ProducerId};
 use serde_json::json;
@@ -92,6 +92,20 @@ fn a_copy_with_identical_offsets_keeps_its_records_as_long_as_the_source() {
         let keys = ["cleanup.policy", "retention.bytes", "retention.ms", "segment.bytes"];
         let source = BTreeMap::from(keys.map(|key| (key.to_owned(), ("1".to_owned(), origin))));
         assert_eq!(Vec::from_iter(plan_config(&settings, &source, &BTreeMap::new()).into_keys()), keys[..3]);
+    }
+}
+
+#[test]
+fn a_copy_with_a_retention_of_its_own_keeps_what_the_source_deletes() {
+    for (line, follows) in [
+        ("", true),
+        ("ottla.identical.offsets=false", false),
+        ("config.properties.exclude=retention.*", false),
+        ("sync.topic.configs.enabled=false", false),
+        ("ottla.cutover.topics=orders", false),
+    ] {
+        let settings = Settings::parse(&config(&format!("ottla.identical.offsets=true\n{line}"))).unwrap();
+        assert_eq!(follows_log_start(&settings, "orders"), follows, "{line}");
     }
 }
 

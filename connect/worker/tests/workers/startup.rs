@@ -77,3 +77,28 @@ fn a_worker_refuses_what_would_lose_data_or_be_ignored() {
         assert!(worker.process.output().contains(text), "{more}");
     }
 }
+
+#[test]
+fn no_error_quotes_the_value_of_a_placeholder() {
+    let rig = Rig::start();
+    std::fs::write(rig.folder.path().join("password"), "(hunter2\n").unwrap();
+    let placeholder = format!("${{dir:{}:password}}", rig.folder.path().display());
+    let assert_concealed = |text: &str| {
+        assert!(text.contains(&placeholder) && !text.to_lowercase().contains("hunter2"), "{text}");
+    };
+    let worker = rig.worker("");
+    for key in ["tasks.max", "enabled", "topics"] {
+        let mut config = rig.config(1);
+        config[key] = placeholder.as_str().into();
+        assert_concealed(&worker.expect(400, "PUT", "/config", &config).to_string());
+    }
+    // Only the running connector reads this setting.
+    let mut config = rig.config(1);
+    config["source.cluster.security.protocol"] = placeholder.as_str().into();
+    worker.expect(201, "PUT", "/config", &config);
+    assert_concealed(&worker.await_states(&["FAILED"]).to_string());
+
+    let refused = rig.spawn(&format!("session.timeout.ms={placeholder}"));
+    let log = rig.folder.path().join(format!("{}.log", refused.address.rsplit(':').next().unwrap()));
+    assert_concealed(&eventually(|| std::fs::read_to_string(&log).unwrap(), |log| log.contains("(got ")));
+}
