@@ -2813,6 +2813,10 @@ spec:
           status:
             description: the observed state of the workers
             properties:
+              applied:
+                description: the group and the storage topics that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               buildConfigName:
                 type: string
               conditions:
@@ -5651,6 +5655,10 @@ spec:
           status:
             description: the observed state of the workers
             properties:
+              applied:
+                description: the group and the storage topics that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               buildConfigName:
                 type: string
               conditions:
@@ -8489,6 +8497,10 @@ spec:
           status:
             description: the observed state of the workers
             properties:
+              applied:
+                description: the group and the storage topics that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               buildConfigName:
                 type: string
               conditions:

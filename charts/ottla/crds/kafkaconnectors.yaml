@@ -144,6 +144,10 @@ spec:
                 description: the status as the REST API reports it
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              deferred:
+                description: a refused configuration, and a request for offsets that waits
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               labelSelector:
                 description: selects the pods of the workers, for autoscalers
                 type: string
@@ -295,6 +299,10 @@ spec:
                 description: the status as the REST API reports it
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              deferred:
+                description: a refused configuration, and a request for offsets that waits
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               labelSelector:
                 description: selects the pods of the workers, for autoscalers
                 type: string
@@ -444,6 +452,10 @@ spec:
                 type: array
               connectorStatus:
                 description: the status as the REST API reports it
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              deferred:
+                description: a refused configuration, and a request for offsets that waits
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               labelSelector:

@@ -2832,6 +2832,10 @@ spec:
           status:
             description: the observed state of the workers
             properties:
+              applied:
+                description: the group and the storage topics that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               conditions:
                 items:
                   properties:
@@ -5687,6 +5691,10 @@ spec:
           status:
             description: the observed state of the workers
             properties:
+              applied:
+                description: the group and the storage topics that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               conditions:
                 items:
                   properties:
@@ -8542,6 +8550,10 @@ spec:
           status:
             description: the observed state of the workers
             properties:
+              applied:
+                description: the group and the storage topics that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               conditions:
                 items:
                   properties:
@@ -11397,6 +11409,10 @@ spec:
           status:
             description: the observed state of the workers
             properties:
+              applied:
+                description: the group and the storage topics that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               conditions:
                 items:
                   properties:

@@ -2475,6 +2475,10 @@ spec:
           status:
             description: the observed state of the mirror
             properties:
+              applied:
+                description: the group, the storage topics and the connectors that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
                 items:
                   properties:
@@ -2514,6 +2518,12 @@ spec:
                 type: array
               connectors:
                 description: the status of each connector as the REST API reports it
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                type: array
+              deferred:
+                description: refused configurations, and requests for offsets that wait
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -4992,6 +5002,10 @@ spec:
           status:
             description: the observed state of the mirror
             properties:
+              applied:
+                description: the group, the storage topics and the connectors that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
                 items:
                   properties:
@@ -5031,6 +5045,12 @@ spec:
                 type: array
               connectors:
                 description: the status of each connector as the REST API reports it
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                type: array
+              deferred:
+                description: refused configurations, and requests for offsets that wait
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -7509,6 +7529,10 @@ spec:
           status:
             description: the observed state of the mirror
             properties:
+              applied:
+                description: the group, the storage topics and the connectors that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
                 items:
                   properties:
@@ -7548,6 +7572,12 @@ spec:
                 type: array
               connectors:
                 description: the status of each connector as the REST API reports it
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                type: array
+              deferred:
+                description: refused configurations, and requests for offsets that wait
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true

@@ -1747,6 +1747,10 @@ spec:
           status:
             description: the observed state of the mirror
             properties:
+              applied:
+                description: the group, the storage topics and the connectors that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
                 items:
                   properties:
@@ -1786,6 +1790,12 @@ spec:
                 type: array
               connectors:
                 description: the status of each connector as the REST API reports it
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                type: array
+              deferred:
+                description: refused configurations, and requests for offsets that wait
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -3536,6 +3546,10 @@ spec:
           status:
             description: the observed state of the mirror
             properties:
+              applied:
+                description: the group, the storage topics and the connectors that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
                 items:
                   properties:
@@ -3575,6 +3589,12 @@ spec:
                 type: array
               connectors:
                 description: the status of each connector as the REST API reports it
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                type: array
+              deferred:
+                description: refused configurations, and requests for offsets that wait
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -5325,6 +5345,10 @@ spec:
           status:
             description: the observed state of the mirror
             properties:
+              applied:
+                description: the group, the storage topics and the connectors that the workers use
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
                 items:
                   properties:
@@ -5364,6 +5388,12 @@ spec:
                 type: array
               connectors:
                 description: the status of each connector as the REST API reports it
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                type: array
+              deferred:
+                description: refused configurations, and requests for offsets that wait
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true

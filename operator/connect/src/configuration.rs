@@ -14,10 +14,11 @@ use serde_json::{Value, json};
 
 pub(crate) use self::properties::for_machine;
 pub use self::properties::{add_providers, text};
+use crate::connector::Sources;
 use crate::credentials::Credentials;
 use crate::model::{Connector, Metrics, Properties, Runtime, Workers};
-use crate::names;
 use crate::references::{Entries, References};
+use crate::{applied, names, revisions};
 
 /// The configuration of a cluster of workers.
 pub(crate) struct Configuration {
@@ -33,11 +34,16 @@ pub(crate) struct Configuration {
     pub(crate) variables: Keys,
     /// The fingerprint of all parts that a worker reads only once.
     pub(crate) fingerprint: String,
+    /// The value of [`names::WORKER_BROKERS`].
+    pub(crate) brokers: String,
+    /// The value of [`names::WORKER_INPUTS`].
+    pub(crate) inputs: Option<String>,
 }
 
 /// Builds the configuration.
 pub(crate) fn build(
     workers: &Workers,
+    secrets: &Sources,
     platform: &Platform,
     references: &mut References<'_>,
     findings: &mut Findings,
@@ -63,6 +69,11 @@ pub(crate) fn build(
         workers.external_volumes.iter().for_each(|volume| references.check_volume(volume));
         references.check_template(templates);
     }
+    let values = properties.values().chain(connectors.iter().flat_map(|connector| connector.config.values()));
+    secrets.secrets(values).iter().for_each(|secret| references.follow(secret));
+    // The volumes of a KafkaConnect may be for its KafkaConnectors, which restart on their own.
+    secrets.mounted_secrets().filter(|_| workers.kind.is_mirror()).for_each(|secret| references.follow(secret));
+    let inputs = revisions::text(&references.revisions);
 
     let mut files = Keys::from([(names::PROPERTIES_FILE.to_owned(), text(&properties))]);
     let rules = metrics_rules(workers.metrics.as_ref(), workers.runtime, references, findings);
@@ -74,7 +85,20 @@ pub(crate) fn build(
         logging::warn_of_appenders(&logging, findings);
     }
     files.insert(names::LOGGING_FILE.to_owned(), logging);
-    Configuration { properties, files, credentials: credentials.files, connectors, variables, fingerprint }
+    let (brokers, credentials) = (brokers(workers, &properties, &credentials.files, &variables), credentials.files);
+    Configuration { properties, files, credentials, connectors, variables, fingerprint, brokers, inputs }
+}
+
+/// Returns the bootstrap addresses, with a fingerprint of the files and variables that their placeholders name.
+fn brokers(workers: &Workers, properties: &Properties, files: &Entries, variables: &Keys) -> String {
+    let addresses = properties.get("bootstrap.servers").map_or("", String::as_str);
+    let variables = variables.iter().map(|(name, value)| (name, value.as_bytes()));
+    let all = files.iter().map(|(name, value)| (name, value.as_slice())).chain(variables);
+    let named: Vec<_> = all.filter(|(name, _)| addresses.contains(&format!(":{name}}}"))).collect();
+    if named.is_empty() {
+        return addresses.to_owned();
+    }
+    format!("{addresses}{}{}", applied::BEFORE_FINGERPRINT, fingerprint::of_value(&json!([named, workers.owner.uid])))
 }
 
 /// Returns the configuration of the JMX exporter as JSON, if it names the metrics. Checks that a native program can

@@ -5,11 +5,12 @@
 //! the resource, so the operator can be restarted at any moment.
 //!
 //! Reading order: `call` is the vocabulary, `requests` reads the annotations, `pass` decides the calls, `restarts`
-//! decides automatic restarts, `sources` finds the Secrets of a connector, `diagnosis` explains its state,
-//! `reachability` adds what the operator sees of a mirror's source, and `status` writes the statuses.
-//! `ottla-administration` sends the calls.
+//! decides automatic restarts, `deferred` the work that is put off, `sources` finds the Secrets of a connector,
+//! `diagnosis` explains its state, `reachability` adds what the operator sees of a mirror's source, and `status` writes
+//! the statuses. `ottla-administration` sends the calls.
 
 mod call;
+mod deferred;
 mod diagnosis;
 mod pass;
 mod reachability;
@@ -51,6 +52,11 @@ pub struct Context {
     pub secrets_delay: Duration,
     /// How the workers read Secrets. Empty for a mirror, whose workers are restarted when a Secret changes.
     pub sources: Sources,
+    /// The [revision](crate::Api::revision) of the workers. A refused configuration is sent again when it changes.
+    pub workers_revision: String,
+    /// True for a mirror whose spec cannot be applied yet. Its connectors are checked, restarted and halted, but none is
+    /// created, reconfigured, resumed or deleted.
+    pub is_held: bool,
 }
 
 /// The result of reconciling a KafkaConnector, or all connectors of a mirror.

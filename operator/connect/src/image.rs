@@ -2,7 +2,7 @@
 //!
 //! A Job pushes the image and reports its digest as the termination message. The digest is recorded on the workers'
 //! ConfigMap, together with a fingerprint of the inputs, and then the Job is deleted. Until there is an image for the
-//! current inputs, the workers are only scaled: their new configuration may need the new plugins.
+//! current inputs, `interim` decides about the workers.
 
 use ottla_crds::WorkerResource;
 use ottla_plan::names::{self as shared, Keys};

@@ -7,8 +7,8 @@
 //! - [`validate`] builds the model from a resource, chooses the runtime of a mirror, and finds conflicts.
 //! - [`client`] turns a connection into the settings of Kafka's clients.
 //! - [`plan`] is the pipeline for workers on one page. [`names`], `references`, `credentials` and `configuration` find what
-//!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` the next restart. `scale` applies
-//!   `spec.replicas` during a build. `trouble` and `status` report.
+//!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` and `revisions` the next restart.
+//!   `interim` decides what changes during a build. `trouble`, `status` and `applied` report.
 //! - [`connector`] decides the REST calls for one connector, and builds its status.
 //!
 //! `ottla-http-plan` uses the parts that are not specific to workers, starting with [`workload`].
@@ -22,14 +22,16 @@ pub mod workload;
 
 pub mod plan;
 
+mod applied;
 pub mod configuration;
 pub mod credentials;
 mod image;
 pub mod inspect;
+mod interim;
 pub mod references;
 mod render;
+mod revisions;
 pub mod roll;
-mod scale;
 pub mod status;
 pub mod trouble;
 

@@ -16,6 +16,10 @@ pub const BUILD_IMAGE: &str = "strimzi.io/connect-build-image";
 pub const WORKER_RUNTIME: &str = "ottla.io/worker-runtime";
 /// Annotation of pods: the group that the worker joins.
 pub const WORKER_GROUP: &str = "ottla.io/worker-group";
+/// Annotation of pods: the bootstrap addresses of the cluster that has this group.
+pub const WORKER_BROKERS: &str = "ottla.io/worker-brokers";
+/// Annotation of pods: the revisions of the Secrets and ConfigMaps that the worker reads only once.
+pub const WORKER_INPUTS: &str = "ottla.io/worker-inputs";
 
 /// The port of the REST API.
 pub const REST_PORT: u16 = 8083;

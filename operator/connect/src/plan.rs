@@ -10,17 +10,20 @@ use ottla_plan::names as shared;
 use ottla_plan::platform::LOOPBACK;
 use ottla_plan::question::Inquiry;
 use ottla_plan::status::{not_ready, with_failures};
-use ottla_plan::{Action, ObjectKind, Plan, Progress, Settings, Wait, World, difference, racks, relabel, world};
+use ottla_plan::{
+    Action, Object, ObjectKind, Plan, Progress, Settings, Wait, World, difference, racks, relabel, world,
+};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
+use crate::connector::Sources;
 use crate::model::{Connector, Workers};
 use crate::names::{self, Names};
 use crate::references::{self, Entries, References};
 use crate::render::{self, Wanted, WantedWorker};
 use crate::status::{self, Report};
 use crate::trouble::{self, Trouble};
-use crate::{configuration, image, inspect, roll, scale, validate};
+use crate::{applied, configuration, image, inspect, interim, revisions, roll, validate};
 
 /// The interval between plans while something is awaited that no watch reports: a Secret, a Job, a deadline, or the
 /// end of another resource's workers.
@@ -51,9 +54,12 @@ pub struct WorkersPlan {
     pub plan: Plan,
     /// The REST API, also while the resource is refused. `None` while it is paused or has no StatefulSet.
     pub api: Option<Api>,
-    /// The wanted connectors of a mirror. `None` means that its connectors must be left alone: the resource is refused, or
-    /// some workers lack the files that the connectors refer to.
+    /// The wanted connectors of a mirror. `None` means that none may be created, reconfigured or deleted: the resource is
+    /// refused, or some workers lack the files that the connectors refer to.
     pub connectors: Option<Vec<Connector>>,
+    /// The connectors of a mirror that are still checked, restarted and stopped while `connectors` is `None`. Their
+    /// configurations are incomplete; see [`Context::is_held`](crate::connector::Context::is_held).
+    pub held: Option<Vec<Connector>>,
     /// The workers that should run as local processes. `None` on Kubernetes, and if they must be left as they are.
     pub processes: Option<Vec<WantedWorker>>,
     /// The annotations of the resource whose requests have been carried out, with their values. The shell removes them.
@@ -73,6 +79,8 @@ pub struct Api {
     pub ready: usize,
     /// Whether the operator manages the connectors, and deletes all others.
     pub manages_connectors: bool,
+    /// A text that changes once the workers have restarted with other settings, plugins or credentials.
+    pub revision: String,
 }
 
 /// Plans for one KafkaConnect, KafkaConnectS2I, KafkaMirrorMaker2 or KafkaMirrorMaker.
@@ -84,14 +92,14 @@ pub fn plan_workers(inputs: &Inputs<'_>) -> WorkersPlan {
     planned.plan.questions = inquiry.questions();
     if !planned.plan.questions.is_empty() {
         planned.plan.actions.clear();
-        (planned.connectors, planned.processes, planned.answered) = (None, None, Vec::new());
+        (planned.connectors, planned.held, planned.processes, planned.answered) = (None, None, None, Vec::new());
     }
     planned
 }
 
 impl WorkersPlan {
-    /// Returns whether the resource is refused because of another one. Its connectors must then be left alone: workers
-    /// that share a group see each other's connectors, and would delete them.
+    /// Returns whether the resource is refused because of another one. Unless they are `held`, its connectors must then be
+    /// left alone: workers that share a group see each other's connectors, and would delete them.
     pub fn is_conflicting(&self) -> bool {
         let unready = ottla_plan::status::condition(&self.plan.status, "NotReady");
         unready.is_some_and(|unready| unready["reason"] == Reason::ResourceConflict.name())
@@ -119,7 +127,8 @@ fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> WorkersPlan {
     // Pods of a paused or refused resource can still be evicted, and their successors need a rack.
     let (rack_labels, without_rack) = racks::decide_labels(|pod| names.has_labels(pod), inquiry);
     if resource.annotation(shared::PAUSE) == Some("true") {
-        let plan = Plan { actions: rack_labels, status: status::paused(resource, now), ..Plan::default() };
+        let mut plan = Plan { actions: rack_labels, status: status::paused(resource, now), ..Plan::default() };
+        applied::record(&mut plan.status, names, None, world);
         return WorkersPlan { plan, ..WorkersPlan::default() };
     }
     let (workers, mut findings) = validate::workers(resource, inputs.others, &world.platform, inputs.settings);
@@ -147,6 +156,11 @@ fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> WorkersPlan {
     let (workers, api) = (workers.as_ref(), planned.api.as_ref());
     plan.status =
         status::of_workers(&Report { resource, workers, findings: &findings, plan, obstacle, api, world, now });
+    applied::record(&mut plan.status, names, planned.connectors.as_deref(), world);
+    let is_shared = planned.is_conflicting() && validate::shares_storage(resource, inputs.others);
+    if resource.kind.is_mirror() && planned.connectors.is_none() && !is_shared {
+        planned.held = Some(validate::held_connectors(resource));
+    }
     planned
 }
 
@@ -162,18 +176,22 @@ fn decide(
         inquiry.need_ports(render::missing_ports(workers, machine));
     }
     let mut references = References::new(inquiry);
-    let configuration = configuration::build(workers, &world.platform, &mut references, findings);
+    let configuration =
+        configuration::build(workers, &Sources::of(resource), &world.platform, &mut references, findings);
     let build = image::decide(resource, workers, settings, inquiry, &mut references);
     let downloads = workers.build.as_ref().is_some_and(|build| build.output.is_none());
     let pull_secrets = workers.templates.pod_spec.spec.image_pull_secrets.as_deref().filter(|_| downloads);
     let logins = references.logins(pull_secrets.unwrap_or_default());
     references.report(findings);
     let jmx = jmx_login(inputs, workers, inquiry, findings);
-    let image = build.image.clone().unwrap_or_default();
-    let mut wanted = Wanted { workers, settings, configuration, image, build_record: build.record, logins, jmx };
+    let is_building = build.image.is_none();
+    let image = build.image.map(|image| (image, build.record)).or_else(|| interim::present_image(workers, world));
+    let (image, build_record) = image.unwrap_or_default();
+    let mut wanted = Wanted { workers, settings, configuration, image, build_record, logins, jmx };
     let template = render::pod_template(&wanted);
-    if workers.kind.is_mirror() && !roll::is_complete(workers, &template, world) {
-        // Connectors are updated after the workers. Until then, they name the files of the previous spec.
+    let is_frozen = is_building && !interim::can_start(workers, &wanted.configuration.properties, &template, world);
+    if is_frozen || (workers.kind.is_mirror() && !roll::is_complete(workers, &template, world)) {
+        // Frozen workers name the files of the previous spec. So do connectors, which are updated after the workers.
         let mut files = references::stored(workers.names().credentials(), inquiry);
         files.append(&mut wanted.configuration.credentials);
         wanted.configuration.credentials = files;
@@ -184,36 +202,62 @@ fn decide(
     objects.extend(render::objects(&wanted, template.clone(), started));
     inspect::check(&workers.workload(), &objects, build.job.as_ref(), inquiry, findings);
 
-    if build.image.is_none() {
-        let objects: Vec<_> = build.account.into_iter().chain(scale::objects(workers, &objects, world)).collect();
-        let mut actions = difference::changes(&objects, world).actions;
-        actions.extend(build.actions.into_iter().chain(build.job.clone().map(Action::Apply)));
-        let objects = objects.into_iter().chain(build.job).collect();
-        let plan = Plan { objects, actions, waits: Vec::from_iter(build.wait), ..Plan::default() };
-        let answered = build.is_request_answered.then(|| (names::FORCE_REBUILD.to_owned(), "true".to_owned()));
-        return (WorkersPlan { plan, answered: Vec::from_iter(answered), ..WorkersPlan::default() }, build.trouble);
-    }
+    let (mut planned, obstacle) = if is_frozen {
+        let objects = build.account.into_iter().chain(interim::frozen_objects(workers, &objects, world));
+        (decide_frozen(workers, objects.collect(), world), None)
+    } else {
+        decide_changes(wanted, &template, objects, (stop, started), world)
+    };
+    let plan = &mut planned.plan;
+    plan.actions.extend(build.actions.into_iter().chain(build.job.clone().map(Action::Apply)));
+    plan.objects.extend(build.job);
+    plan.waits.splice(..0, build.wait);
+    planned.answered.extend(build.is_request_answered.then(|| (names::FORCE_REBUILD.to_owned(), "true".to_owned())));
+    (planned, build.trouble.or(obstacle))
+}
+
+/// Plans for workers that get all changes. `started` is the number of replicas, which is 0 during a `stop`.
+fn decide_changes(
+    wanted: Wanted<'_>,
+    template: &Value,
+    objects: Vec<Object>,
+    (stop, started): (Option<Wait>, i32),
+    world: &World,
+) -> (WorkersPlan, Option<Trouble>) {
+    let workers = wanted.workers;
     let difference::Changes { mut actions, mut waits } = difference::changes(&objects, world);
     let obstacle = inspect::dropped_image_volumes(&objects, world);
-    let is_needed = |action: &Action| action.target().kind != ObjectKind::PodDisruptionBudget;
-    let is_changing = actions.iter().any(is_needed) || !waits.is_empty() || obstacle.is_some();
-    actions.extend(build.actions);
+    let is_changing = actions.iter().any(is_needed_by_pods) || !waits.is_empty() || obstacle.is_some();
     let is_ours = |body: &Value| workers.names().has_labels(body) && world::is_owned_by(body, &workers.owner.uid);
     // `image` deletes Jobs.
     let unwanted = difference::prune(&objects, is_ours, world).into_iter();
     actions.extend(unwanted.filter(|action| action.target().kind != ObjectKind::Job));
-    let is_current = stop.is_none() && !is_changing && roll::are_current(workers, &template, world);
+    let is_current = stop.is_none() && !is_changing && roll::are_current(workers, template, world);
     match stop {
         Some(wait) => waits.push(wait),
-        None => decide_for_pods(workers, &template, is_changing, world, (&mut actions, &mut waits)),
+        None => decide_for_pods(workers, template, is_changing, world, (&mut actions, &mut waits)),
     }
     let planned = WorkersPlan {
-        processes: render::processes(&wanted, &template, started, &world.platform),
+        processes: render::processes(&wanted, template, started, &world.platform),
         connectors: (workers.kind.is_mirror() && is_current).then_some(wanted.configuration.connectors),
         plan: Plan { objects, actions, waits, ..Plan::default() },
         ..WorkersPlan::default()
     };
     (planned, obstacle)
+}
+
+/// Plans for workers that keep their pod template until their next image is built.
+fn decide_frozen(workers: &Workers, objects: Vec<Object>, world: &World) -> WorkersPlan {
+    let difference::Changes { mut actions, mut waits } = difference::changes(&objects, world);
+    if let Some(template) = interim::running_template(workers, world) {
+        let is_changing = actions.iter().any(is_needed_by_pods) || !waits.is_empty();
+        decide_for_pods(workers, template, is_changing, world, (&mut actions, &mut waits));
+    }
+    WorkersPlan { plan: Plan { objects, actions, waits, ..Plan::default() }, ..WorkersPlan::default() }
+}
+
+fn is_needed_by_pods(action: &Action) -> bool {
+    action.target().kind != ObjectKind::PodDisruptionBudget
 }
 
 /// Adds the steps for running pods: requested restarts, labels, and the next restart.
@@ -230,8 +274,10 @@ fn decide_for_pods(
     let (restart, awaited) = roll::decide_step(workers, template, is_changing || !requests.is_empty(), world);
     let (given, restarted) = (workers.workload().given_metadata(), restart.as_ref().map(Action::target));
     let labels = pods.iter().filter_map(|pod| relabel::decide_for_pod(pod, &given, world));
+    let baselines = roll::pods(workers.names(), world).into_iter();
+    let baselines = baselines.filter_map(|(name, pod)| revisions::decide_baseline(name, pod, template));
     actions.extend(requests);
-    actions.extend(labels.filter(|action| Some(action.target()) != restarted));
+    actions.extend(labels.chain(baselines).filter(|action| Some(action.target()) != restarted));
     actions.extend(restart);
     waits.extend(awaited);
 }
@@ -272,7 +318,11 @@ fn api(resource: &WorkerResource, workers: Option<&Workers>, world: &World) -> O
     };
     let replicas = workers.map_or_else(|| set["spec"]["replicas"].as_i64(), |workers| Some(workers.replicas.into()));
     let annotation = resource.annotation(validate::USE_CONNECTOR_RESOURCES).unwrap_or_default();
+    // The last pod restarts last.
+    let last = roll::pods(names, world).pop().map(|(_, pod)| pod);
+    let marks = [shared::REVISION, names::WORKER_INPUTS].map(|key| world::annotation(last?, key));
     Some(Api {
+        revision: marks.into_iter().flatten().collect(),
         url,
         label_selector: shared::selector_text(&names.selector()),
         replicas: replicas.and_then(|count| usize::try_from(count).ok()).unwrap_or(0),

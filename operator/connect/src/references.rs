@@ -14,6 +14,7 @@ use ottla_plan::{ObjectKey, ObjectKind, names, world};
 use serde_json::Value;
 
 use crate::model::{ConfigMapEntry, Templates};
+use crate::revisions::Revisions;
 
 /// The entry of a Secret with logins for registries.
 pub(crate) const LOGINS: &str = ".dockerconfigjson";
@@ -28,12 +29,14 @@ pub struct References<'a> {
     missing: BTreeMap<(ObjectKey, String), String>,
     /// The entries whose changes restart the workers, each with the uid of its object.
     tracked: BTreeSet<(String, String, Vec<u8>)>,
+    /// The revisions of those entries, and of the Secrets that are followed as a whole.
+    pub(crate) revisions: Revisions,
 }
 
 impl<'a> References<'a> {
     /// Creates a reader that has found nothing missing.
     pub fn new(inquiry: &'a Inquiry<'a>) -> References<'a> {
-        References { inquiry, missing: BTreeMap::new(), tracked: BTreeSet::new() }
+        References { inquiry, missing: BTreeMap::new(), tracked: BTreeSet::new(), revisions: Revisions::new() }
     }
 
     /// Returns all entries of an object. `field` is the field or setting that refers to it.
@@ -76,6 +79,14 @@ impl<'a> References<'a> {
     pub(crate) fn track(&mut self, object: &ObjectKey, key: &str, value: &[u8]) {
         let uid = self.find(object).map(world::uid).unwrap_or_default();
         self.tracked.insert((uid.to_owned(), key.to_owned(), value.to_vec()));
+        self.revisions.insert(format!("{}/{}/{key}", object.kind.name(), object.name), revision(uid, value));
+    }
+
+    /// Adds a whole Secret to the revisions, if it can be read.
+    pub(crate) fn follow(&mut self, secret: &str) {
+        let Some(body) = self.find(&ObjectKind::Secret.named(secret)) else { return };
+        let content = format!("{:?}", entries(ObjectKind::Secret, body));
+        self.revisions.insert(format!("Secret/{secret}"), revision(world::uid(body), content.as_bytes()));
     }
 
     /// Makes a random value of the operator part of the [`References::digest`]. It cannot be guessed, so it needs no salt.
@@ -112,7 +123,7 @@ impl<'a> References<'a> {
         }
     }
 
-    /// Checks that a volume can be mounted. Its content is not tracked, because Kubernetes updates the files.
+    /// Checks that a volume can be mounted. Its content is not part of the digest, because Kubernetes updates the files.
     pub(crate) fn check_volume(&mut self, volume: &Volume) {
         let Some((object, items, optional)) = source_of(volume) else { return };
         let field = format!("the volume {}", volume.name);
@@ -148,7 +159,7 @@ impl<'a> References<'a> {
             digest.update(format!("{uid} {key} {} ", value.len()).as_bytes());
             digest.update(value);
         }
-        digest.finish().as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+        hex(digest.finish().as_ref())
     }
 
     /// Refuses the resource for everything that is missing.
@@ -168,6 +179,18 @@ impl<'a> References<'a> {
     fn may_lack(&self, object: &ObjectKey, optional: Option<bool>) -> bool {
         optional == Some(true) || self.inquiry.world.why_unreadable(object).is_some()
     }
+}
+
+/// Returns a short digest of a value, salted like [`References::digest`].
+fn revision(uid: &str, value: &[u8]) -> String {
+    let mut digest = Context::new(&SHA256);
+    digest.update(uid.as_bytes());
+    digest.update(value);
+    hex(&digest.finish().as_ref()[..8])
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Returns the Secret or ConfigMap of a volume, the entries that the volume lists, and whether it is optional.

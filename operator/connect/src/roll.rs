@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::model::Workers;
 use crate::names::{self, Names};
 use crate::workload::Workload;
+use crate::{applied, revisions};
 
 /// Returns the pods of the workers by name, including those that are no longer wanted.
 pub fn pods<'a>(names: Names<'_>, world: &'a World) -> Vec<(&'a str, &'a Value)> {
@@ -37,8 +38,8 @@ pub(crate) fn is_complete(workers: &Workers, template: &Value, world: &World) ->
 
 /// Returns the wait during which the StatefulSet must have no replicas, if there is one.
 ///
-/// Workers of different runtimes cannot join one group. Workers of different groups or topics would all run the same
-/// connectors, and write every record twice.
+/// Workers of different runtimes cannot join one group. Workers of different groups, topics or Kafka clusters would all
+/// run the same connectors, and write every record twice.
 pub(crate) fn decide_stop(workers: &Workers, template: &Value, world: &World) -> Option<Wait> {
     let mut rules = vec![
         (names::WORKER_RUNTIME, "the runtime has changed"),
@@ -54,7 +55,22 @@ pub(crate) fn decide_stop(workers: &Workers, template: &Value, world: &World) ->
     if let Some((_, why)) = rules.into_iter().find(|(key, _)| differs(key)) {
         return Some(Wait::WorkersStopped(why.to_owned()));
     }
+    let is_stopping = 0 < workers.replicas && set.is_some_and(|set| set["spec"]["replicas"] == 0);
+    let has_moved = |pod: &&Value| {
+        // The ConfigMap tells the cluster of a pod without the annotation only until the stop has begun.
+        let is_unknown = is_stopping && pod["status"].is_object() && !has_brokers(pod);
+        let both =
+            applied::brokers(pod, workers.names(), world).zip(world::annotation(template, names::WORKER_BROKERS));
+        is_unknown || both.is_some_and(|(old, new)| !applied::is_same_cluster(&old, new, &workers.namespace))
+    };
+    if old.iter().any(has_moved) {
+        return Some(Wait::WorkersStopped("bootstrapServers may name another Kafka cluster".to_owned()));
+    }
     set.filter(|set| set["spec"]["replicas"] == 0 && !is_observed(set)).map(|_| Wait::StatefulSetObserved(name))
+}
+
+fn has_brokers(pod: &Value) -> bool {
+    world::annotation(pod, names::WORKER_BROKERS).is_some()
 }
 
 /// Decides the next restart, and returns it with the waits. Nothing is restarted while `is_changing`, because the new pod
@@ -98,7 +114,7 @@ pub fn decide_restart(
         if !world::is_ready(pod) {
             waits.push(Wait::PodReady(name.clone(), why_not_ready(pod)));
         }
-        let reasons = restart_reasons(&set, pod, false, None);
+        let reasons = restart_reasons(&set, pod, revisions::is_outdated(pod, template), None);
         if !reasons.is_empty() {
             due.push((name, pod, reasons));
         }

@@ -6,6 +6,7 @@
 //! Each kind first yields a [`Role`]: what its workers connect to and what they run. The role decides the runtime and
 //! the conflicts with other resources. The remaining sections are the same for all kinds.
 
+mod aliases;
 mod conflict;
 mod connect;
 pub mod connection;
@@ -18,6 +19,7 @@ mod plugins;
 pub mod process;
 mod runtime;
 pub mod settings;
+mod storage_topics;
 pub mod templates;
 pub mod unread;
 
@@ -29,10 +31,12 @@ use ottla_plan::model::Probes;
 use ottla_plan::platform::Platform;
 use ottla_plan::validate::{self as shared, rack, template};
 
+pub(crate) use conflict::shares_storage;
 pub use conflict::{Address, precedes};
 pub use connector::connector;
 pub use runtime::RUNTIME;
 
+use crate::applied::{Applied, Storage};
 use crate::model::{Connection, Connector, JvmOptions, Properties, Runtime, Source, StorageTopics, Workers};
 use crate::names::Names;
 
@@ -78,7 +82,9 @@ pub fn workers(
     }
     let document = Document::new("spec", &resource.spec);
     let spec = document.place();
-    let Some(role) = role(resource, &spec, &mut findings) else { return (None, findings) };
+    let Some(mut role) = role(resource, &spec, &mut findings) else { return (None, findings) };
+    aliases::check(resource, &role, &mut findings);
+    storage_topics::exclude(resource, &mut role, others, &mut findings);
     conflict::check(resource, &role, others, &mut findings);
     let has_pods = platform.machine().is_none();
     let workers = read(resource, role, &spec, has_pods, settings, &mut findings);
@@ -87,6 +93,32 @@ pub fn workers(
     }
     unread::report(&document, &workers, has_pods, &mut findings);
     (Some(workers), findings)
+}
+
+/// Returns the connectors of a mirror whose spec cannot be applied. They have the recorded settings, if any, and the
+/// state and the options that can be read from the spec.
+pub(crate) fn held_connectors(resource: &WorkerResource) -> Vec<Connector> {
+    let mut held = Applied::of(&resource.status).connectors();
+    for wanted in unchecked_role(resource).map(|role| role.connectors).unwrap_or_default() {
+        match held.iter_mut().find(|known| known.name == wanted.name) {
+            Some(known) => *known = Connector { config: std::mem::take(&mut known.config), ..wanted },
+            None => held.push(Connector { config: Properties::new(), ..wanted }),
+        }
+    }
+    held
+}
+
+impl Role {
+    fn storage(&self) -> Storage {
+        let (bootstrap_servers, group_id) = (self.connection.bootstrap_servers.clone(), self.group_id.clone());
+        Storage { bootstrap_servers, group_id, topics: self.topics.all().map(str::to_owned).into() }
+    }
+}
+
+/// Reads a role despite the errors in its spec, which the resource reports elsewhere.
+fn unchecked_role(resource: &WorkerResource) -> Option<Role> {
+    let document = Document::new("spec", &resource.spec);
+    role(resource, &document.place(), &mut Findings::default())
 }
 
 /// Reads the fields that differ between kinds. Returns `None`, after a refusal, if the workers' own cluster is unknown.

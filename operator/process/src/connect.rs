@@ -138,7 +138,8 @@ impl<'a> Connect<'a> {
             if other == id {
                 // The change may forbid further calls, for example by pausing the resource.
                 cluster.link = None;
-            } else if cluster.link.as_ref().is_some_and(|link| link.is_conflicting) {
+            } else if other.kind.is_mirror() || cluster.link.as_ref().is_some_and(|link| link.is_conflicting) {
+                // A mirror must stop writing to a topic that has become a storage topic.
                 self.wake(other, Part::Workers);
             }
         }

@@ -51,7 +51,7 @@ struct Slot {
 /// The deletion of unwanted connectors, which can hang like any other call.
 #[derive(Debug, Default)]
 struct Deletion {
-    /// The names of the connectors that stay. `None` before the first round.
+    /// The names of the connectors that stay. `None` before the first round, and while the mirror is held.
     kept: Option<BTreeSet<String>>,
     /// At most one task.
     running: JoinSet<Option<RestError>>,
@@ -59,8 +59,9 @@ struct Deletion {
 }
 
 impl MirrorPasses {
-    /// Makes one round over the connectors of a mirror, and deletes all other connectors of its workers. A connector
-    /// whose pass takes longer keeps its last report, and a later round returns what the pass has done, exactly once.
+    /// Makes one round over the connectors of a mirror, and deletes all other connectors of its workers unless the mirror
+    /// is held. A connector whose pass takes longer keeps its last report, and a later round returns what the pass has
+    /// done, exactly once.
     ///
     /// The resource must have its latest status and annotations; otherwise a restart may be repeated. A round can be
     /// cancelled without losing a report.
@@ -79,7 +80,10 @@ impl MirrorPasses {
         }
         // The connector of an earlier round's pass may have new requests, which only its next pass sees.
         let was_busy = passes.is_busy();
-        let is_deleting = passes.deletion.start(api, connectors);
+        if context.is_held {
+            passes.deletion = Deletion::default();
+        }
+        let is_deleting = !context.is_held && passes.deletion.start(api, connectors);
         let started = passes.start(api, resource, connectors, context, now);
         let _ = timeout(WAIT_MAX, passes.wait(started, is_deleting)).await;
         let mut outcome = passes.collect(resource, connectors, now());

@@ -243,3 +243,18 @@ async fn a_response_that_is_not_connects_is_an_error() {
         assert!(error.contains(words), "{error}");
     }
 }
+
+#[tokio::test]
+async fn a_held_mirror_deletes_no_connector() {
+    let calls = Arc::new(Mutex::new(Vec::<String>::new()));
+    let log = Arc::clone(&calls);
+    let api = serve(move |line, _| {
+        log.lock().unwrap().push(line.to_owned());
+        Some((200, json!(["unwanted"]).to_string()))
+    })
+    .await;
+    let resource = WorkerResource::new(Kind::KafkaMirrorMaker2, "streams", "m", json!({}));
+    let context = Context { is_held: true, ..Context::default() };
+    MirrorPasses::default().reconcile(&api, &resource, &[], &context, || Timestamp(0)).await;
+    assert_eq!(*calls.lock().unwrap(), Vec::<String>::new());
+}

@@ -7,11 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_plan::finding::Reason;
-use ottla_plan::{Object, ObjectKind};
+use ottla_plan::{Object, ObjectKind, fingerprint};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
-use super::diagnosis::{self, Problem, Warning};
+use super::deferred::Refusal;
+use super::diagnosis::{self, Problem, REST_ERROR, Warning};
 use super::requests::{OF_RESTART, OF_TASK_RESTART, OffsetsRequest, Request, Requests};
 use super::restarts::{Memory, NextRestart, Secrets, decide_restart};
 use super::{Call, Context, ListedOffsets, RestError};
@@ -127,7 +128,8 @@ impl Pass {
 
     /// Returns a report to show until the pass has finished.
     pub fn pending(&self) -> Report {
-        self.report.pending()
+        let pending = self.report.pending();
+        if self.context.is_held { Report { problem: None, ..pending } } else { pending }
     }
 
     /// Returns the next call, or `None` if the pass is over.
@@ -159,19 +161,31 @@ impl Pass {
             NextRestart::At(time) if self.has_failed() => Some(time),
             _ => None,
         };
-        self.report.due = of_secrets.into_iter().chain(of_failure).min();
+        let of_refusal = self.report.memory.deferred.refusal.as_ref().and_then(Refusal::next_attempt);
+        self.report.due = [of_secrets, of_failure, of_refusal].into_iter().flatten().filter(|due| now < *due).min();
         let status = self.report.status.as_ref();
         let problem = self.report.problem.take().or_else(|| diagnosis::of_status(&self.wanted, status, next_restart));
         if problem.is_none() {
             self.report.warnings.extend(status.and_then(|status| diagnosis::idle_mirror(&self.wanted, status)));
         }
-        Report { problem, ..self.report }
+        if !self.context.is_held {
+            return Report { problem, ..self.report };
+        }
+        // The mirror's `NotReady` is about its spec or its workers, if it has one. Moving tasks and broken calls are
+        // normal while workers restart.
+        let problem = problem.filter(|problem| !problem.is_progress());
+        self.report.warnings.extend(problem.clone().map(|Problem { reason, message, .. }| Warning { reason, message }));
+        Report { problem: problem.filter(|problem| problem.reason != REST_ERROR), ..self.report }
     }
 
     fn decide(&mut self, stage: Stage, now: Timestamp) -> Option<Call> {
         let (state, wanted) = (self.state(), self.wanted.state);
         match stage {
-            Stage::Config => Some(Call::Config),
+            Stage::Config => {
+                let request = self.requests.offsets.as_ref().map(|request| request.what);
+                self.report.memory.deferred.observe_request(request, wanted == State::Stopped, now);
+                Some(Call::Config)
+            }
             Stage::Status => self.config.is_some().then_some(Call::Status),
             Stage::Halt if self.config.is_none() => None,
             // A connector that is starting, or whose state is unknown, is halted too: it may run at any moment, and
@@ -181,6 +195,7 @@ impl Pass {
                 (State::Paused, _) => Some(Call::Pause),
                 (State::Stopped, _) => Some(Call::Stop),
             },
+            Stage::Configure | Stage::Resume if self.context.is_held => None,
             Stage::Configure => self.decide_configuration(now),
             Stage::ExplainClass => self.is_class_unknown.then_some(Call::Plugins),
             Stage::Resume if self.report.problem.as_ref().is_some_and(|problem| !problem.is_progress()) => None,
@@ -191,7 +206,7 @@ impl Pass {
             },
             // The remaining stages need a connector that the workers have started.
             _ if state.is_none() && stage != Stage::StatusAgain => None,
-            Stage::Offsets => self.decide_offsets(),
+            Stage::Offsets => self.decide_offsets(now),
             Stage::Restart => Some(self.requests.restart.as_ref()?.what.clone()),
             Stage::RestartTask => Some(self.requests.restart_task.as_ref()?.what.clone()),
             Stage::SecretsRestart => self.decide_secrets_restart(now),
@@ -213,24 +228,46 @@ impl Pass {
         let secrets = self.secrets.iter().filter_map(|name| self.object(ObjectKind::Secret, name));
         self.report.memory.secrets = Secrets::observe(last, &secrets.collect::<Vec<_>>(), now);
         let (name, config) = (&self.wanted.name, json!(self.wanted.config));
-        match &self.config {
+        let call = match &self.config {
             None => {
                 let state = diagnosis::state_name(self.wanted.state);
                 Some(Call::Create(json!({"name": name, "config": config, "initial_state": state})))
             }
             // Every update restarts the connector, even one that changes nothing.
             Some(present) => (settings(present) != settings(&config)).then_some(Call::Update(config)),
+        };
+        let (revision, is_started) = (self.revision(), self.state().is_some());
+        let refusal = &mut self.report.memory.deferred.refusal;
+        refusal.take_if(|refusal| call.is_none() || refusal.revision != revision);
+        if refusal.is_some() && !is_started && self.requests.restart.is_some() {
+            // There is nothing to restart, so the request asks for another attempt.
+            *refusal = None;
+            self.report.answered.extend(annotations(self.requests.restart.take()));
+        }
+        match refusal {
+            Some(refusal) if refusal.next_attempt().is_none_or(|due| now < due) => {
+                self.report.problem.get_or_insert_with(|| refusal.problem());
+                None
+            }
+            _ => call,
         }
     }
 
-    fn decide_offsets(&mut self) -> Option<Call> {
+    /// Returns the fingerprint of everything that the validation of the configuration is known to depend on.
+    fn revision(&self) -> String {
+        let secrets = self.report.memory.secrets.as_ref().map(|secrets| &secrets.revision);
+        fingerprint::of_value(&json!([self.wanted.config, secrets, self.context.workers_revision]))
+    }
+
+    fn decide_offsets(&mut self, now: Timestamp) -> Option<Call> {
         let what = self.requests.offsets.as_ref()?.what;
+        if let Some(message) = self.report.memory.deferred.why_request_waits(now) {
+            self.report.warnings.push(Warning { reason: what.reason(), message });
+            return None;
+        }
         let call = match what {
             OffsetsRequest::List if self.wanted.list_offsets_to.is_some() => Ok(Call::ListOffsets),
             OffsetsRequest::List => Err("listOffsets.toConfigMap.name must be set to list the offsets".to_owned()),
-            _ if self.wanted.state != State::Stopped => {
-                Err("offsets can only be changed while the connector is stopped; set its state to stopped".to_owned())
-            }
             _ if self.state() != Some("STOPPED") => return None,
             OffsetsRequest::Alter => self.offsets_to_alter().map(Call::AlterOffsets),
             OffsetsRequest::Reset => Ok(Call::ResetOffsets),
@@ -280,7 +317,10 @@ impl Pass {
             Stage::Config => self.config = Some(body),
             Stage::Status | Stage::StatusAgain => report.status = Some(body),
             // Workers apply a configuration asynchronously, so the status may still describe the previous one.
-            Stage::Configure => report.problem = Some(Problem::configured(self.config.is_none())),
+            Stage::Configure => {
+                report.problem = Some(Problem::configured(self.config.is_none()));
+                report.memory.deferred.refusal = None;
+            }
             Stage::ExplainClass => report.problem = Some(diagnosis::unknown_class(&self.wanted, Some(&body))),
             Stage::Halt | Stage::Resume => {}
             Stage::Offsets => {
@@ -289,7 +329,10 @@ impl Pass {
                 let (key, text) = (self.requests.offsets_key.clone(), format!("{body:#}\n"));
                 report.offsets = config_map.map(|config_map| ListedOffsets { config_map, key, text });
             }
-            Stage::Restart => report.answered.extend(annotations(self.requests.restart.take())),
+            Stage::Restart => {
+                report.answered.extend(annotations(self.requests.restart.take()));
+                report.memory.deferred.refusal = None;
+            }
             Stage::RestartTask => report.answered.extend(annotations(self.requests.restart_task.take())),
             Stage::SecretsRestart => report.memory.secrets.iter_mut().for_each(|secrets| secrets.changed = None),
             Stage::AutoRestart => {
@@ -306,6 +349,7 @@ impl Pass {
     }
 
     fn on_failure(&mut self, stage: Stage, call: &Call, error: &RestError, now: Timestamp) {
+        let revision = self.revision();
         let report = &mut self.report;
         // The back-off applies to attempts. Only a rebalance is certain to have done nothing, and to end soon.
         if stage == Stage::AutoRestart && !error.is_transient() {
@@ -320,6 +364,10 @@ impl Pass {
             Stage::Configure if diagnosis::is_unknown_class(&self.wanted, error) => {
                 self.is_class_unknown = true;
                 report.problem = Some(diagnosis::unknown_class(&self.wanted, None));
+            }
+            Stage::Configure if Refusal::is_cause(error) => {
+                let refusal = report.memory.deferred.count_refusal(revision, diagnosis::failed_call(call, error), now);
+                report.problem.get_or_insert_with(|| refusal.problem());
             }
             Stage::Config | Stage::Status | Stage::Halt | Stage::Configure | Stage::Resume => {
                 report.problem.get_or_insert_with(|| Problem::of_call(call, error));

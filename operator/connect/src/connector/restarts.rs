@@ -9,6 +9,7 @@ use ottla_plan::{Object, fingerprint, world};
 use ottla_vocabulary::{Duration, Timestamp};
 use serde_json::{Value, json};
 
+use super::deferred::Deferred;
 use crate::model::AutoRestart;
 
 /// The longest time between two automatic restarts, as in Strimzi.
@@ -19,6 +20,7 @@ const BACKOFF_MINUTES_MAX: i64 = 60;
 pub(super) struct Memory {
     pub(super) restarts: Option<Restarts>,
     pub(super) secrets: Option<Secrets>,
+    pub(super) deferred: Deferred,
 }
 
 /// The automatic restarts since the connector was last stable.
@@ -32,7 +34,7 @@ pub(super) struct Restarts {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Secrets {
     /// `name=fingerprint` of each, separated by commas.
-    revision: String,
+    pub(super) revision: String,
     /// When a change was noticed for which the connector has not been restarted yet.
     pub(super) changed: Option<Timestamp>,
 }
@@ -58,13 +60,18 @@ impl Memory {
         let secrets = &status["secrets"];
         let changed = time_of(&secrets["changedTimestamp"]);
         let secrets = secrets["revision"].as_str().map(|revision| Secrets { revision: revision.to_owned(), changed });
-        Memory { restarts: Restarts::read(&status["autoRestart"]), secrets }
+        Memory {
+            restarts: Restarts::read(&status["autoRestart"]),
+            secrets,
+            deferred: Deferred::read(&status["deferred"]),
+        }
     }
 
     /// Reads the part of a mirror's status that is about one connector.
     pub(super) fn of_mirror(status: &Value, connector: &str) -> Memory {
-        let mut all = status["autoRestartStatuses"].as_array().into_iter().flatten();
-        Memory { restarts: all.find(|one| one["connectorName"] == connector).and_then(Restarts::read), secrets: None }
+        let entry = |field: &str| status[field].as_array()?.iter().find(|one| one["connectorName"] == connector);
+        let deferred = entry("deferred").map(Deferred::read).unwrap_or_default();
+        Memory { restarts: entry("autoRestartStatuses").and_then(Restarts::read), secrets: None, deferred }
     }
 }
 

@@ -75,8 +75,14 @@ impl Sources {
         self.providers.keys().map(String::as_str)
     }
 
+    /// Returns the names of the Secrets that are mounted as directories.
+    pub(crate) fn mounted_secrets(&self) -> impl Iterator<Item = &str> {
+        let is_secret = |mount: &&Mount| mount.object.kind == ObjectKind::Secret && mount.entry.is_none();
+        self.mounts.iter().filter(is_secret).map(|mount| mount.object.name.as_str())
+    }
+
     /// Returns the names of the Secrets that the values name.
-    pub(super) fn secrets<'a>(&self, values: impl Iterator<Item = &'a String>) -> BTreeSet<String> {
+    pub(crate) fn secrets<'a>(&self, values: impl Iterator<Item = &'a String>) -> BTreeSet<String> {
         let mut secrets = BTreeSet::new();
         for value in values {
             self.relocate(value, |object| {

@@ -99,7 +99,7 @@ pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now
     merged.extend(warnings);
     let mut status = planned.clone();
     status["conditions"] = dated(merged, old, now);
-    for field in ["connectors", "autoRestartStatuses"] {
+    for field in ["connectors", "autoRestartStatuses", "deferred"] {
         set(&mut status, field, entries.get(field).cloned());
     }
     status
@@ -131,6 +131,7 @@ pub(super) fn of_connector(resource: &KafkaConnector, report: &Report, selector:
     set(&mut status, "connectorStatus", report.status.clone().map(|status| bounded(status, &mut budget)));
     set(&mut status, "autoRestart", report.memory.restarts.map(|restarts| restarts.status(&report.name)));
     set(&mut status, "secrets", report.memory.secrets.as_ref().map(|secrets| secrets.status()));
+    set(&mut status, "deferred", report.memory.deferred.status(&report.name));
     status["tasksMax"] = json!(report.tasks_max);
     status["labelSelector"] = json!(selector);
     if let Some(topics) = &report.topics {
@@ -172,6 +173,9 @@ pub(super) fn of_mirror(
         "connectors": connectors.collect::<Vec<_>>(),
     });
     set(&mut status, "autoRestartStatuses", (!restarts.is_empty()).then_some(Value::Array(restarts)));
+    let deferred: Vec<Value> =
+        reports.iter().filter_map(|report| report.memory.deferred.status(&report.name)).collect();
+    set(&mut status, "deferred", (!deferred.is_empty()).then_some(Value::Array(deferred)));
     status
 }
 

@@ -1,5 +1,6 @@
 //! Runs passes against a model of a worker, with a fake clock.
 
+mod deferred;
 mod failures;
 
 use std::collections::BTreeMap;
@@ -26,11 +27,14 @@ struct Worker {
     /// Errors, by the description of the call.
     errors: BTreeMap<&'static str, RestError>,
     writes: Vec<String>,
+    /// The number of calls that got one of the errors.
+    refused: usize,
 }
 
 impl Worker {
     fn reply(&mut self, call: &Call) -> Result<Value, RestError> {
         if let Some(error) = self.errors.get(call.to_string().as_str()) {
+            self.refused += 1;
             return Err(error.clone());
         }
         self.writes.extend(call.is_write().then(|| call.to_string()));
@@ -212,7 +216,7 @@ fn a_refused_configuration_prevents_resuming_but_not_stopping() {
     assert_eq!(bench.writes(), "stop the connector");
     assert_has(
         &bench.conditions(),
-        "ConnectRestException could not update the configuration: invalid: no topic\nStalled",
+        "ConnectRestException could not update the configuration: invalid: no topic. The next attempt is at",
     );
 }
 

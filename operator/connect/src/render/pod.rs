@@ -30,7 +30,9 @@ pub(crate) fn template(wanted: &Wanted<'_>) -> Value {
         (shared::REVISION, &fingerprint::of_value(&json!([spec, configuration]))),
         (names::WORKER_RUNTIME, workers.runtime.name()),
         (names::WORKER_GROUP, &format!("{} {}", workers.group_id, workers.topics.all().join(" "))),
+        (names::WORKER_BROKERS, &wanted.configuration.brokers),
     ]));
+    annotations.extend(wanted.configuration.inputs.clone().map(|inputs| (names::WORKER_INPUTS.to_owned(), inputs)));
     json!({"metadata": {"labels": labels, "annotations": annotations}, "spec": spec})
 }
 

@@ -2,23 +2,24 @@
 //! same records twice, and mirrors that copy them in a circle.
 //!
 //! Of two such resources, the one that runs keeps running, and the other is refused. A resource without workers claims
-//! nothing, so that a successor can take over its state.
+//! nothing, so that a successor can take over its state. A resource claims both what its spec names and what its workers
+//! still use.
 
 mod address;
 mod flow;
 
 use ottla_crds::WorkerResource;
-use ottla_plan::document::Document;
 use ottla_plan::finding::{Findings, Reason};
 
 pub use self::address::Address;
 use self::flow::Flow;
-use super::{Role, WORKERS};
-use crate::model::State;
+use super::{Role, WORKERS, unchecked_role};
+use crate::applied::{self, Applied, Storage};
+use crate::model::{Connector, State};
 
 /// Reports the conflicts of a resource with itself, and with the resources that take precedence over it.
 pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerResource], findings: &mut Findings) {
-    let flows = Flow::of(role, resource.namespace());
+    let flows = Flow::of(&role.connectors, resource.namespace());
     for (index, flow) in flows.iter().enumerate() {
         if let Some(topic) = flow.returns_through(flow) {
             let message = format!(
@@ -36,9 +37,8 @@ pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerRes
     let mut earlier: Vec<&WorkerResource> = others.iter().copied().filter(|other| precedes(other, resource)).collect();
     earlier.sort_by_key(|other| precedence(other));
     for other in earlier {
-        // The other resource reports its own errors. It may run with an earlier spec despite them, so it still counts.
-        let document = Document::new("spec", &other.spec);
-        let theirs = super::role(other, &document.place(), &mut Findings::default());
+        // The other resource may run with an earlier spec despite its errors, so it still counts.
+        let theirs = unchecked_role(other);
         // A pause or a refusal keeps a resource from being scaled down.
         let claims = |theirs: &Role| has_workers(other) || (0 < theirs.replicas && !is_only_prepared(other));
         let Some(mut theirs) = theirs.filter(claims) else { continue };
@@ -46,22 +46,85 @@ pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerRes
         for connector in theirs.connectors.iter_mut().filter(|connector| is_running(other, &connector.name)) {
             connector.state = State::Running;
         }
-        let owner = format!("{} {}/{}", other.kind.name(), other.namespace(), other.name());
-        let address = Address::new(&role.connection.bootstrap_servers, resource.namespace());
-        if address.is_same_cluster(&Address::new(&theirs.connection.bootstrap_servers, other.namespace())) {
-            compare_state(role, &theirs, &owner, findings);
-        }
-        for their_flow in Flow::of(&theirs, other.namespace()) {
+        let owner = describe(other);
+        refuse_shared(&shared((&role.storage(), resource), (&theirs.storage(), other)), &owner, findings);
+        for their_flow in Flow::of(&theirs.connectors, other.namespace()) {
             flows.iter().for_each(|flow| compare(flow, &their_flow, &owner, findings));
         }
     }
+    check_applied(resource, role, others, findings);
+}
+
+/// Reports the conflicts with what the workers of other resources still use, whatever their specs and their precedence.
+/// Whatever this resource already uses too is left to the precedence, so that only one of the two is refused.
+fn check_applied(resource: &WorkerResource, role: &Role, others: &[&WorkerResource], findings: &mut Findings) {
+    let (ours, wanted) = (Applied::of(&resource.status), role.storage());
+    let running = running_connectors(resource, &ours);
+    let mut changed = role.connectors.clone();
+    changed
+        .retain(|new| running.iter().all(|old| old.name != new.name || old.config != applied::recorded_settings(new)));
+    let flows = Flow::of(&changed, resource.namespace());
+    let mut found = Findings::default();
+    for &other in others.iter().filter(|other| !is_same(other, resource)) {
+        let (theirs, owner) = (Applied::of(&other.status), describe(other));
+        for used in &theirs.storage {
+            let mut names = shared((&wanted, resource), (used, other));
+            names.retain(|name| ours.storage.iter().all(|own| !shared((own, resource), (used, other)).contains(name)));
+            refuse_shared(&names, &owner, &mut found);
+        }
+        for their_flow in Flow::of(&running_connectors(other, &theirs), other.namespace()) {
+            flows.iter().for_each(|flow| compare(flow, &their_flow, &owner, &mut found));
+            refuse_written((&wanted, resource), &ours, (&their_flow, &owner), &mut found);
+        }
+    }
+    for (all, mut new) in [(&mut findings.refusals, found.refusals), (&mut findings.warnings, found.warnings)] {
+        new.retain(|one| all.iter().all(|known| known.message != one.message));
+        all.append(&mut new);
+    }
+}
+
+/// Keeps workers from starting on a storage topic that a mirror still writes. The mirror's next plan excludes the topic.
+fn refuse_written(
+    (wanted, resource): (&Storage, &WorkerResource),
+    ours: &Applied,
+    (flow, owner): (&Flow<'_>, &str),
+    findings: &mut Findings,
+) {
+    let cluster = Address::new(&wanted.bootstrap_servers, resource.namespace());
+    let is_new = |topic: &String| !topic.contains("${") && ours.storage.iter().all(|own| !own.topics.contains(topic));
+    if let Some(topic) = wanted.topics.iter().find(|topic| is_new(topic) && flow.writes(&cluster, topic)) {
+        let message = format!(
+            "the storage topic {topic} must not be written by a mirror, but the connector {} of {owner} would copy into \
+             it; wait until that mirror has excluded it, which it cannot while it is paused or refused",
+            flow.connector
+        );
+        findings.refuse_as(WORKERS, Reason::ResourceConflict, message);
+    }
+}
+
+/// Returns whether the workers of a resource may be in one group with those of another, or use the same topics.
+pub(crate) fn shares_storage(resource: &WorkerResource, others: &[&WorkerResource]) -> bool {
+    let ours = Applied::of(&resource.status).storage;
+    let overlaps = |other: &WorkerResource| {
+        let specified = unchecked_role(other).filter(|_| has_workers(other)).map(|theirs| theirs.storage());
+        let mut theirs = Applied::of(&other.status).storage.into_iter().chain(specified);
+        theirs.any(|used| ours.iter().any(|own| !shared((own, resource), (&used, other)).is_empty()))
+    };
+    ours.is_empty() || others.iter().copied().filter(|other| !is_same(other, resource)).any(overlaps)
 }
 
 /// Returns whether `other` is another resource, and wins a conflict with `resource`.
 pub fn precedes(other: &WorkerResource, resource: &WorkerResource) -> bool {
-    let is_same =
-        (other.kind, other.namespace(), other.name()) == (resource.kind, resource.namespace(), resource.name());
-    !is_same && precedence(other) < precedence(resource)
+    !is_same(other, resource) && precedence(other) < precedence(resource)
+}
+
+pub(super) fn is_same(other: &WorkerResource, resource: &WorkerResource) -> bool {
+    (other.kind, other.namespace(), other.name()) == (resource.kind, resource.namespace(), resource.name())
+}
+
+/// Names a resource in a message.
+pub(super) fn describe(resource: &WorkerResource) -> String {
+    format!("{} {}/{}", resource.kind.name(), resource.namespace(), resource.name())
 }
 
 /// Orders resources. Age alone would let an edit of an old resource push aside a newer one that already runs.
@@ -91,7 +154,7 @@ fn precedence(resource: &WorkerResource) -> impl Ord {
     )
 }
 
-fn has_workers(resource: &WorkerResource) -> bool {
+pub(super) fn has_workers(resource: &WorkerResource) -> bool {
     resource.status["replicas"].as_i64().is_some_and(|count| 0 < count)
 }
 
@@ -110,16 +173,29 @@ fn is_running(resource: &WorkerResource, connector: &str) -> bool {
     has_workers(resource) && reported.any(|one| one["name"] == connector && one["connector"]["state"] == "RUNNING")
 }
 
-/// Refuses a group or storage topics that other workers use on the same cluster.
-fn compare_state(ours: &Role, theirs: &Role, owner: &str, findings: &mut Findings) {
+fn running_connectors(resource: &WorkerResource, applied: &Applied) -> Vec<Connector> {
+    applied.connectors().into_iter().filter(|connector| is_running(resource, &connector.name)).collect()
+}
+
+/// Describes the group and the storage topics that two resources have in common on one cluster.
+fn shared((ours, resource): (&Storage, &WorkerResource), (theirs, other): (&Storage, &WorkerResource)) -> Vec<String> {
+    let address = Address::new(&ours.bootstrap_servers, resource.namespace());
+    if !address.is_same_cluster(&Address::new(&theirs.bootstrap_servers, other.namespace())) {
+        return Vec::new();
+    }
     let mut shared = Vec::new();
     if ours.group_id == theirs.group_id {
         shared.push(format!("the group {}", ours.group_id));
     }
-    let topics = ours.topics.all().into_iter().filter(|topic| theirs.topics.all().contains(topic));
+    let topics = ours.topics.iter().filter(|topic| theirs.topics.contains(topic));
     shared.extend(topics.map(|topic| format!("the topic {topic}")));
     // Placeholders may resolve to different names in the two resources.
     shared.retain(|name| !name.contains("${"));
+    shared
+}
+
+/// Refuses a group or storage topics that other workers use.
+fn refuse_shared(shared: &[String], owner: &str, findings: &mut Findings) {
     if !shared.is_empty() {
         let message = format!(
             "groupId and the three storage topics must be unique on a Kafka cluster, but {owner} already uses {}: the \
@@ -150,8 +226,9 @@ fn compare(ours: &Flow<'_>, theirs: &Flow<'_>, owner: &str, findings: &mut Findi
         } else if ours.keeps_names() {
             // Aggregating clusters in this way is a common use of the original MirrorMaker.
             let message = format!(
-                "{both}, if both sources have them; their records are interleaved, and translated offsets are not exact. \
-                 Unless this is intended, use the default replication policy, or topic patterns that do not overlap"
+                "{both}, if both sources have them; their records are interleaved, so the offsets of groups cannot be \
+                 translated. Unless this is intended, use the default replication policy, or topic patterns that do not \
+                 overlap"
             );
             findings.warn(WORKERS, Reason::ResourceConflict, message);
         } else {

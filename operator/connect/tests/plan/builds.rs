@@ -4,7 +4,7 @@ use ottla_crds::WorkerResource;
 use ottla_plan::ObjectKind;
 use serde_json::{Value, json};
 
-use crate::support::{Namespace, annotate, assert_state, change, connect, failing};
+use crate::support::{Namespace, annotate, assert_state, change, connect, failing, running};
 
 const JOB: &str = "my-connect-build";
 
@@ -32,8 +32,16 @@ fn has_job(namespace: &Namespace) -> bool {
     namespace.world.named(ObjectKind::Job, JOB).is_some()
 }
 
+/// Returns a setting that workers may not start with before they have the new image.
+fn new_class() -> Value {
+    json!({"config": {"value.converter": "com.example.AvroConverter"}})
+}
+
 fn built() -> (Namespace, WorkerResource) {
     let (mut namespace, mut connect) = (Namespace::default(), connect(&build(1)));
+    namespace.secret("user", &[("password", "first")]);
+    let password = json!({"secretName": "user", "password": "password"});
+    change(&mut connect, &json!({"authentication": {"type": "plain", "username": "u", "passwordSecret": password}}));
     namespace.converge(&mut connect);
     assert_state(&connect, "NotReady Creating", "waiting for Job my-connect-build to build the image");
     assert!(images(&namespace).is_empty());
@@ -51,7 +59,7 @@ fn workers_keep_their_image_until_a_new_one_is_pushed() {
     change(&mut connect, &build(2));
     namespace.converge(&mut connect);
     assert_state(&connect, "Ready", "");
-    assert_eq!(connect.status["observedGeneration"], 1);
+    assert_eq!(connect.status["observedGeneration"], 2);
     end(&mut namespace, 1, "plugin: the checksum is abc, not def; correct sha512sum");
     let api = namespace.converge(&mut connect).pop().unwrap().api.unwrap();
     assert_state(&connect, "NotReady BuildFailed", "the checksum is abc, not def; correct sha512sum");
@@ -119,7 +127,7 @@ fn workers_are_scaled_while_a_build_is_pending_or_has_failed() {
         };
         let before = kept(&namespace);
         change(&mut connect, &build(2));
-        change(&mut connect, &json!({"config": {"offset.flush.interval.ms": 1234}}));
+        change(&mut connect, &new_class());
         namespace.converge(&mut connect);
         if has_failed {
             end(&mut namespace, 1, "plugin: the checksum is abc, not def");
@@ -146,12 +154,13 @@ fn workers_are_scaled_while_a_build_is_pending_or_has_failed() {
 }
 
 #[test]
-fn stopped_workers_start_during_a_build_only_with_unchanged_settings() {
+fn workers_that_need_the_new_image_start_with_the_old_one_only_in_their_old_group() {
     for (fields, started) in
         [(json!({}), 2), (json!({"config": {"group.id": "other"}}), 0), (json!({"bootstrapServers": "other:9092"}), 0)]
     {
         let (mut namespace, mut connect) = built();
         change(&mut connect, &build(2));
+        change(&mut connect, &new_class());
         change(&mut connect, &json!({"replicas": 0}));
         namespace.converge(&mut connect);
         assert!(images(&namespace).is_empty());
@@ -171,4 +180,45 @@ fn workers_that_stop_during_a_build_are_counted_until_they_are_gone() {
     namespace.converge(&mut connect);
     assert_eq!(namespace.get(ObjectKind::StatefulSet, "my-connect")["spec"]["replicas"], 0);
     assert_eq!((images(&namespace).len(), &connect.status["replicas"]), (3, &json!(3)));
+}
+
+#[test]
+fn credentials_are_rotated_while_a_build_is_pending_or_has_failed() {
+    for (fields, has_failed) in [(json!({}), false), (json!({}), true), (new_class(), false), (new_class(), true)] {
+        let (mut namespace, mut connect) = built();
+        change(&mut connect, &build(2));
+        change(&mut connect, &fields);
+        namespace.converge(&mut connect);
+        if has_failed {
+            end(&mut namespace, 1, "plugin: the checksum is abc, not def");
+        }
+        namespace.secret("user", &[("password", "second")]);
+        namespace.converge(&mut connect);
+        assert_eq!(namespace.entry("my-connect-credentials", "_jaas_user_password"), "second");
+        assert_eq!(namespace.restarted, ["my-connect-0", "my-connect-1", "my-connect-2"], "{fields}");
+        assert_eq!(images(&namespace), ["registry.example/connect@sha256:1"; 3]);
+        assert!(!namespace.get(ObjectKind::ConfigMap, "my-connect-config").to_string().contains("Avro"));
+    }
+}
+
+#[test]
+fn settings_that_need_no_new_plugin_do_not_wait_for_the_build() {
+    let (mut namespace, mut connect) = built();
+    change(&mut connect, &json!({"replicas": 0}));
+    namespace.converge(&mut connect);
+    change(&mut connect, &build(2));
+    change(&mut connect, &json!({"replicas": 2, "config": {"offset.flush.interval.ms": 1234}}));
+    namespace.converge(&mut connect);
+    assert_eq!(images(&namespace), ["registry.example/connect@sha256:1"; 2]);
+    assert!(namespace.get(ObjectKind::ConfigMap, "my-connect-config").to_string().contains("ms=1234"));
+}
+
+#[test]
+fn workers_keep_downloaded_plugins_until_an_image_has_them() {
+    let mut downloading = build(1);
+    downloading["build"].as_object_mut().unwrap().remove("output");
+    let (mut namespace, mut connect) = running(connect(&downloading));
+    change(&mut connect, &build(1));
+    namespace.converge(&mut connect);
+    assert!(has_job(&namespace) && namespace.restarted.is_empty());
 }

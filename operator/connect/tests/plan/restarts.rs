@@ -6,7 +6,9 @@ use ottla_plan::{ObjectKind, status, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
-use crate::support::{CERTIFICATE, annotate, assert_state, change, connect, failing, mirror, ready, running};
+use crate::support::{
+    CERTIFICATE, Namespace, annotate, assert_state, change, connect, failing, mirror, ready, running,
+};
 
 const ALL: [&str; 3] = ["my-connect-0", "my-connect-1", "my-connect-2"];
 
@@ -189,5 +191,67 @@ fn a_changed_volume_restarts_workers_only_if_kubernetes_does_not_update_its_file
         namespace.secret("reader", &[("password", "second")]);
         namespace.converge(&mut connect);
         assert_eq!(namespace.restarted, ALL[..restarts]);
+    }
+}
+
+/// Removes an annotation from the pods and their template, as if an older operator had created them.
+fn forget(namespace: &mut Namespace, set: &str, annotation: &str) {
+    let removal = json!({"metadata": {"annotations": {annotation: null}}});
+    namespace.patch(&ObjectKind::StatefulSet.named(set), &json!({"spec": {"template": removal}}));
+    let pods: Vec<_> = namespace.world.of_kind(ObjectKind::Pod).map(|(name, _)| ObjectKind::Pod.named(name)).collect();
+    pods.iter().for_each(|pod| namespace.patch(pod, &removal));
+}
+
+#[test]
+fn workers_of_two_kafka_clusters_never_run_together() {
+    for (servers, stops) in [("b-kafka-bootstrap:9092", true), ("a-kafka-bootstrap.streams.svc:9093", false)] {
+        for is_upgraded in [false, true] {
+            let (mut namespace, mut connect) = running(connect(&json!({"bootstrapServers": "a-kafka-bootstrap:9092"})));
+            if is_upgraded {
+                forget(&mut namespace, "my-connect", "ottla.io/worker-brokers");
+            }
+            namespace.are_pods_slow = true;
+            change(&mut connect, &json!({"bootstrapServers": servers}));
+            namespace.converge(&mut connect);
+            let replicas = &namespace.get(ObjectKind::StatefulSet, "my-connect")["spec"]["replicas"];
+            assert_eq!((*replicas == 0, namespace.restarted.is_empty()), (stops, stops), "{servers}");
+            namespace.are_pods_slow = false;
+            namespace.converge(&mut connect);
+            assert_state(&connect, "Ready", "");
+        }
+    }
+}
+
+#[test]
+fn an_address_from_a_secret_stops_all_workers_only_if_it_changes() {
+    let fields = json!({"bootstrapServers": "${strimzisecrets:reader:password}"});
+    let (mut namespace, mut connect) = running(connect(&fields));
+    change(&mut connect, &json!({"config": {"offset.flush.interval.ms": 1000}}));
+    namespace.converge(&mut connect);
+    assert_eq!(namespace.restarted, ALL);
+    namespace.secret("reader", &[("password", "other:9092")]);
+    namespace.reconcile(&mut connect);
+    assert_eq!(namespace.world.of_kind(ObjectKind::Pod).count(), 0);
+}
+
+#[test]
+fn workers_restart_when_a_secret_changes_that_they_read_from_a_volume() {
+    let pod = json!({"volumes": [{"name": "store", "secret": {"secretName": "ca"}}]});
+    let container = json!({"volumeMounts": [{"name": "store", "mountPath": "/mnt/store"}]});
+    let template = json!({"template": {"pod": pod, "connectContainer": container}});
+    let login = json!({"type": "custom", "config": {"ssl.keystore.location": "/mnt/store/ca.crt"}});
+    for (mut resource, set) in
+        [(mirror(), "my-mirrormaker2"), (connect(&json!({"authentication": login})), "my-connect")]
+    {
+        change(&mut resource, &template);
+        let (mut namespace, mut resource) = running(resource);
+        for annotation in ["ottla.io/worker-inputs", "ottla.io/worker-brokers"] {
+            forget(&mut namespace, set, annotation);
+        }
+        namespace.converge(&mut resource);
+        assert!(namespace.restarted.is_empty(), "an upgrade restarts nothing");
+        namespace.secret("ca", &[("ca.crt", "renewed")]);
+        namespace.converge(&mut resource);
+        assert_eq!(resource.spec["replicas"], namespace.restarted.len(), "{set}");
     }
 }

@@ -32,6 +32,8 @@ pub struct Namespace {
     pub refused: BTreeMap<ObjectKey, String>,
     /// The pods that were restarted, in order.
     pub restarted: Vec<String>,
+    /// The resources with which the planned one may conflict.
+    pub others: Vec<WorkerResource>,
     uids: u32,
 }
 
@@ -123,6 +125,7 @@ impl Default for Namespace {
             are_pods_slow: false,
             refused: BTreeMap::new(),
             restarted: Vec::new(),
+            others: Vec::new(),
             uids: 0,
         }
     }
@@ -139,8 +142,9 @@ impl Namespace {
             }
         }
         let (settings, now, password) = (&self.settings, self.now, ottla_pki::random_password);
+        let others: Vec<&WorkerResource> = self.others.iter().collect();
         for _ in 0..ROUNDS_MAX {
-            let planned = plan_workers(&Inputs { resource, others: &[], world: &world, settings, now, password });
+            let planned = plan_workers(&Inputs { resource, others: &others, world: &world, settings, now, password });
             if planned.plan.questions.is_empty() {
                 return planned;
             }

@@ -39,9 +39,9 @@ fn mirror(id: &str, [source, target]: [&str; 2], topics: &str, keeps_names: bool
             "alias": "target",
             "bootstrapServers": format!("{target}-kafka-bootstrap:9092"),
             "groupId": id,
-            "configStorageTopic": format!("{id}-configs"),
-            "offsetStorageTopic": format!("{id}-offsets"),
-            "statusStorageTopic": format!("{id}-status"),
+            "configStorageTopic": format!("__{id}-configs"),
+            "offsetStorageTopic": format!("__{id}-offsets"),
+            "statusStorageTopic": format!("__{id}-status"),
         },
         "mirrors": [{
             "source": {"alias": "source", "bootstrapServers": format!("{source}-kafka-bootstrap:9092")},
@@ -138,7 +138,7 @@ fn a_conflict_names_the_other_resource_the_cause_and_the_remedy() {
     second["source"]["alias"] = json!("again");
     twice["spec"]["mirrors"].as_array_mut().unwrap().push(second);
     let findings = [
-        of_newer(there(".*", false), connect("spec: {groupId: one, offsetStorageTopic: one-status}")),
+        of_newer(there(".*", false), connect("spec: {groupId: one, offsetStorageTopic: __one-status}")),
         of_newer(there(".*", false), mirror("two", ["east", "west"], r"payments|shop\.orders-[0-9]+", false)),
         of_newer(there("orders", false), mirror("two", ["north", "west"], ".*", false)),
         of_newer(there("orders", true), mirror("two", ["north", "west"], ".*", true)),
@@ -148,4 +148,24 @@ fn a_conflict_names_the_other_resource_the_cause_and_the_remedy() {
     ];
     assert!(findings.iter().all(|text| text.contains("ResourceConflict")), "{findings:#?}");
     insta::assert_snapshot!("conflicts", findings.join("\n"));
+}
+
+#[test]
+fn a_mirror_does_not_write_to_storage_topics() {
+    let copied = |topics: &str, other: &str| {
+        let mut own = mirror("one", ["east", "west"], topics, true);
+        own["spec"]["target"]["offsetStorageTopic"] = json!("own.offsets");
+        let (own, other) = (resource(&own), resource(&connect(other)));
+        let (workers, findings) = validate::workers(&own, &[&other], &Platform::Kubernetes, &Settings::default());
+        let settings = ottla_mirroring::Settings::parse(&workers.unwrap().connectors[0].config).unwrap();
+        let names = ["own.offsets", "own-offsets", "connect-cluster-offsets", "a.replica"];
+        let names: Vec<&str> = names.into_iter().filter(|name| settings.mirrored_name(name).is_some()).collect();
+        (names.join(" "), lines(&findings).contains("does not copy the topic connect-cluster-offsets"))
+    };
+    let (standby, elsewhere) = ("spec: {replicas: 0}", "spec: {bootstrapServers: 'north:9092'}");
+    assert_eq!(copied(".*", "{}"), ("own-offsets".to_owned(), true));
+    assert_eq!(copied(".*", standby), ("own-offsets".to_owned(), true));
+    assert_eq!(copied(".*", elsewhere), ("own-offsets connect-cluster-offsets".to_owned(), false));
+    assert_eq!(copied("connect-cluster-offsets", "{}"), (String::new(), true));
+    assert_eq!(copied("connect-cluster-offsets", standby), ("connect-cluster-offsets".to_owned(), false));
 }

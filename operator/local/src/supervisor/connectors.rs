@@ -26,6 +26,8 @@ pub(super) struct Group {
     is_conflicting: bool,
     /// The wanted connectors of a mirror.
     connectors: Option<Vec<Connector>>,
+    /// See [`Context::is_held`].
+    is_held: bool,
     /// The status of those connectors, or null until a job has seen them.
     mirrored: Value,
     plugins: Option<Vec<Value>>,
@@ -34,9 +36,10 @@ pub(super) struct Group {
 impl Group {
     pub(super) fn adopt(&mut self, plan: &WorkersPlan) {
         (self.planned, self.api) = (plan.plan.status.clone(), plan.api.clone());
-        self.is_conflicting = plan.is_conflicting();
-        if self.connectors != plan.connectors || self.ready_api().is_none() {
-            (self.connectors, self.mirrored) = (plan.connectors.clone(), Value::Null);
+        self.is_conflicting = plan.is_conflicting() && plan.held.is_none();
+        let (connectors, is_held) = (plan.connectors.clone().or_else(|| plan.held.clone()), plan.held.is_some());
+        if self.connectors != connectors || self.is_held != is_held || self.ready_api().is_none() {
+            (self.connectors, self.is_held, self.mirrored) = (connectors, is_held, Value::Null);
         }
     }
 
@@ -147,6 +150,7 @@ impl Supervisor {
             let connectors = group.connectors.clone()?;
             let references = connector::mirror_references(resource, &connectors);
             let context = self.context(resource.namespace(), api, &references, Sources::default());
+            let context = Context { is_held: group.is_held, ..context };
             Work::Mirror(WorkerResource { status: Value::Null, ..resource.clone() }, connectors, context)
         } else {
             let is_own = |one: &&KafkaConnector| match self.connect_of(one) {
@@ -188,8 +192,9 @@ impl Supervisor {
 
     fn context(&self, home: &str, api: &Api, references: &[ObjectKey], sources: Sources) -> Context {
         let objects = references.iter().filter_map(|key| self.state.object(home, key)).collect();
+        let (label_selector, workers_revision) = (api.label_selector.clone(), api.revision.clone());
         // The files of changed Secrets are written before the jobs start.
-        Context { label_selector: api.label_selector.clone(), objects, secrets_delay: Duration::ZERO, sources }
+        Context { label_selector, objects, secrets_delay: Duration::ZERO, sources, workers_revision, is_held: false }
     }
 }
 
@@ -201,7 +206,8 @@ mod tests {
     fn the_workers_of_a_conflicting_resource_are_not_called() {
         for (reason, is_called) in [("InvalidResourceException", true), ("ResourceConflict", false)] {
             let (url, label_selector) = (String::new(), String::new());
-            let api = Api { url, label_selector, replicas: 1, ready: 1, manages_connectors: true };
+            let api =
+                Api { url, label_selector, replicas: 1, ready: 1, manages_connectors: true, revision: String::new() };
             let (mut plan, mut group) = (WorkersPlan { api: Some(api), ..WorkersPlan::default() }, Group::default());
             plan.plan.status = json!({"conditions": [{"type": "NotReady", "status": "True", "reason": reason}]});
             group.adopt(&plan);

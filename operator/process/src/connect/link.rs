@@ -27,12 +27,16 @@ pub(super) struct Link {
     pub(super) ready: usize,
     /// The connectors of a mirror. `None` if they are to be left alone.
     pub(super) wanted: Option<Vec<Connector>>,
+    /// See [`connector::Context::is_held`].
+    pub(super) is_held: bool,
     /// Whether the resource is rejected because of another one.
     pub(super) is_conflicting: bool,
     /// Where the placeholders in the configuration of connectors are resolved.
     pub(super) sources: Sources,
     /// The selector of the workers' pods.
     pub(super) label_selector: String,
+    /// See [`connector::Context::workers_revision`].
+    pub(super) workers_revision: String,
 }
 
 /// The operator's role for the connectors of a cluster.
@@ -64,7 +68,7 @@ impl Link {
             _ if is_paused || is_strimzis || is_unready_for(Reason::ForeignObject) => Service::Suspended,
             Some(api) if !api.manages_connectors => Service::Unserved(Unserved::NotEnabled),
             Some(api) if api.replicas == 0 => Service::Unserved(Unserved::NoWorkers),
-            _ if is_conflicting => Service::Unserved(Unserved::Conflict),
+            _ if is_conflicting && plan.held.is_none() => Service::Unserved(Unserved::Conflict),
             Some(api) if 0 < api.ready => Service::Managed,
             _ => Service::Unserved(Unserved::Unready(why.to_owned())),
         };
@@ -77,10 +81,12 @@ impl Link {
             service,
             api: reachable.map(|api| connect(&api.url)),
             ready: reachable.map_or(0, |api| api.ready),
-            wanted: plan.connectors.clone(),
+            wanted: plan.connectors.clone().or_else(|| plan.held.clone()),
+            is_held: plan.held.is_some(),
             is_conflicting,
             sources: if resource.kind.is_mirror() { Sources::default() } else { Sources::of(resource) },
             label_selector: plan.api.as_ref().map(|api| api.label_selector.clone()).unwrap_or_default(),
+            workers_revision: plan.api.as_ref().map(|api| api.revision.clone()).unwrap_or_default(),
         }
     }
 
@@ -92,6 +98,7 @@ impl Link {
     /// Returns the context of a pass over connectors that refer to these objects.
     pub(super) fn context(&self, objects: Vec<Object>) -> connector::Context {
         let (label_selector, sources) = (self.label_selector.clone(), self.sources.clone());
-        connector::Context { label_selector, objects, secrets_delay: SECRETS_DELAY, sources }
+        let (workers_revision, is_held) = (self.workers_revision.clone(), self.is_held);
+        connector::Context { label_selector, objects, secrets_delay: SECRETS_DELAY, sources, workers_revision, is_held }
     }
 }

@@ -21,11 +21,17 @@ use crate::report;
 pub(super) struct Mirrored {
     /// The uid and the generation of the resource that it describes.
     version: (Option<String>, Option<i64>),
+    /// True if the connectors did not get the configurations of that generation.
+    is_held: bool,
     status: Value,
 }
 
 /// Returns the status of a mirror. It is ready only once its connectors have been seen to run with the current spec.
-pub(super) fn status(resource: &WorkerResource, planned: &Value, mirrored: Option<&Mirrored>) -> Value {
+pub(super) fn status(
+    resource: &WorkerResource,
+    (planned, is_held): (&Value, bool),
+    mirrored: Option<&Mirrored>,
+) -> Value {
     let (old, current) = (&resource.status, version(resource));
     if planned["replicas"] == 0 {
         let mut status = planned.clone();
@@ -34,7 +40,8 @@ pub(super) fn status(resource: &WorkerResource, planned: &Value, mirrored: Optio
     }
     // While workers are restarted for a new spec, the status still describes the previous generation.
     let is_updating = planned["observedGeneration"].as_i64() != current.1;
-    match mirrored.filter(|mirrored| mirrored.version == current || (is_updating && mirrored.version.0 == current.0)) {
+    let is_current = |mirrored: &Mirrored| mirrored.version == current && (is_held || !mirrored.is_held);
+    match mirrored.filter(|mirrored| is_current(mirrored) || (is_updating && mirrored.version.0 == current.0)) {
         Some(mirrored) => merge_mirror_status(planned, &mirrored.status, old, now()),
         // After a restart of the operator, the old status is the best knowledge until the connectors have been asked.
         None if report::is_ready(planned)
@@ -73,7 +80,7 @@ impl Connect<'_> {
         let objects = self.read_references(id, &mirror_references(&resource, wanted)).await?;
         let mut outcome = passes.reconcile(api, &resource, wanted, &link.context(objects), now).await;
         let written = self.write_outcome(id, (&resource).into(), &mut outcome).await;
-        let mirrored = Some(Mirrored { version: version(&resource), status: outcome.status });
+        let mirrored = Some(Mirrored { version: version(&resource), is_held: link.is_held, status: outcome.status });
         if let Some(cluster) = self.clusters.borrow_mut().get_mut(id).filter(|cluster| cluster.mirrored != mirrored) {
             cluster.mirrored = mirrored;
             self.wake(id, Part::Workers);

@@ -44,9 +44,11 @@ fn planned<'a>(server: &Server, context: &'a Context, service: Service) -> Conne
         api: Some(RestApi::new(&server.url())),
         ready: 1,
         wanted: None,
+        is_held: false,
         is_conflicting: false,
         sources: Sources::default(),
         label_selector: String::new(),
+        workers_revision: String::new(),
     };
     let connect = Connect::new(context, Caches::new(), &[]);
     connect.clusters.borrow_mut().insert(cluster(), Cluster { link: Some(Rc::new(link)), ..Cluster::default() });
@@ -150,7 +152,7 @@ fn a_mirror_is_not_ready_before_its_connectors_have_run_with_the_current_spec() 
     let mut resource = WorkerResource::new(Kind::KafkaMirrorMaker2, NAMESPACE, "m", json!({}));
     resource.status = json!({"conditions": planned["conditions"], "observedGeneration": 1, "connectors": []});
     resource.metadata.generation = Some(1);
-    assert_eq!(mirror::status(&resource, &planned, None), resource.status, "the operator has restarted");
+    assert_eq!(mirror::status(&resource, (&planned, false), None), resource.status, "the operator has restarted");
     resource.metadata.generation = Some(2);
-    assert!(!crate::report::is_ready(&mirror::status(&resource, &planned, None)));
+    assert!(!crate::report::is_ready(&mirror::status(&resource, (&planned, false), None)));
 }

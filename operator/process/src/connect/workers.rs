@@ -120,7 +120,8 @@ impl Connect<'_> {
         let clusters = self.clusters.borrow();
         let (cluster, mut status) = (clusters.get(id), plan.plan.status.clone());
         if id.kind.is_mirror() {
-            return mirror::status(resource, &status, cluster.and_then(|cluster| cluster.mirrored.as_ref()));
+            let mirrored = cluster.and_then(|cluster| cluster.mirrored.as_ref());
+            return mirror::status(resource, (&status, plan.held.is_some()), mirrored);
         }
         if let Some(plugins) = cluster.and_then(|cluster| cluster.plugins.clone()).filter(|_| status["url"].is_string())
         {
@@ -145,7 +146,8 @@ impl Connect<'_> {
         if earlier.is_none() {
             self.wake_connectors(id);
         }
-        if earlier.is_none_or(|old| old.ready != link.ready || old.wanted != link.wanted) {
+        if earlier.is_none_or(|old| old.ready != link.ready || old.wanted != link.wanted || old.is_held != link.is_held)
+        {
             self.wake(id, Part::Api);
         }
     }

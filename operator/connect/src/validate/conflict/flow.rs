@@ -7,7 +7,6 @@ use ottla_mirroring::{Settings, unsupported};
 
 use super::address::Address;
 use crate::model::{Connector, Properties, State};
-use crate::validate::Role;
 use crate::validate::mirror_connectors::SOURCE;
 
 /// A source connector whose topics can be derived from its settings.
@@ -23,9 +22,9 @@ pub(super) struct Flow<'a> {
 
 impl<'a> Flow<'a> {
     /// Returns the flows of the connectors that copy records. A paused or stopped connector copies none.
-    pub(super) fn of(role: &'a Role, namespace: &str) -> Vec<Flow<'a>> {
+    pub(super) fn of(connectors: &'a [Connector], namespace: &str) -> Vec<Flow<'a>> {
         let copies = |connector: &&Connector| connector.class() == SOURCE && connector.state == State::Running;
-        role.connectors.iter().filter(copies).filter_map(|connector| Flow::new(connector, namespace)).collect()
+        connectors.iter().filter(copies).filter_map(|connector| Flow::new(connector, namespace)).collect()
     }
 
     /// Returns `None` if a foreign class or a pattern that only Java understands decides about the topics.
@@ -62,6 +61,14 @@ impl<'a> Flow<'a> {
     /// Returns a topic on the target that both flows would write.
     pub(super) fn shared_topic(&self, other: &Flow<'_>) -> Option<String> {
         self.target.is_same_cluster(&other.target).then(|| self.named_alike(other)).flatten()
+    }
+
+    /// Returns whether the flow would write to a topic of a cluster, if the source had its original.
+    pub(super) fn writes(&self, cluster: &Address, topic: &str) -> bool {
+        let prefix = format!("{}{}", self.settings.policy.source, self.settings.policy.separator);
+        let mut originals = [Some(topic), topic.strip_prefix(&prefix)].into_iter().flatten();
+        self.target.is_same_cluster(cluster)
+            && originals.any(|original| self.settings.mirrored_name(original).as_deref() == Some(topic))
     }
 
     /// Returns a topic whose records the other flow would copy back to where this flow reads them.
