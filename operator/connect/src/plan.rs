@@ -157,8 +157,8 @@ fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> WorkersPlan {
     plan.status =
         status::of_workers(&Report { resource, workers, findings: &findings, plan, obstacle, api, world, now });
     applied::record(&mut plan.status, names, planned.connectors.as_deref(), world);
-    let is_shared = planned.is_conflicting() && validate::shares_storage(resource, inputs.others);
-    if resource.kind.is_mirror() && planned.connectors.is_none() && !is_shared {
+    // Another refusal may hide a conflict, so the status does not tell whether the workers see another's connectors.
+    if resource.kind.is_mirror() && planned.connectors.is_none() && !validate::shares_storage(resource, inputs.others) {
         planned.held = Some(validate::held_connectors(resource));
     }
     planned

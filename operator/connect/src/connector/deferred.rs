@@ -17,9 +17,20 @@ const PAUSE_MS_MAX: i64 = 900_000;
 const LOGINS_MAX: u32 = 2;
 /// The pause between them. It exceeds the time that a changed Secret needs to reach the workers.
 const LOGIN_PAUSE_MS: i64 = 180_000;
-/// The words by which a refused login is recognized. Connect has no error code for it.
-const LOGIN_WORDS: [&str; 8] =
-    ["password", "authenticat", "access denied", "login", "logon", "credentials", "locked", "unauthorized"];
+/// The phrases of common databases for a refused login. Connect has no error code for it. Single words would also match a
+/// login that has timed out, which must be tried again.
+const LOGIN_PHRASES: [&str; 10] = [
+    "authentication failed",
+    "failed to authenticate",
+    "access denied for user",
+    "login failed",
+    "logon denied",
+    "invalid credentials",
+    "invalid username",
+    "incorrect username or password",
+    "wrong password",
+    "account is locked",
+];
 /// How long a request to change offsets waits for `state: stopped`. After that, a stop is probably for another reason.
 const REQUEST_MINUTES_MAX: i64 = 10;
 
@@ -156,5 +167,18 @@ impl Waiting {
 
 fn is_of_login(message: &str) -> bool {
     let message = message.to_lowercase();
-    LOGIN_WORDS.iter().any(|words| message.contains(words))
+    LOGIN_PHRASES.iter().any(|phrase| message.contains(phrase))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_database_that_is_down_has_not_refused_the_login() {
+        assert!(is_of_login("FATAL: password authentication failed for user \"app\""));
+        for message in ["Login timed out", "the connection is blocked", "cannot read the Secret db-credentials"] {
+            assert!(!is_of_login(message), "{message}");
+        }
+    }
 }
