@@ -33,6 +33,11 @@ struct Followed {
 impl Others {
     /// Follows the runs topics that come and go, until the future is dropped.
     pub(super) async fn run(&self, context: &Context, mut admin: LazyAdmin, consumer: &Endpoint) -> Infallible {
+        if !context.settings.policy.keeps_names {
+            // The alias in the names of its topics sets this source apart, so it must not wait for other mirrors.
+            *self.0.lock() = Some(BTreeMap::new());
+            return std::future::pending().await;
+        }
         loop {
             let listed = async { admin.get().await?.topics().await }.await;
             let failure = |error| Failure::of(format_args!("list the topics of {}", context.target()), &error);
