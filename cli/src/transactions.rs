@@ -210,19 +210,18 @@ async fn coordinated(
     if producers.is_empty() {
         return Ok(coordinated);
     }
-    let before = coordinators(admin).await?;
+    // A coordinator that stops or moves around the requests is missed, and its live transactions would seem to hang.
+    let (leaders, moved) =
+        (coordinators(admin).await?, "a transaction coordinator has stopped or moved meanwhile; try again");
+    ensure!(admin.confirm_transaction_coordinators(&leaders).await?, "{moved}");
     let filter = TransactionFilter { producers: producers.into_iter().collect(), ..TransactionFilter::default() };
     let by_broker = admin.transactions_by_broker(&filter).await?;
-    let has_asked_all = before.iter().all(|(leader, _)| by_broker.contains_key(leader));
+    let has_asked_all = leaders.iter().all(|(leader, _)| by_broker.contains_key(leader));
     for (id, listed) in by_broker.into_values().flatten() {
         let partitions = admin.transaction(&id).await?.map(|found| found.partitions).unwrap_or_default();
         coordinated.extend(partitions.into_iter().map(|name| ((listed.producer_id, name), id.clone())));
     }
-    // A coordinator that stops or moves between the requests is missed, and its live transactions would seem to hang.
-    ensure!(
-        has_asked_all && coordinators(admin).await? == before,
-        "a transaction coordinator has stopped or moved meanwhile; try again"
-    );
+    ensure!(has_asked_all && admin.confirm_transaction_coordinators(&leaders).await?, "{moved}");
     Ok(coordinated)
 }
 

@@ -143,6 +143,7 @@ async fn nothing_is_aborted_if_the_producer_begins_another_transaction_meanwhile
             let topic = TopicResponse { name: "a".into(), partitions: vec![partition].into() };
             asked.answer(&DescribeProducersResponse { topics: vec![topic].into(), ..Default::default() })
         }
+        ApiKey::DescribeTransactions => asked.answer(&ottla_wire::DescribeTransactionsResponse::default()),
         api => panic!("{api:?}"),
     });
     port.store(broker.await, Ordering::Relaxed);
@@ -170,6 +171,7 @@ async fn nothing_is_aborted_if_a_coordinator_stops_or_moves_while_transactions_a
                 let topic = TopicResponse { name: "a".into(), partitions: vec![partition].into() };
                 asked.answer(&DescribeProducersResponse { topics: vec![topic].into(), ..Default::default() })
             }
+            ApiKey::DescribeTransactions => asked.answer(&ottla_wire::DescribeTransactionsResponse::default()),
             api => panic!("{api:?}"),
         });
         port.store(broker.await, Ordering::Relaxed);

@@ -4,13 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ottla_vocabulary::{NodeId, Offset, ProducerEpoch, ProducerId, Timestamp};
+use ottla_vocabulary::group::coordinator_partition;
+use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, Timestamp};
 use ottla_wire::describe_producers_request::{DescribeProducersRequest, TopicRequest};
 use ottla_wire::describe_producers_response::ProducerState;
+use ottla_wire::metadata_request::MetadataRequestTopic;
 use ottla_wire::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest};
 use ottla_wire::{
     DescribeProducersResponse, DescribeTransactionsRequest, DescribeTransactionsResponse, ErrorCode,
-    InitProducerIdRequest, ListTransactionsRequest, ListTransactionsResponse, WriteTxnMarkersResponse,
+    InitProducerIdRequest, ListTransactionsRequest, ListTransactionsResponse, MetadataRequest, MetadataResponse,
+    WriteTxnMarkersResponse,
 };
 
 use super::members::PartitionName;
@@ -21,6 +24,9 @@ use crate::coordinators::Key;
 use crate::error::ClientError;
 use crate::producer::read_identity;
 use crate::transaction::INIT_PRODUCER_ID_VERSION;
+
+/// The topic whose partition leaders are the transaction coordinators.
+const STATE_TOPIC: &str = "__transaction_state";
 
 /// Which transactions are listed. An empty filter lists all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -128,6 +134,39 @@ impl Admin {
         Ok(listed.collect())
     }
 
+    /// Returns whether these brokers are the transaction coordinators, and serve. `expected` has the leader and the leader
+    /// epoch of each partition of `__transaction_state`.
+    ///
+    /// A broker does not list the transactions of a partition that it has yet to take over, and reports no error either.
+    /// So a list is complete only if this holds before and after it.
+    ///
+    /// # Errors
+    /// [`ClientError::Refused`] with `TransactionalIdAuthorizationFailed` if lists would omit ids for lack of rights.
+    pub async fn confirm_transaction_coordinators(
+        &mut self,
+        expected: &[(NodeId, LeaderEpoch)],
+    ) -> Result<bool, ClientError> {
+        let topic = MetadataRequestTopic { name: Some(STATE_TOPIC.into()), ..Default::default() };
+        let request = MetadataRequest {
+            topics: Some(vec![topic].into()),
+            allow_auto_topic_creation: false,
+            ..Default::default()
+        };
+        let views = self.call_all_brokers(&request, read_coordinators).await?;
+        if views.values().any(|view| view != expected) || expected.iter().any(|(leader, _)| !views.contains_key(leader))
+        {
+            return Ok(false);
+        }
+        for (leader, ids) in probes(expected) {
+            let request = DescribeTransactionsRequest { transactional_ids: ids.iter().map(Into::into).collect() };
+            match self.call_broker(leader, &request, read_probes).await {
+                Err(error) if error.is_retriable() => return Ok(false),
+                probed => probed?,
+            }
+        }
+        Ok(true)
+    }
+
     /// Returns the transaction of a transactional id, or `None` if its coordinator does not know the id.
     ///
     /// # Errors
@@ -207,6 +246,41 @@ impl Admin {
         }
         Ok(())
     }
+}
+
+/// Returns the leader and the leader epoch of each partition of the state topic, as one broker sees them.
+fn read_coordinators(answer: &Answer<'_>) -> Result<Vec<(NodeId, LeaderEpoch)>, ClientError> {
+    let response: MetadataResponse<'_> = answer.read()?;
+    let mut found = BTreeMap::new();
+    for topic in &response.topics {
+        for one in &topic.partitions {
+            found.insert(one.partition_index, (NodeId(one.leader_id), LeaderEpoch(one.leader_epoch)));
+        }
+    }
+    Ok(found.into_values().collect())
+}
+
+/// Returns a transactional id for each partition of the state topic, by its leader.
+fn probes(coordinators: &[(NodeId, LeaderEpoch)]) -> BTreeMap<NodeId, Vec<String>> {
+    let mut unprobed: BTreeMap<i32, NodeId> = (0..).zip(coordinators.iter().map(|(leader, _)| *leader)).collect();
+    let (mut probes, mut number) = (BTreeMap::<NodeId, Vec<String>>::new(), 0_u64);
+    while !unprobed.is_empty() {
+        // Consecutive numbers would miss some partitions for long, because the hash is weak.
+        let id = format!("ottla-probe-{:x}", number.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        if let Some(leader) = unprobed.remove(&coordinator_partition(&id, coordinators.len() as i32).0) {
+            probes.entry(leader).or_default().push(id);
+        }
+        number += 1;
+    }
+    probes
+}
+
+/// Checks that a broker has looked up each id. Only a coordinator that has loaded its partition can miss one.
+fn read_probes(answer: &Answer<'_>) -> Result<(), ClientError> {
+    let response: DescribeTransactionsResponse<'_> = answer.read()?;
+    let codes = response.transaction_states.iter().map(|one| one.error_code);
+    let mut errors = codes.filter(|code| *code != ErrorCode::TransactionalIdNotFound.code());
+    errors.try_for_each(|code| check("DescribeTransactions", code, None))
 }
 
 fn read_transaction(answer: &Answer<'_>) -> Result<Transaction, ClientError> {
