@@ -4,9 +4,10 @@
 //! offsets to look up at the partitions' leaders, takes the answers, and returns a [`Report`]. Deliberately not here:
 //! sending the lookups (`node`) and naming the metrics (`server`).
 //!
-//! Reading order: `report`, `tracker`, `timeline` (when a record was written), `trend` (the status).
+//! Reading order: `report`, `tracker`, `room` (which groups fit), `timeline` (when a record was written), `trend` (the status).
 
 mod report;
+mod room;
 mod timeline;
 mod tracker;
 mod trend;

@@ -296,14 +296,25 @@ fn groups_beyond_the_limit_are_counted_and_excluded_ones_are_not() {
         bench.commit_on(id, 0, 0);
     }
     let report = bench.round();
-    assert_eq!(report.groups.iter().map(|group| group.id.as_str()).collect::<Vec<_>>(), ["a", "c"]);
+    assert_eq!(report.groups.iter().map(|group| group.id.as_str()).collect::<Vec<_>>(), ["a", "d"]);
     assert_eq!(report.omitted_groups, 2);
-    bench.commit_on("d", 0, 0).members = 1;
+    bench.commit_on("c", 0, 0).members = 1;
     let ids: Vec<_> = bench.round().groups.into_iter().map(|group| group.id).collect();
-    assert_eq!(ids, ["a", "d"].map(GroupId::new), "a group with members goes first");
+    assert_eq!(ids, ["a", "c"].map(GroupId::new), "a group with members goes first");
     bench.groups.clear();
     bench.round();
     assert_eq!(bench.tracker.timeline_sizes().len(), 0);
+}
+
+#[test]
+fn the_groups_of_one_tenant_do_not_hide_those_of_another() {
+    let mut bench = Bench::new(&[(lag::OFFSETS_MAX, "10")]);
+    for (tenant, count) in [("team-a", 100), ("team-b", 2), ("team-c", 30)] {
+        (0..count).for_each(|number| bench.commit_on(&format!("{tenant}.{number}"), 0, 0).members = 1);
+    }
+    let groups = bench.round().groups;
+    let count = |tenant: &str| groups.iter().filter(|group| group.id.as_str().starts_with(tenant)).count();
+    assert_eq!(["team-a", "team-b", "team-c"].map(count), [4, 2, 4]);
 }
 
 #[test]

@@ -10,6 +10,7 @@ use ottla_groups::progress::{GroupProgress, TopicProgress};
 use ottla_vocabulary::{Duration, GroupId, Instant, Now, Offset, PartitionIndex, Timestamp, TopicId};
 
 use crate::report::{GroupLag, PartitionLag, Report, TopicLag};
+use crate::room::{Applicant, divide};
 use crate::timeline::Timeline;
 use crate::trend::{Reading, Trend};
 
@@ -82,10 +83,8 @@ impl Tracker {
     /// Begins a round with all groups that are coordinated here, each with its partition of `__consumer_offsets`.
     pub fn begin(&mut self, mut groups: Vec<(PartitionIndex, GroupProgress)>) {
         groups.retain(|(_, group)| self.config.groups.admits(group.id.as_str()));
-        // Abandoned groups must not take the room of those that are in use.
-        groups.sort_by(|(_, one), (_, other)| (one.members == 0, &one.id).cmp(&(other.members == 0, &other.id)));
-        let (mut room, selected, mut admitted) = (self.config.offsets_max, groups.len(), BTreeMap::new());
-        groups.retain_mut(|(_, group)| {
+        let (selected, mut admitted) = (groups.len(), BTreeMap::new());
+        for (_, group) in &mut groups {
             group.topics.retain_mut(|topic| {
                 if !self.config.shows_all_offsets {
                     topic.commits.retain(|index, _| topic.assigned.contains(index));
@@ -94,11 +93,8 @@ impl Tracker {
                     admitted.entry(topic.id).or_insert_with(|| self.config.topics.admits(topic.name.as_str()));
                 *is_admitted && !topic.commits.is_empty()
             });
-            let offsets: usize = group.topics.iter().map(|topic| reported(&self.config, topic).count()).sum();
-            let left = room.checked_sub(offsets.max(1) * (1 + group.id.as_str().len() / ID_BYTES));
-            room = left.unwrap_or(room);
-            left.is_some()
-        });
+        }
+        self.limit(&mut groups);
         groups.sort_by(|(_, one), (_, other)| one.id.cmp(&other.id));
         for partition in self.partitions.values_mut() {
             (partition.commits, partition.is_current, partition.search) = (Vec::new(), false, None);
@@ -115,6 +111,23 @@ impl Tracker {
         });
         (self.omitted_groups, self.passes) = (selected - groups.len(), 0);
         self.groups = groups;
+    }
+
+    /// Drops the groups that do not fit into `ottla.lag.offsets.max`.
+    fn limit(&self, groups: &mut Vec<(PartitionIndex, GroupProgress)>) {
+        // Abandoned groups must not take the room of those that are in use.
+        groups.sort_by(|(_, one), (_, other)| (one.members == 0, &one.id).cmp(&(other.members == 0, &other.id)));
+        let applicants = groups.iter().map(|(_, group)| {
+            let offsets: usize = group.topics.iter().map(|topic| reported(&self.config, topic).count()).sum();
+            let name = group.id.as_str().as_bytes();
+            Applicant { name, cost: offsets.max(1) * (1 + name.len() / ID_BYTES), is_admitted: false }
+        });
+        let mut applicants: Vec<_> = applicants.collect();
+        let (in_use, abandoned) = applicants.split_at_mut(groups.partition_point(|(_, group)| 0 < group.members));
+        divide(abandoned, divide(in_use, self.config.offsets_max));
+        let verdicts: Vec<bool> = applicants.iter().map(|one| one.is_admitted).collect();
+        let mut verdicts = verdicts.into_iter();
+        groups.retain(|_| verdicts.next() == Some(true));
     }
 
     /// Returns the next lookups, sorted and at most one for each partition: first the ends, then searches by time. The
