@@ -1,4 +1,5 @@
-//! Evaluates a Rego policy inside the node. The file is reloaded when it changes; a broken version leaves the previous one in force.
+//! Evaluates a Rego policy inside the node. The file is reloaded when it changes; a broken version leaves the previous one in force,
+//! and is reported like a failing service.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +13,8 @@ use tokio::task::{JoinSet, spawn_blocking};
 use crate::http::Connector;
 
 const SETTING: &str = "opa.authorizer.url";
+/// The name under which the health of the file is reported. An evaluation that succeeds must not clear its error.
+const FILE: &str = "opa.authorizer.url.file";
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// The limit on concurrent evaluations. They share their threads with disk I/O.
 const EVALUATIONS_MAX: usize = 4;
@@ -75,8 +78,11 @@ impl Rego {
                     let mut loaded = self.loaded.lock();
                     *loaded = (loaded.0 + 1, policy);
                     tracing::info!(file = self.file, "reloaded the policy");
+                    self.connector.record(FILE, None);
                 }
-                Err(error) => tracing::warn!("keeping the previous policy: {error:#}"),
+                Err(error) => {
+                    self.connector.record(FILE, Some(format!("{error:#}; the previous policy stays in force")))
+                }
             }
         }
         text

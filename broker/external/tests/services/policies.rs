@@ -77,6 +77,12 @@ async fn a_policy_file_is_evaluated_in_process_and_reloaded() {
     write("bob");
     eventually(async || reads(&services, "bob", "orders").await == Ruling::Allow("OpaPolicy")).await;
     assert_eq!(reads(&services, "alice", "orders").await, Ruling::Deny("OpaPolicy"));
+    std::fs::write(&file, "not a policy").unwrap();
+    eventually(async || !services.failures().is_empty()).await;
+    assert_eq!(reads(&services, "bob", "ordinals").await, Ruling::Allow("OpaPolicy"));
+    assert!(services.failures().values().any(|error| error.contains("the previous policy stays")));
+    write("alice");
+    eventually(async || services.failures().is_empty()).await;
 }
 
 #[tokio::test]
