@@ -138,7 +138,10 @@ fn defer_moves(input: &Input<'_>, histories: &[History], owners: &[usize]) -> Ve
         let is_local = |member: usize| input.members[member].process == input.members[owner].process;
         // A standby steps in for a member that has gone.
         let candidates = if history.active.is_some() { history.active.as_slice() } else { &history.standbys };
-        let has_task = |member: &usize| input.members[*member].running.is_some_and(|tasks| tasks.contains_key(id));
+        // A static member that restarts keeps its own tasks, but steps in for nobody.
+        let has_task = |member: &usize| {
+            input.members[*member].running.map_or(history.active.is_some(), |tasks| tasks.contains_key(id))
+        };
         let keeper = candidates.iter().copied().filter(has_task).max_by_key(|member| is_local(*member));
         if let Some(keeper) = keeper.filter(|keeper| !is_local(*keeper) && !(input.can_take_over)(owner, id)) {
             placements[task] = vec![(keeper, Role::Active)];

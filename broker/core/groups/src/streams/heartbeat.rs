@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ottla_vocabulary::{GroupId, Now};
 use ottla_wire::ErrorCode;
 
-use super::change::{Change, Tasks};
+use super::change::{Change, Role, Tasks};
 use super::draft::Draft;
 use super::layout::Layout;
 use super::request::{Accepted, Heartbeat, JOIN, Refusal, TaskOffsets};
@@ -118,11 +118,28 @@ impl Draft<'_> {
                 *known = Arc::new(sent);
             }
         };
+        if heartbeat.offsets.as_ref().is_some_and(|sent| self.is_restoring(sent)) {
+            self.finish.report.warming_since = Some(self.now.instant);
+        }
         let report = &mut self.finish.report;
         update(&mut report.offsets, heartbeat.offsets.take());
         update(&mut report.end_offsets, heartbeat.end_offsets.take());
         report.lacks_offsets = heartbeat.is_first_version;
         report.warming_since.get_or_insert(self.now.instant);
+    }
+
+    /// Returns whether these offsets show progress in a warm-up task, or in an active one that is far behind. A client
+    /// restores active tasks first.
+    fn is_restoring(&self, sent: &TaskOffsets) -> bool {
+        let (report, assigned) = (&self.finish.report, &self.group().current(self.member).assigned);
+        sent.iter().any(|(task, offset)| {
+            let has_risen = report.offsets.get(task).is_some_and(|before| (0..*offset).contains(before));
+            let is_behind = || report.lag(task).is_some_and(|lag| self.settings.acceptable_lag < lag);
+            has_risen
+                && assigned
+                    .get(task)
+                    .is_some_and(|role| *role == Role::Warmup || (*role == Role::Active && is_behind()))
+        })
     }
 }
 

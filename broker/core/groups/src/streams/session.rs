@@ -33,7 +33,7 @@ pub(super) struct Report {
     pub(super) end_offsets: Arc<TaskOffsets>,
     /// True for heartbeats of version 0, whose clients report no task offsets.
     pub(super) lacks_offsets: bool,
-    /// When the member last got a warm-up task, or first contacted this coordinator.
+    /// When the member last got a warm-up task, restored some state, or first contacted this coordinator.
     pub(super) warming_since: Option<Instant>,
 }
 
