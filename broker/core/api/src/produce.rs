@@ -5,10 +5,12 @@
 //! connection.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_records::{BatchView, Codec};
+use ottla_replicas::openings::OpeningBatch;
 use ottla_replicas::partition::{Acks, Admission, NotWritten, Written};
 use ottla_replicas::produce::{Expansion, ProduceOptions};
 use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
@@ -43,6 +45,9 @@ const OVERLAPPING_BATCHES_MAX: usize = 1000;
 /// The result of appending a batch.
 type Outcome = Result<Written, NotWritten>;
 
+/// The outcomes of a request, or a future of them.
+type Outcomes<'a> = Result<Vec<TopicWork<'a, Outcome>>, BoxFuture<Vec<TopicWork<'static, Outcome>>>>;
+
 /// Returns whether a frame is a produce.
 pub fn is_produce(frame: &[u8]) -> bool {
     frame.starts_with(&ApiKey::Produce.key().to_be_bytes())
@@ -74,7 +79,7 @@ pub(crate) fn handle<'a, F: Files>(
     let transactional_id = request.transactional_id.as_deref();
     let may_transact =
         || transactional_id.is_some_and(|id| context.allows(Operation::Write, Resource::TransactionalId(id)));
-    let AnyBatch { is_transactional, is_compressed } = AnyBatch::of(request);
+    let AnyBatch { is_transactional, is_compressed, openings } = AnyBatch::of(request);
     let refusal = if is_transactional && !may_transact() {
         Some(ErrorCode::TransactionalIdAuthorizationFailed)
     } else if acks.is_none() {
@@ -99,7 +104,7 @@ pub(crate) fn handle<'a, F: Files>(
         }
     };
     let throttle_ms = context.head.throttle_ms;
-    let answer = match written {
+    let answer = match note_refused(apis, openings, written) {
         Ok(written) if options.acks == Acks::None => MaybeReady::Now(unanswered(&written, throttle_ms)),
         Ok(written) => now::<F>(answer(context, written)?),
         Err(written) if options.acks == Acks::None => {
@@ -165,6 +170,39 @@ fn in_transaction<F: Files>(
     })
 }
 
+/// Notes the opening batches that their producers will send again, as soon as their outcomes are known.
+fn note_refused<'a, F: Files>(
+    apis: &Apis<F>,
+    openings: BTreeMap<usize, OpeningBatch>,
+    written: Outcomes<'a>,
+) -> Outcomes<'a> {
+    if openings.is_empty() {
+        return written;
+    }
+    let node = Arc::clone(&apis.node);
+    let note = move |topics: &[TopicWork<'_, Outcome>]| {
+        for (place, partition) in topics.iter().flat_map(|topic| &topic.partitions).enumerate() {
+            // A producer splits a batch that is too large, and sends the parts.
+            if let (Some(opening), Err(NotWritten { code, .. })) = (openings.get(&place), &partition.work)
+                && (code.is_retriable() || *code == ErrorCode::MessageTooLarge)
+            {
+                node.replicas.refused_openings.insert(*opening, node.runtime().now().instant);
+            }
+        }
+    };
+    match written {
+        Ok(topics) => {
+            note(&topics);
+            Ok(topics)
+        }
+        Err(later) => Err(Box::pin(async move {
+            let topics = later.await;
+            note(&topics);
+            topics
+        })),
+    }
+}
+
 /// Returns the batch of each partition, or the reason why it may not be written. `refusal` applies to all of them.
 fn batches<'a>(
     context: &Context<'a>,
@@ -207,12 +245,14 @@ struct AnyBatch {
     /// If so, the transactional id must be authorized.
     is_transactional: bool,
     is_compressed: bool,
+    /// The batches that are the first of their producer, by their place in the request.
+    openings: BTreeMap<usize, OpeningBatch>,
 }
 
 impl AnyBatch {
     /// Scans the batch headers. Skips malformed batches, which validation rejects later.
     fn of(request: &ProduceRequest<'_>) -> AnyBatch {
-        let mut any = AnyBatch::default();
+        let (mut any, mut place) = (AnyBatch::default(), 0);
         for topic in &request.topic_data {
             for partition in &topic.partition_data {
                 if let Some(Records::Bytes(bytes)) = partition.records
@@ -221,7 +261,10 @@ impl AnyBatch {
                     let attributes = batch.header().attributes;
                     any.is_transactional |= attributes.is_transactional();
                     any.is_compressed |= !matches!(attributes.codec(), Ok(Codec::None));
+                    let opening = OpeningBatch::of(batch.header(), PartitionIndex(partition.index));
+                    any.openings.extend(opening.map(|opening| (place, opening)));
                 }
+                place += 1;
             }
         }
         any

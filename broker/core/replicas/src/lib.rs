@@ -6,7 +6,7 @@
 //!
 //! Reading order:
 //!
-//! - Data path: [`Replicas`], [`partition`], [`produce`], `schema_log`, [`fetch_sessions`].
+//! - Data path: [`Replicas`], [`partition`], [`produce`], [`openings`], `schema_log`, [`fetch_sessions`].
 //! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
 //! - Disks: [`directory`], `directory_health`, `maintenance`, [`cleaner`], `relocations`, `assign`.
 //! - Tiered storage: `tiered`.
@@ -28,6 +28,7 @@ mod maintenance;
 pub mod metrics;
 pub mod moves;
 mod new_leaderships;
+pub mod openings;
 pub mod partition;
 pub mod produce;
 mod refusal_log;

@@ -35,6 +35,7 @@ use crate::directory::{Directory, FoundDirectory, SILENCE_MAX};
 use crate::fetcher::Fetchers;
 use crate::moves::Moves;
 use crate::new_leaderships::NewLeaderships;
+use crate::openings::RefusedOpenings;
 use crate::partition::{Followers, Isolation, ListedOffset, OffsetSpec, Partition, Phase};
 use crate::refusal_log::RefusalLog;
 use crate::relocations::Relocations;
@@ -72,6 +73,8 @@ pub struct Replicas<F: Files> {
     /// Traffic that belongs to no existing topic: deleted topics, and requests for unknown ones.
     pub(crate) other_counts: TrafficCounts,
     pub(crate) refusals: RefusalLog,
+    /// The first batches of producers that were refused, which their next batches must wait for.
+    pub refused_openings: RefusedOpenings,
     pub(crate) schema_log: SchemaLog,
     pub(crate) decompressors: Shelves<Decompressor>,
     /// The number of waiting produce requests. They are futures, which cannot be enumerated.
@@ -141,6 +144,7 @@ impl<F: Files> Replicas<F> {
             topic_counts: RwLock::default(),
             other_counts: TrafficCounts::default(),
             refusals: RefusalLog::default(),
+            refused_openings: RefusedOpenings::new(),
             waiting_produces: Arc::default(),
             is_closing: AtomicBool::new(false),
             has_lost: AtomicBool::new(false),

@@ -243,3 +243,19 @@ fn a_hanging_disk_withholds_only_searches_by_time_and_only_until_the_timeout() {
     world.pass(2);
     assert_eq!(listed(&world.late(token).unwrap()), [(ErrorCode::None, 1), (ErrorCode::RequestTimedOut, -1)]);
 }
+
+#[test]
+fn the_second_batch_of_a_producer_does_not_overtake_a_first_that_came_before_its_topic() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = World::new(folder.path(), "auto.create.topics.enable=false");
+    let [first, second] = [0, 1].map(|sequence| batch(&["a"], Some((7, sequence))));
+    let partition_data = vec![PartitionProduceData { index: 0, records: Some(Records::Bytes(&first)) }].into();
+    let topic_data = vec![TopicProduceData { name: "flights".into(), partition_data, ..Default::default() }].into();
+    world.ask(&ProduceRequest { acks: -1, timeout_ms: 1000, topic_data, ..Default::default() }, 12);
+    world.create("flights", 1);
+    // Another producer may continue at any sequence, as it does after its topic was recreated.
+    let other = batch(&["b"], Some((8, 5)));
+    let written = [&other, &second, &first, &second].map(|batch| world.produce("flights", batch, -1).unwrap());
+    let (fine, early) = (ErrorCode::None, ErrorCode::OutOfOrderSequenceNumber);
+    assert_eq!(written, [(fine, 0), (early, -1), (fine, 1), (fine, 2)]);
+}

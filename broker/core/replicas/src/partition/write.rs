@@ -9,12 +9,13 @@ use ottla_records::{
     validate_inspected, validate_produce,
 };
 use ottla_schema_check::Check;
-use ottla_vocabulary::{LeaderEpoch, NodeId, Now, Offset, Timestamp, TopicPartition};
+use ottla_vocabulary::{LeaderEpoch, NodeId, Now, Offset, Sequence, Timestamp, TopicPartition};
 use ottla_waiting::Disks;
 use ottla_waiting::backlog::Waiting;
 use ottla_wire::ErrorCode;
 
 use super::{Admission, Partition, PartitionStatus, Phase, Role, import};
+use crate::openings::RefusedOpenings;
 use crate::produce::ProduceOptions;
 use crate::refusal_log::RefusalLog;
 use crate::replicas::Replicas;
@@ -71,12 +72,14 @@ impl NotWritten {
 
 /// The origin of a batch and the conditions for appending it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Appender {
+pub(super) struct Appender<'a> {
     pub(super) origin: Origin,
     pub(super) acks: Acks,
     /// The epoch since which this node must have led without interruption.
     pub(super) led_since: Option<LeaderEpoch>,
     pub(super) admission: Admission,
+    /// Set for a client's batch.
+    pub(super) refused_openings: Option<&'a RefusedOpenings>,
 }
 
 /// An appended batch.
@@ -128,7 +131,8 @@ impl<F: Files> Partition<F> {
                 let batch = NewBatch { header: valid.header, records: &valid.records };
                 let ProduceOptions { acks, admission, .. } = *options;
                 let origin = follows.map_or(Origin::Client, |follows| Origin::Import { follows });
-                let appender = Appender { origin, acks, led_since: None, admission };
+                let refused_openings = Some(&replicas.refused_openings);
+                let appender = Appender { origin, acks, led_since: None, admission, refused_openings };
                 self.append(&replicas.disks, batch, appender, now)
             }
             (Ok(_), Some(_)) if !self.is_leader() => Err(NotWritten::not_leader(self.status().role)),
@@ -173,7 +177,13 @@ impl<F: Files> Partition<F> {
         admission: Admission,
         now: Now,
     ) -> Result<Appended, ErrorCode> {
-        let appender = Appender { origin: Origin::Coordinator, acks: Acks::All, led_since: Some(led_since), admission };
+        let appender = Appender {
+            origin: Origin::Coordinator,
+            acks: Acks::All,
+            led_since: Some(led_since),
+            admission,
+            refused_openings: None,
+        };
         let appended = self.append(disks, batch, appender, now);
         appended.map(|(appended, _)| appended).map_err(|refused| refused.code)
     }
@@ -183,7 +193,7 @@ impl<F: Files> Partition<F> {
         self: &Arc<Self>,
         disks: &Disks,
         batch: NewBatch<'_>,
-        Appender { origin, acks, led_since, admission }: Appender,
+        Appender { origin, acks, led_since, admission, refused_openings }: Appender<'_>,
         now: Now,
     ) -> Result<(Appended, u64), NotWritten> {
         let (settings, bytes) = (self.settings.load(), HEADER_BYTES + batch.records.len());
@@ -200,6 +210,9 @@ impl<F: Files> Partition<F> {
             let state = slot.as_mut().ok_or_else(|| status.absence())?;
             state.guards.admit(admission, &batch.header, state.log.producers(), role.led_since)?;
             let log_start = state.log.partition_start();
+            if let Some(refused) = refused_openings {
+                self.check_opened(&state.log, &batch.header, refused, now)?;
+            }
             let skipped = if settings.imports { import::skip_marker(&state.log, &batch.header) } else { None };
             let appended = match skipped.map_or_else(|| state.log.append(batch, role.epoch, origin, now), Ok) {
                 Ok(appended) => appended,
@@ -237,6 +250,24 @@ impl<F: Files> Partition<F> {
             self.queue_sync(disks);
         }
         Ok(appended)
+    }
+
+    /// Fails if a batch would overtake the first one of its producer.
+    fn check_opened(
+        &self,
+        log: &Log<F>,
+        header: &BatchHeader,
+        refused: &RefusedOpenings,
+        now: Now,
+    ) -> Result<(), NotWritten> {
+        let (producer, first_sequence) = (header.producer_id, header.base_sequence);
+        let is_unknown = header.has_producer_id() && log.producers().get(producer).is_none();
+        if is_unknown && refused.would_overtake(header, self.index(), now.instant) {
+            let refusal =
+                ProducerRefusal::OutOfOrderSequence { producer, first_sequence, last_sequence: Sequence::NONE };
+            return Err(self.not_appended(&AppendError::Producer(refusal), log.partition_start()));
+        }
+        Ok(())
     }
 
     /// Runs a function that may advance the log start, and publishes the new start before the log is unlocked.
