@@ -7,8 +7,8 @@ use std::sync::Arc;
 use ottla_commit_log::Files;
 use ottla_controller::{ActiveController, CommitPoint};
 use ottla_vocabulary::Duration;
+use ottla_waiting::MaybeReady;
 use ottla_waiting::backlog::Waiting;
-use ottla_waiting::{MaybeReady, Wanted};
 use ottla_wire::ErrorCode;
 
 use crate::answer::{Answer, Answered, Close, DescriptorOf, Failure, Reply};
@@ -86,17 +86,13 @@ impl<F: Files> Apis<F> {
         begin: usize,
     ) -> Answer<DescriptorOf<F>> {
         // A request that the client abandons while it is queued is not decided.
-        let (wanted, frame) = Wanted::new(frame);
         let (deciding, head) = (Arc::clone(&self), late.head);
-        let decided = self.node.controller.submit(move |controller, _, now| {
-            let frame = frame.take()?;
+        let decided = self.node.controller.submit_cancellable(move |controller, _, now| {
             let known = deciding.known();
             let context = late.context(now, known.view(&deciding));
-            Some(request::decide(controller, &context, Body::new(&frame, begin)))
+            request::decide(controller, &context, Body::new(&frame, begin))
         });
-        let decided = decided.await.flatten();
-        drop(wanted);
-        match decided {
+        match decided.await {
             Some(Ok(Decided::Reply(reply))) => Answer::Reply(reply),
             Some(Ok(Decided::Depends(depending))) => self.conclude(head, depending).await,
             Some(Err(failure)) => Answer::Close(failure.close(head)),

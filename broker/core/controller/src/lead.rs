@@ -43,11 +43,14 @@ impl<F: Files> Controller<F> {
         leading.token_index.find(&leading.state.image().tokens, hmac, |id| key.hmac(id))
     }
 
-    /// Removes expired delegation tokens periodically.
+    /// Removes expired delegation tokens periodically, but not after a jump of the clock.
     fn sweep_tokens(&mut self, config: &BrokerConfig, now: Now) {
         let is_due = |leading: &&mut Leading| leading.sweep_at.is_some_and(|at| at <= now.instant);
         let Some(leading) = self.leading.as_mut().filter(is_due) else { return };
         leading.sweep_at = config.tokens.as_ref().map(|tokens| now.instant + tokens.sweep_interval);
+        if !self.wall_clock.is_trusted(now) {
+            return;
+        }
         let Some(records) = self.decide(config, |context, _| decide_sweep_tokens(context, now.wall)) else { return };
         self.append_in_parts(&records, now);
         if self.refusal.take().is_none() && !records.is_empty() {

@@ -51,7 +51,7 @@ use ottla_peers::ClusterView;
 use ottla_peers::network::Address;
 use ottla_quorum::{Quorum, ReplicaKey, Timeouts, Voters};
 use ottla_vocabulary::{Instant, NodeId, Now, Offset, Timestamp};
-use ottla_waiting::Entropy;
+use ottla_waiting::{Entropy, WallClock};
 use ottla_wire::ErrorCode;
 
 pub use self::brokers::Replied;
@@ -119,6 +119,7 @@ pub struct Controller<F: Files> {
     refusal: Option<ErrorCode>,
     /// No broker is fenced before this time, because the last attempt could not be written.
     fencing_paused_until: Instant,
+    wall_clock: WallClock,
     /// Set when the log can no longer be written. This node must then not lead.
     failure: Option<String>,
     /// The number of brokers fenced for an expired session, for metrics.
@@ -199,6 +200,7 @@ impl<F: Files> Controller<F> {
             flush_paused_until: None,
             refusal: None,
             fencing_paused_until: now.instant,
+            wall_clock: WallClock::since(now),
             failure: None,
             timed_out_heartbeats: 0,
             unclean_elections: 0,

@@ -205,6 +205,15 @@ impl<F: Files> ControllerThread<F> {
         self.disks.later(METADATA_DISK, Work::Arrange, move || this.act(act))
     }
 
+    /// Like [`ControllerThread::submit`], unless the returned future is dropped before the function starts.
+    pub fn submit_cancellable<T: Send + 'static>(
+        self: &Arc<Self>,
+        act: impl FnOnce(&mut Controller<F>, &BrokerConfig, Now) -> T + Send + 'static,
+    ) -> BoxFuture<Option<T>> {
+        let this = Arc::clone(self);
+        self.disks.run_cancellable(METADATA_DISK, Work::Arrange, move || this.act(act))
+    }
+
     /// Runs a function on the controller from the current thread, which must be allowed to block on the disk.
     pub(crate) fn act<T>(self: &Arc<Self>, act: impl FnOnce(&mut Controller<F>, &BrokerConfig, Now) -> T) -> Option<T> {
         let (config, now) = (self.view.config(), self.disks.runtime().now());

@@ -16,11 +16,10 @@ use ottla_groups::progress::GroupProgress;
 use ottla_groups::{Action, Pattern, PatternError, Record, Reply, Request, Settings, Shard};
 use ottla_metadata::Image;
 use ottla_peers::ClusterView;
-use ottla_replicas::WallClock;
 use ottla_replicas::partition::Partition;
 use ottla_replicated::Machine;
 use ottla_vocabulary::{Duration, Instant, MemberId, Offset, PartitionIndex, TopicName, Uuid};
-use ottla_waiting::{BoxFuture, Disks, Entropy, Work, all, before};
+use ottla_waiting::{BoxFuture, Disks, Entropy, WallClock, Work, all, before};
 use ottla_wire::ErrorCode;
 
 use crate::host::{Host, some_at_a_time};

@@ -39,7 +39,5 @@ mod settings;
 pub mod testing;
 mod throttle;
 mod tiered;
-mod wall_clock;
 
 pub use replicas::{Replicas, Volumes};
-pub use wall_clock::WallClock;

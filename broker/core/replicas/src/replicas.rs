@@ -22,7 +22,7 @@ use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
 use ottla_records::Decompressor;
 use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
-use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Work, all, before, ranks};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, WallClock, Work, all, before, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::RwLock;
 
@@ -43,7 +43,6 @@ use crate::schema_log::SchemaLog;
 use crate::settings;
 use crate::throttle::Throttles;
 use crate::tiered::{Remote, Tier, Tiered};
-use crate::wall_clock::WallClock;
 
 /// The directories in which each partition was found at startup, with the topic id if the folder records one.
 type FoundFolders = BTreeMap<TopicPartition, Vec<(usize, Option<TopicId>)>>;

@@ -6,7 +6,7 @@
 //!
 //! This crate knows nothing about partitions or requests, except that [`ranks`] lists the broker's locks in one place.
 //!
-//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], [`wanted`], [`account`], [`backlog`], [`Entropy`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`backlog`], [`Entropy`], [`WallClock`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -35,7 +35,8 @@ pub mod runtime;
 mod shelves;
 pub mod simulation;
 mod team;
-pub mod wanted;
+mod vacancies;
+mod wall_clock;
 pub mod watched;
 
 pub use account::Account;
@@ -47,5 +48,5 @@ pub use lock::{Lock, Rank};
 pub use runtime::{BoxFuture, Disk, Disks, Job, MaybeReady, Runtime, Work, before};
 pub use shelves::Shelves;
 pub use team::Team;
-pub use wanted::{Claim, Wanted};
+pub use wall_clock::WallClock;
 pub use watched::{Inbox, Seen, Ticket, Watched, Woken};

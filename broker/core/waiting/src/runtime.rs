@@ -16,7 +16,7 @@ use futures_channel::oneshot;
 use ottla_vocabulary::{Duration, Instant, Now};
 
 use crate::account::Account;
-use crate::wanted::Wanted;
+use crate::vacancies::Vacancies;
 
 /// A boxed future that can move between threads.
 pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
@@ -112,6 +112,7 @@ pub trait Runtime: fmt::Debug + Send + Sync + 'static {
 pub struct Disks {
     runtime: Arc<dyn Runtime>,
     served: Arc<[AtomicU64; COUNTERS]>,
+    vacancies: Arc<Vacancies>,
 }
 
 /// The number of job counters. Disks whose numbers differ by a multiple of this share one.
@@ -150,7 +151,7 @@ impl Drop for Waiting<'_> {
 impl Disks {
     /// Creates the disks of a runtime.
     pub fn new(runtime: Arc<dyn Runtime>) -> Disks {
-        Disks { runtime, served: Arc::new([const { AtomicU64::new(0) }; COUNTERS]) }
+        Disks { runtime, served: Arc::new([const { AtomicU64::new(0) }; COUNTERS]), vacancies: Arc::default() }
     }
 
     /// Returns the runtime.
@@ -181,34 +182,28 @@ impl Disks {
         act: impl FnOnce() -> T + Send + 'static,
     ) -> BoxFuture<T> {
         let (done, result) = oneshot::channel();
-        let job = move || {
-            let _nobody_waits = done.send(act());
-        };
-        self.queue(disk, work, job);
-        Box::pin(async {
-            match result.await {
-                Ok(result) => result,
-                Err(oneshot::Canceled) => pending().await, // the program is shutting down
-            }
-        })
+        self.queue(disk, work, move || drop(done.send(act())));
+        Box::pin(result_of(result))
     }
 
-    /// Runs `act` on one of the disk's threads, unless the returned future is dropped before it starts.
+    /// Runs `act` on one of the disk's threads, unless the returned future is dropped before it starts. It may
+    /// overtake jobs that were queued earlier.
     pub fn run_cancellable<T: Send + 'static>(
         &self,
         disk: Disk,
         work: Work,
         act: impl FnOnce() -> T + Send + 'static,
     ) -> BoxFuture<T> {
-        let (wanted, claim) = Wanted::new(act);
-        let done = self.later(disk, work, move || claim.take().map(|act| act()));
+        let (done, result) = oneshot::channel();
+        let job = Box::new(self.charged(work, move || drop(done.send(act()))));
+        let (tenancy, entry) = self.vacancies.occupy((disk, work), job);
+        if let Some(entry) = entry {
+            self.enqueue(disk, work, entry);
+        }
         Box::pin(async move {
-            let done = done.await;
-            drop(wanted);
-            match done {
-                Some(done) => done,
-                None => pending().await, // unreachable while this future exists
-            }
+            let result = result_of(result).await;
+            drop(tenancy);
+            result
         })
     }
 
@@ -222,16 +217,28 @@ impl Disks {
 
     /// Queues `act` on one of the disk's threads, without waiting for it.
     pub fn queue(&self, disk: Disk, work: Work, act: impl FnOnce() + Send + 'static) {
-        let served = (work == Work::Serve).then(|| Arc::clone(&self.served));
+        self.enqueue(disk, work, self.charged(work, act));
+    }
+
+    /// Returns a job that charges its time to the current account.
+    fn charged<A: FnOnce() + Send + 'static>(&self, work: Work, act: A) -> impl FnOnce() + Send + use<A> {
         // A sync benefits every earlier writer, so it is not charged to the one that happened to request it.
         let payer =
             Account::current().filter(|_| work != Work::Sync).map(|account| (account, Arc::clone(&self.runtime)));
-        let job = move || {
+        move || {
             let payer = payer.map(|(account, runtime)| (account, runtime.now().instant));
             act();
             if let Some((account, start)) = payer {
                 account.charge(start);
             }
+        }
+    }
+
+    /// Adds an entry to a disk's queue, and counts it once it has run.
+    fn enqueue(&self, disk: Disk, work: Work, entry: impl FnOnce() + Send + 'static) {
+        let served = (work == Work::Serve).then(|| Arc::clone(&self.served));
+        let job = move || {
+            entry();
             if let Some(served) = served {
                 served[usize::from(disk.0) % COUNTERS].fetch_add(1, Ordering::Relaxed);
             }
@@ -243,6 +250,14 @@ impl Disks {
     /// from a hanging one.
     pub fn served(&self, disk: Disk) -> u64 {
         self.served[usize::from(disk.0) % COUNTERS].load(Ordering::Relaxed)
+    }
+}
+
+/// Waits for the result of a job. A job is dropped only when the program shuts down.
+async fn result_of<T>(result: oneshot::Receiver<T>) -> T {
+    match result.await {
+        Ok(result) => result,
+        Err(oneshot::Canceled) => pending().await,
     }
 }
 

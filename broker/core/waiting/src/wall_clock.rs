@@ -1,10 +1,11 @@
-//! Decides whether the wall clock can be trusted for time-based retention.
+//! Decides whether the wall clock can be trusted for deleting things by age.
 //!
 //! A clock that jumps years ahead would empty every topic, here and then on all followers. So time-based deletion
 //! pauses for an hour after a jump, which leaves time to correct the clock.
 
 use ottla_vocabulary::{Duration, Instant, Now};
-use ottla_waiting::{Lock, ranks};
+
+use crate::{Lock, ranks};
 
 /// The largest tolerated jump. Time services correct larger errors only at boot.
 const LEAP_MS: i64 = 5 * 60 * 1000;
@@ -30,7 +31,14 @@ impl Default for WallClock {
 }
 
 impl WallClock {
-    /// Returns whether records and committed offsets may be deleted by age. Call it often, so that a jump is noticed.
+    /// Starts to watch the clock at this time, instead of at the first question.
+    pub fn since(now: Now) -> WallClock {
+        let clock = WallClock::default();
+        clock.is_trusted(now);
+        clock
+    }
+
+    /// Returns whether records, committed offsets and tokens may be deleted by age. Call it often, so that a jump is noticed.
     pub fn is_trusted(&self, now: Now) -> bool {
         let start_ms = now.wall.0.saturating_sub_unsigned(now.instant.as_millis());
         self.0.with(|watch| {
@@ -38,7 +46,7 @@ impl WallClock {
             let leap = start_ms.saturating_sub(std::mem::replace(&mut watch.start_ms, start_ms));
             if LEAP_MS < leap.saturating_abs() {
                 let seconds = leap / 1000;
-                tracing::error!(seconds, "the wall clock was moved: for an hour no records are deleted for their age");
+                tracing::error!(seconds, "the wall clock was moved: for an hour nothing is deleted for its age");
                 watch.doubted_until = now.instant + DOUBT;
             }
             watch.doubted_until <= now.instant
