@@ -136,6 +136,11 @@ impl Client<'_> {
                     first = Some(frame);
                     continue;
                 }
+                Step::AwaitToken(id) => {
+                    self.shell.apis.await_token(&id).await;
+                    first = Some(frame);
+                    continue;
+                }
                 Step::Next(answer) => (answer, None),
                 Step::Done(answer, session) => (answer, Some(session)),
                 Step::Refused(answer, why) => return Outcome::Refused(answer, why),

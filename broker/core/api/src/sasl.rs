@@ -6,6 +6,7 @@
 //! refusal reveals which users exist. The shell enforces deadlines and delays refusals.
 
 mod oauth;
+mod token;
 
 use std::sync::Arc;
 
@@ -44,6 +45,7 @@ pub struct PendingLogin {
     /// The session that this login renews.
     renews: Option<Session>,
     validated: Option<Result<Validated, String>>,
+    has_awaited_token: bool,
 }
 
 #[derive(Debug)]
@@ -126,6 +128,8 @@ pub enum Step<D> {
     Next(Reply<D>),
     /// Validate these credentials, call [`PendingLogin::on_validated`], and pass the same frame again.
     Validate(Unvalidated),
+    /// Call [`Apis::await_token`] with this id, and pass the same frame again.
+    AwaitToken(String),
     /// Send this reply; the client is logged in.
     Done(Reply<D>, Session),
     /// Send the reply, if there is one, and close the connection.
@@ -223,12 +227,6 @@ impl<F: Files> Apis<F> {
         step.unwrap_or_else(|failure| Step::Refused(None, failure.close(context.head).to_string()))
     }
 
-    /// Returns whether a session began with a delegation token that is no longer valid.
-    pub fn is_revoked(&self, now: Now, session: &Session) -> bool {
-        let is_gone = |id| ValidTokens::at(now.wall, self.known().view(self)).get(id).is_none();
-        session.delegation_token.as_ref().is_some_and(is_gone)
-    }
-
     fn introduce(self: &Arc<Self>, context: &Context<'_>, body: Body<'_>) -> Step<DescriptorOf<F>> {
         match request::answer(self, context, body).map(|handled| handled.answer) {
             Ok(MaybeReady::Now(Answer::Reply(reply))) => Step::Next(reply),
@@ -280,8 +278,8 @@ impl Attempt<'_> {
         reader: &mut Reader<'_>,
     ) -> Result<Step<D>, Failure> {
         let request = SaslAuthenticateRequest::read(reader, context.version())?;
-        if let Some(credentials) = self.unvalidated(login, exchange.mechanism, &request.auth_bytes) {
-            return Ok(Step::Validate(credentials));
+        if let Some(step) = self.detour(login, exchange.mechanism, &request.auth_bytes) {
+            return Ok(step);
         }
         let answer = |auth_bytes: Vec<u8>, session_lifetime_ms| {
             context.head.encode(&SaslAuthenticateResponse {
@@ -311,8 +309,8 @@ impl Attempt<'_> {
 
     /// Handles a message that has no request header. A refusal gets no response in this mode.
     fn bare<D>(&self, login: &mut PendingLogin, exchange: Exchange, frame: &[u8]) -> Step<D> {
-        if let Some(credentials) = self.unvalidated(login, exchange.mechanism, frame) {
-            return Step::Validate(credentials);
+        if let Some(step) = self.detour(login, exchange.mechanism, frame) {
+            return step;
         }
         let answer = |message: Vec<u8>| {
             let mut bytes = (message.len() as u32).to_be_bytes().to_vec();

@@ -103,6 +103,11 @@ impl<F: Files> Node<F> {
         self.broker.view.image()
     }
 
+    /// Waits until the published metadata satisfies a condition, which must not take a lock.
+    pub async fn image_satisfies(&self, condition: impl Fn(&Image) -> bool) {
+        self.broker.view.image_satisfies(condition).await;
+    }
+
     /// Returns the client telemetry.
     pub fn telemetry(&self) -> &Telemetry {
         &self.broker.telemetry

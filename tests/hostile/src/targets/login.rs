@@ -38,6 +38,7 @@ fn check(node: &TestNode, input: &[u8]) -> bool {
                 session = Some(new);
             }
             Step::Validate(_) => unreachable!("this node has no identity provider"),
+            Step::AwaitToken(_) => return false,
             Step::Refused(_, why) => {
                 assert!(!why.is_empty());
                 return false;

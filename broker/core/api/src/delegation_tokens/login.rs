@@ -25,6 +25,11 @@ impl<'a> ValidTokens<'a> {
         Some((token, Duration::from_millis(token.expires.0.abs_diff(self.now.0))))
     }
 
+    /// Returns whether newer metadata could have a token that this one lacks.
+    pub(crate) fn may_arrive(&self, id: &String) -> bool {
+        self.config.is_some() && self.tokens.get(id).is_none()
+    }
+
     /// Returns the credential to check a login against. An unknown or expired token fails in the same way as a wrong
     /// HMAC.
     pub(crate) fn credential(&self, mechanism: ScramMechanism, id: &String) -> Result<Credential, SaslError> {

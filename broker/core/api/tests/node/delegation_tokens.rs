@@ -7,13 +7,13 @@ use std::sync::Arc;
 use ottla_api::peer::Proof;
 use ottla_api::{Close, Listener, ListenerRole, PendingLogin, Session};
 use ottla_sasl::TokenKey;
-use ottla_vocabulary::{Principal, Secret};
+use ottla_vocabulary::{Principal, Secret, Timestamp};
 use ottla_wire::create_delegation_token_request::CreatableRenewers;
 use ottla_wire::frame::request_frame;
 use ottla_wire::*;
 
 use crate::sasl::{CONFIG, converse, set_password};
-use crate::world::{Came, World, read};
+use crate::world::{Came, World, later, read};
 
 const TOKENS: &str = "delegation.token.secret.key=secret
 delegation.token.expiry.time.ms=10000
@@ -113,6 +113,35 @@ fn only_a_valid_token_logs_in_and_all_refusals_look_alike() {
     ] {
         assert_eq!(log_in(world, &wrong).unwrap_err(), refusal, "{wrong}");
     }
+}
+
+#[test]
+fn a_login_waits_for_a_token_that_has_not_reached_its_broker_yet() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut world(folder.path(), TOKENS);
+    world.stall_metadata(true);
+    later(&world.send(&CreateDelegationTokenRequest::default(), 3));
+    let decided = world.runtime.start(world.node.controller.submit(|controller, config, _| {
+        controller.decide(config, |context, _| context.image.tokens.iter().next().unwrap().1.id.clone())
+    }));
+    world.runtime.run();
+    let id = decided.take().flatten().flatten().unwrap();
+    world.stall_metadata(false);
+    assert!(world.node.image().tokens.get(&id).is_none());
+    assert_eq!(log_in(world, &account(&id)).unwrap().principal().name(), "carol");
+}
+
+#[test]
+fn a_token_survives_a_clock_that_jumps_ahead_and_is_corrected() {
+    let folder = tempfile::tempdir().unwrap();
+    let world =
+        &mut world(folder.path(), "delegation.token.secret.key=secret\ndelegation.token.expiry.check.interval.ms=1000");
+    let id = create(world).unwrap();
+    for jump in [1 << 40, -(1 << 40)] {
+        world.runtime.set_wall(Timestamp(world.now.wall.0 + jump));
+        world.pass(5000);
+    }
+    assert!(log_in(world, &account(&id)).is_ok());
 }
 
 #[test]

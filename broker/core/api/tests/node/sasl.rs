@@ -72,6 +72,13 @@ impl Client<'_> {
             Step::Next(reply) => Ok(reply.bytes),
             Step::Done(_, session) => Err(Ok(session)),
             Step::Validate(_) => unreachable!("this node has no identity provider"),
+            Step::AwaitToken(id) => {
+                let (apis, runtime) = (std::sync::Arc::clone(&self.world.apis), &self.world.runtime);
+                let waited = runtime.start(async move { apis.await_token(&id).await });
+                runtime.pass(self.world.node.runtime().now().instant + ottla_vocabulary::Duration::from_secs(2));
+                waited.take().unwrap();
+                self.send(frame, version)
+            }
             Step::Refused(None, why) => Err(Err(format!("closed: {why}"))),
             Step::Refused(Some(reply), _) => Err(Err(told(&whole(&reply), frame, version))),
         }
