@@ -5,7 +5,9 @@
 //! configuration.
 //! Deliberately not here: requests, timeouts and retries, which belong to the node.
 
+use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{self, Poll};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use ottla_config::{BrokerConfig, SecurityProtocol};
@@ -16,7 +18,7 @@ use ottla_waiting::BoxFuture;
 use ottla_wire::exchange::Exchange;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -125,6 +127,11 @@ impl Link for TcpLink {
             }
         })
     }
+
+    fn poll_closed(&mut self, context: &mut task::Context<'_>) -> Poll<()> {
+        // A byte that no request has asked for makes the connection useless too.
+        Pin::new(&mut self.stream).poll_read(context, &mut ReadBuf::new(&mut [0])).map(drop)
+    }
 }
 
 /// This node's login over one connection.
@@ -229,6 +236,19 @@ mod tests {
             let why = ask(answer).await.unwrap_err();
             assert!(why.contains(expected) && why.contains("A://127.0.0.1"), "{why}");
         }
+    }
+
+    #[tokio::test]
+    async fn an_idle_connection_notices_that_it_is_closed() {
+        let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = socket.local_addr().unwrap().port();
+        let to = Address { listener: "A".to_owned(), host: "127.0.0.1".to_owned(), port };
+        let mut link = network().connect(&to).await.unwrap();
+        let accepted = socket.accept().await.unwrap();
+        assert!(link.poll_closed(&mut task::Context::from_waker(task::Waker::noop())).is_pending());
+        drop(accepted);
+        let closed = std::future::poll_fn(|context| link.poll_closed(context));
+        tokio::time::timeout(std::time::Duration::from_secs(60), closed).await.unwrap();
     }
 
     #[tokio::test]

@@ -162,14 +162,20 @@ impl Cluster {
     }
 
     fn on_end(&mut self, place: usize, death: Death) {
-        let id = self.members[place].id;
-        self.agreement.on_end(id);
+        self.agreement.on_end(self.members[place].id);
         // After a kill, the kernel closes the connections. After a power loss, nothing does.
         if death == Death::Kill {
-            let peer = network::peer(id, ListenerRole::Controller);
-            let others = self.members.iter().filter(|member| !member.is_frozen);
-            others.filter_map(|member| member.apis.as_ref()).for_each(|apis| apis.on_closed(&peer));
+            self.disconnect_from_controllers(place);
         }
+    }
+
+    /// Closes a node's connections to the controllers at both ends, as a proxy may.
+    pub fn disconnect_from_controllers(&mut self, place: usize) {
+        let id = self.members[place].id;
+        self.network.lock().to_controllers.remove(&id);
+        let peer = network::peer(id, ListenerRole::Controller);
+        let others = self.members.iter().filter(|member| !member.is_frozen);
+        others.filter_map(|member| member.apis.as_ref()).for_each(|apis| apis.on_closed(&peer));
     }
 
     /// Kills a process and replaces its disk with one that is formatted without initial voters.
@@ -246,6 +252,16 @@ impl Cluster {
     /// Stops or resumes the background work on a log directory.
     pub fn hang_upkeep(&mut self, place: usize, directory: usize, hang: bool) {
         self.members[place].hang_upkeep(directory, hang);
+    }
+
+    /// Stops or resumes the opening of a node's logs.
+    pub fn hang_opening(&mut self, place: usize, hang: bool) {
+        self.members[place].hang_opening(hang);
+    }
+
+    /// Stops or resumes a node's replay of the metadata log.
+    pub fn hang_replay(&mut self, place: usize, hang: bool) {
+        self.members[place].hang_replay(hang);
     }
 
     /// Sets the offset of a node's wall clock from the cluster's time.

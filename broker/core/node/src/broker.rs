@@ -44,8 +44,6 @@ pub(crate) struct Life {
 
     /// The controller has approved the shutdown.
     pub(crate) may_stop: bool,
-    /// Why the committed metadata cannot be replayed, if it cannot.
-    pub(crate) failure: Option<String>,
     /// The log directories that have failed since startup, and whether the controller has acknowledged each.
     pub(crate) offline: BTreeMap<Uuid, bool>,
     /// Why the broker must terminate, if it must.
@@ -60,7 +58,6 @@ impl Life {
         let life = Life {
             stage: Stage::Starting,
             may_stop: false,
-            failure: None,
             offline: BTreeMap::new(),
             ending: None,
             hanging: BTreeSet::new(),

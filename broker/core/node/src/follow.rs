@@ -15,11 +15,12 @@ use crate::reconfigure::{Dynamic, InForce, in_force};
 
 /// The delay before replay is retried after a disk error.
 const FOLLOW_AGAIN: Duration = Duration::from_secs(1);
-/// After this many errors in a row, the node reports that it has failed, because it serves outdated metadata.
+/// After this many errors in a row, the node terminates. Fencing would not do: it would still serve its clients with
+/// outdated leaders and rights.
 const ERRORS_MAX: u32 = 60;
 
 impl<F: Files> Broker<F> {
-    /// Replays new metadata until the task is dropped.
+    /// Replays new metadata until the task is dropped, or the node fails.
     pub(crate) async fn follow(self: Arc<Self>) {
         // The replay position. Records of an open transaction are published later.
         let (mut end, mut errors) = (Offset::ZERO, 0);
@@ -27,9 +28,8 @@ impl<F: Files> Broker<F> {
             self.controller.committed_beyond(end).await;
             let this = Arc::clone(&self);
             let followed = self.disks.later(METADATA_DISK, Work::Serve, move || this.catch_up()).await;
-            let failure = failure_after(followed.as_ref().err(), &mut errors);
-            if self.life.read(|life| life.failure != failure) {
-                self.change(|life| life.failure = failure);
+            if let Some(why) = failure_after(followed.as_ref().err(), &mut errors) {
+                return self.end(format!("the metadata log can no longer be read: {why}"));
             }
             match followed {
                 Ok(followed) if end < followed => end = followed,

@@ -92,7 +92,7 @@ impl<F: Files> Node<F> {
     /// Returns why the node can no longer work, if its metadata log or its log directories have failed.
     pub fn failure(&self) -> Option<String> {
         let of_controller = self.controller.failure();
-        of_controller.or_else(|| self.broker.life.read(|life| life.ending.clone().or_else(|| life.failure.clone())))
+        of_controller.or_else(|| self.broker.life.read(|life| life.ending.clone()))
     }
 
     fn cluster_metrics(&self) -> ClusterMetrics {

@@ -86,7 +86,8 @@ impl<F: Files> Broker<F> {
         have_failed.then(|| "all log directories have failed".to_owned())
     }
 
-    fn end(&self, why: String) {
+    /// Completes [`Node::fails`].
+    pub(crate) fn end(&self, why: String) {
         tracing::error!("the broker must terminate: {why}");
         self.change(|life| {
             life.ending.get_or_insert(why);

@@ -2,6 +2,7 @@
 //! simulator with messages that can be delayed or lost.
 
 use std::fmt;
+use std::task::{Context, Poll};
 
 use ottla_waiting::BoxFuture;
 
@@ -41,6 +42,9 @@ pub trait Link: Send {
     /// Sends a frame with its length prefix, and returns the response without one. The connection is closed on failure
     /// or when the future is dropped, so a late response is never matched with the next request.
     fn exchange(self: Box<Self>, frame: Vec<u8>) -> BoxFuture<Result<Exchanged, Lost>>;
+
+    /// Polls for the end of the connection between two exchanges. Once that is ready, the link must be dropped.
+    fn poll_closed(&mut self, context: &mut Context<'_>) -> Poll<()>;
 }
 
 /// The network of an isolated node, on which every connection fails.

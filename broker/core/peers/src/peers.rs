@@ -3,7 +3,9 @@
 //! Requests use the newest version that both sides support. Callers choose the node, and decide about retries.
 
 use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::sync::Arc;
+use std::task::Poll;
 
 use ottla_vocabulary::Duration;
 use ottla_waiting::{Disks, Lock, before, ranks};
@@ -126,6 +128,20 @@ impl Peers {
     ) -> Result<PeerAnswer, PeerError> {
         let asked = before(self.disks.sleep(timeout), self.round(to, request)).await;
         asked.unwrap_or(Err(PeerError::Late(timeout)))
+    }
+
+    /// Waits until the other side closes a connection that is idle now, and drops that connection.
+    pub async fn loses_connection(&self) {
+        poll_fn(|context| {
+            let closed = self.idle.with(|idle| {
+                let drop_closed = |pooled: &mut Vec<Connection>| {
+                    pooled.extract_if(.., |connection| connection.link.poll_closed(context).is_ready()).count()
+                };
+                idle.values_mut().map(drop_closed).sum::<usize>()
+            });
+            if 0 < closed { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await;
     }
 
     async fn round<'a, Request: Message<'a>>(&self, to: &Address, request: &Request) -> Result<PeerAnswer, PeerError> {

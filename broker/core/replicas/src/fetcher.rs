@@ -30,7 +30,7 @@ use self::seat::Claim;
 pub(crate) use self::seat::Seat;
 use self::session::Session;
 use self::size::FetchSize;
-use crate::partition::{Partition, Wanted};
+use crate::partition::{Partition, Phase, Wanted};
 use crate::replicas::Replicas;
 
 /// The polling interval while there is nothing to fetch.
@@ -39,7 +39,7 @@ const IDLE: Duration = Duration::from_millis(50);
 /// The longest wait of a fetch while its lane takes over a partition. Producers wait that long at most, once.
 const HANDOVER_WAIT: Duration = Duration::from_millis(5);
 
-/// The longest wait of a fetch while a disk thread works on a partition, which can only rejoin with the next one.
+/// The longest wait of a fetch while a disk thread opens or works on a partition, which can only rejoin with the next one.
 const TAKING_WAIT: Duration = Duration::from_millis(20);
 
 /// How often idle partitions are checked, and how many at a time. That finds the changes that neither the leader nor the
@@ -52,6 +52,13 @@ const DISK_WAIT_MAX: Duration = Duration::from_millis(100);
 
 /// Upper limit for `replica.fetch.backoff.ms`. Its default of one second would delay followers of a restarted leader.
 const BACKOFF_MAX: Duration = Duration::from_millis(200);
+
+/// The first pause of a partition after an error, which then doubles. A new leader refuses fetches until it has
+/// replayed the same metadata as its follower, and that usually takes a few milliseconds.
+const BACKOFF_MIN: Duration = Duration::from_millis(10);
+
+/// How long after the end of a pause the next error still doubles it.
+const BACKOFF_MEMORY: Duration = Duration::from_secs(1);
 
 type Key = (TopicId, PartitionIndex);
 
@@ -70,8 +77,8 @@ struct Fetcher<F: Files> {
     unsettled: BTreeMap<Key, Arc<Partition<F>>>,
     /// The responses that disk threads are applying. Each results in whether its partition is healthy.
     taking: BTreeMap<Key, BoxFuture<bool>>,
-    /// Partitions that are not fetched before this time, because of an error.
-    paused_until: BTreeMap<Key, Instant>,
+    /// The end and the length of each partition's recent pause after an error.
+    pauses: BTreeMap<Key, (Instant, Duration)>,
     /// Where and when the next patrol starts.
     patrol: (Bound<Key>, Instant),
 }
@@ -88,7 +95,7 @@ impl<F: Files> Fetcher<F> {
             wanted: BTreeMap::new(),
             unsettled: BTreeMap::new(),
             taking: BTreeMap::new(),
-            paused_until: BTreeMap::new(),
+            pauses: BTreeMap::new(),
             patrol: (Bound::Unbounded, Instant::default()),
         }
     }
@@ -137,7 +144,7 @@ impl<F: Files> Fetcher<F> {
         }
         // These come last, because a key may have a new replica.
         self.unsettled.extend(self.mailbox.with(|mailbox| std::mem::take(&mut mailbox.changed)));
-        self.paused_until.retain(|_, until| now < *until);
+        self.pauses.retain(|_, (until, _)| now < *until + BACKOFF_MEMORY);
         for (key, mut taking) in std::mem::take(&mut self.taking) {
             match taking.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
                 Poll::Ready(is_healthy) => self.pause_unless(is_healthy, key),
@@ -151,11 +158,12 @@ impl<F: Files> Fetcher<F> {
         let (now, mut due) = (self.now(), Duration::MAX);
         self.unsettled.retain(|key, partition| {
             let claim = partition.seat.claim(self.lane);
+            let paused = self.pauses.get(key).filter(|(until, _)| now < *until).map(|(until, _)| until.since(now));
             let (wanted, delay) = match claim {
                 Claim::Denied => (None, None),
                 Claim::Arriving => (None, Some(HANDOVER_WAIT)),
-                _ if partition.is_taking() => (None, Some(TAKING_WAIT)),
-                _ if self.paused_until.contains_key(key) => (None, None),
+                _ if partition.is_taking() || partition.status().phase == Phase::Opening => (None, Some(TAKING_WAIT)),
+                _ if paused.is_some() => (None, paused),
                 Claim::Granted(epoch) | Claim::Leaving(epoch) => {
                     let wanted = partition.wanted(self.lane.leader).filter(|wanted| wanted.leader_epoch == epoch);
                     let pause = wanted.and_then(|_| self.replicas.throttle_pause(partition, now));
@@ -249,7 +257,8 @@ impl<F: Files> Fetcher<F> {
     /// Pauses the replication of a partition after an error.
     fn pause_unless(&mut self, is_healthy: bool, key: Key) {
         if !is_healthy {
-            self.paused_until.insert(key, self.now() + self.backoff());
+            let pause = self.pauses.get(&key).map_or(BACKOFF_MIN, |(_, last)| *last * 2).min(self.backoff());
+            self.pauses.insert(key, (self.now() + pause, pause));
             self.session.repeat(key);
         }
     }

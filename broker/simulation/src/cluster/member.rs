@@ -273,6 +273,14 @@ impl Member {
         self.runtime.hang(DISKS[1 + directory], Work::Serve, hang);
     }
 
+    pub(super) fn hang_opening(&self, hang: bool) {
+        DISKS[1..].iter().for_each(|disk| self.runtime.hang(*disk, Work::Arrange, hang));
+    }
+
+    pub(super) fn hang_replay(&self, hang: bool) {
+        self.runtime.hang(DISKS[0], Work::Serve, hang);
+    }
+
     pub(super) fn hang_upkeep(&self, directory: usize, hang: bool) {
         self.runtime.hang(DISKS[1 + directory], Work::Upkeep, hang);
     }

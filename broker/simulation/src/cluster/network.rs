@@ -1,8 +1,10 @@
 //! The simulated network between nodes. Requests and responses can be delayed, reordered or lost, and requests
 //! duplicated.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 
 use futures_channel::oneshot;
 use ottla_api::{Answer, DescriptorOf, Listener, ListenerRole, Peer};
@@ -35,6 +37,8 @@ pub(super) struct SimulatedNetwork {
     pub(super) listening: BTreeSet<(i32, ListenerRole)>,
     /// The reply channels of lost messages. They are kept open so that the sender keeps waiting.
     lost: Vec<oneshot::Sender<Vec<u8>>>,
+    /// For each node, the channels whose end closes its connections to controllers.
+    pub(super) to_controllers: BTreeMap<i32, Vec<oneshot::Sender<()>>>,
     pub(super) faults: Faults,
     /// An extra delay for the requests of one API.
     pub(super) held_api: Option<(ApiKey, Duration)>,
@@ -96,6 +100,7 @@ impl SimulatedNetwork {
             cuts: BTreeSet::new(),
             listening: BTreeSet::new(),
             lost: Vec::new(),
+            to_controllers: BTreeMap::new(),
             faults: Faults::default(),
             held_api: None,
             votes: Votes::default(),
@@ -288,6 +293,8 @@ struct Connection {
     to: i32,
     role: ListenerRole,
     network: Arc<Mutex<SimulatedNetwork>>,
+    /// Ends when a connection to a controller is closed.
+    closed: Option<oneshot::Receiver<()>>,
 }
 
 impl Network for Endpoint {
@@ -295,7 +302,14 @@ impl Network for Endpoint {
         let Some((node, role)) = node_of(to) else {
             return Box::pin(async { Err(Lost("there is no such node".to_owned())) });
         };
-        let connection = Connection { from: self.from, to: node, role, network: Arc::clone(&self.network) };
+        let closed = (role == ListenerRole::Controller).then(|| {
+            let (mut network, (closer, closed)) = (self.network.lock(), oneshot::channel());
+            let closers = network.to_controllers.entry(self.from).or_default();
+            closers.retain(|closer| !closer.is_canceled());
+            closers.push(closer);
+            closed
+        });
+        let connection = Connection { from: self.from, to: node, role, network: Arc::clone(&self.network), closed };
         Box::pin(async move {
             let (is_cut, listens) = {
                 let network = connection.network.lock();
@@ -335,5 +349,9 @@ impl Link for Connection {
                 Err(oneshot::Canceled) => Err(Lost("the connection was closed".to_owned())),
             }
         })
+    }
+
+    fn poll_closed(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        self.closed.as_mut().map_or(Poll::Pending, |closed| Pin::new(closed).poll(context).map(drop))
     }
 }

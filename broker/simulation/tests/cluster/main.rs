@@ -10,6 +10,7 @@ mod disks;
 mod fencing;
 mod forwarding;
 mod history;
+mod interruptions;
 mod lanes;
 mod lost_disks;
 mod moves;

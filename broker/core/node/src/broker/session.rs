@@ -23,6 +23,10 @@ const STARTING_INTERVAL: Duration = Duration::from_millis(50);
 /// The heartbeat interval during a controlled shutdown.
 const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(10);
 
+/// The least time between two heartbeats if the connection is lost. It stays well below the time that the controller
+/// gives a broker to reconnect, and keeps a proxy that closes every connection from causing a flood.
+const RECONNECT_INTERVAL: Duration = Duration::from_millis(100);
+
 impl<F: Files> Broker<F> {
     /// Registers and sends heartbeats until the broker stops.
     pub(crate) async fn live(self: Arc<Self>) {
@@ -82,6 +86,7 @@ impl<F: Files> Broker<F> {
                 }
                 Ok(reply)
             };
+            let mut has_broken = false;
             match before(next, reply).await {
                 None => continue,
                 Some(Ok(reply)) => {
@@ -95,6 +100,7 @@ impl<F: Files> Broker<F> {
                 Some(Err(_)) if self.stage() == Stage::ShuttingDown => return,
                 Some(Err(code)) if logged.replace(code) != Some(code) => {
                     tracing::warn!("a heartbeat failed: {}", code.name());
+                    has_broken = code == ErrorCode::NetworkException;
                 }
                 Some(Err(_)) => {}
             }
@@ -102,6 +108,7 @@ impl<F: Files> Broker<F> {
             let pause = match stage {
                 Stage::Starting => interval.min(STARTING_INTERVAL),
                 Stage::PendingControlledShutdown => interval.min(SHUTDOWN_INTERVAL),
+                _ if has_broken => interval.min(RECONNECT_INTERVAL),
                 Stage::NotRunning | Stage::Running | Stage::ShuttingDown => interval,
             };
             // The next heartbeat is sent early when a starting broker has replayed more metadata, when the stage
@@ -113,7 +120,16 @@ impl<F: Files> Broker<F> {
             });
             // A new controller has not received any heartbeat yet.
             let calls = before(self.controller.moves_from(asked), has_update);
-            before(self.disks.runtime().sleep_until(sent + pause), calls).await;
+            before(self.heartbeat_is_due(sent, pause), calls).await;
+        }
+    }
+
+    /// Completes a pause after the last heartbeat, or sooner if its connection is closed. The controller takes that for
+    /// the death of this broker.
+    async fn heartbeat_is_due(&self, sent: Instant, pause: Duration) {
+        let runtime = self.disks.runtime();
+        if before(runtime.sleep_until(sent + pause), self.heartbeat_peers.loses_connection()).await.is_some() {
+            runtime.sleep_until(sent + pause.min(RECONNECT_INTERVAL)).await;
         }
     }
 
