@@ -219,6 +219,47 @@ fn only_a_person_elects_an_emptied_replica_while_another_may_have_records() {
 }
 
 #[test]
+fn an_emptied_replica_leads_again_once_its_real_disk_is_back() {
+    for features in [WITH_ELR, WITHOUT_ELR] {
+        // Broker 1 was the last leader. Broker 3 is next if broker 1 has really lost its disk.
+        for (broker, lost) in [(1, None), (3, Some("register 1 life=2 holds=none"))] {
+            let mut controller = after_outage(features, "min.insync.replicas:1");
+            lost.into_iter().for_each(|command| drop(controller.perform(command)));
+            for (life, found, leader) in [(2, "none", -1), (3, "t empty", -1), (4, "t", broker)] {
+                controller.perform("after 9001ms");
+                controller.perform(&format!("register {broker} life={life} holds={found}"));
+                controller.perform(&format!("heartbeat {broker}"));
+                assert_eq!(controller.partition("t").leader_id().0, leader, "{features} {broker} {found}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_partition_stops_waiting_for_a_broker_that_is_unregistered() {
+    for (features, minimum) in [(WITH_ELR, 1), (WITH_ELR, 2), (WITHOUT_ELR, 1)] {
+        let mut controller = after_outage(features, &format!("min.insync.replicas:{minimum}"));
+        for command in ["register 1 life=2 holds=none", "heartbeat 1", "heartbeat 2"] {
+            controller.perform(command);
+        }
+        assert_eq!(controller.partition("t").leader, None, "broker 3 has more records than broker 2");
+        controller.perform("unregister 3");
+        assert_eq!(controller.partition("t").leader_id().0, 2, "{features} {minimum}");
+    }
+}
+
+#[test]
+fn replicas_that_are_being_added_do_not_raise_the_minimum_isr() {
+    let controller = after_commands(&[
+        "create-topic t assign=1 configs=min.insync.replicas:2",
+        "reassign t-0 to=2+3",
+        "in-sync t-0 isr=1+2",
+        "in-sync t-0 isr=1",
+    ]);
+    assert_eq!(controller.partition("t").elr, [], "broker 1 commits records that broker 2 lacks");
+}
+
+#[test]
 fn features_do_not_change_while_a_voter_has_not_registered() {
     let mut controller = Controller::new();
     let mut perform = |command| controller.perform(command).concat();

@@ -35,7 +35,7 @@ pub struct PartitionMetrics {
     pub adding: usize,
     /// The size of the ISR.
     pub in_sync: usize,
-    /// `min.insync.replicas`, capped at the number of replicas.
+    /// `min.insync.replicas`, capped at the number of replicas without those that are being added.
     pub in_sync_min: usize,
     /// The size of its segments.
     pub bytes: u64,
@@ -214,7 +214,7 @@ fn measure_partition<F: Files>(partition: &Partition<F>) -> Option<PartitionMetr
         replicas: role.replicas,
         adding: role.adding,
         in_sync: role.in_sync,
-        in_sync_min: partition.settings.load().in_sync_min.min(role.replicas),
+        in_sync_min: partition.settings.load().in_sync_min.min(role.in_sync_cap),
         bytes: status.bytes,
         log_start: status.log_start,
         log_end: status.log_end,

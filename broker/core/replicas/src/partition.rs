@@ -154,6 +154,8 @@ pub(crate) struct Role {
     pub(crate) epoch: LeaderEpoch,
     pub(crate) in_sync: usize,
     pub(crate) replicas: usize,
+    /// The upper bound for `min.insync.replicas`.
+    pub(crate) in_sync_cap: usize,
     /// How many of the replicas a reassignment is adding.
     pub(crate) adding: usize,
     /// The leader epoch since which this node has led without interruption. Records appended before it may have been

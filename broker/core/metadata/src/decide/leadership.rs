@@ -31,12 +31,23 @@ pub enum Election {
 /// A change of a broker's state that affects partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BrokerChange {
-    /// The broker may no longer lead or be in the ISR: it is fenced, shutting down or unregistered.
+    /// The broker may no longer lead or be in the ISR: it is fenced or shutting down.
     Leaves(NodeId),
     /// The broker is unfenced.
     Returns(NodeId),
     /// The broker restarted after an unclean shutdown, and may have lost acknowledged records.
     StoppedUncleanly(NodeId),
+    /// The broker is unregistered, so no partition waits for it in place of another replica.
+    Unregisters(NodeId),
+}
+
+/// The news about one log of a broker that has restarted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LogChange {
+    /// The broker has lost the log.
+    Emptied(NodeId),
+    /// The broker had lost the log, and has found it again.
+    Restored(NodeId),
 }
 
 /// Builds the change of one partition.
@@ -60,8 +71,7 @@ pub struct PartitionChange<'a> {
     /// The leader's recovery state after an unclean election.
     pub recovery: LeaderRecovery,
     elr: Vec<NodeId>,
-    /// The replica that this change finds to have lost its log.
-    emptied: Option<NodeId>,
+    log: Option<LogChange>,
 }
 
 /// The replicas of a partition, and those that a reassignment removes and adds. No replica is in both lists.
@@ -104,7 +114,7 @@ impl<'a> PartitionChange<'a> {
             },
             recovery: partition.recovery,
             elr: partition.elr.clone(),
-            emptied: None,
+            log: None,
         }
     }
 
@@ -125,7 +135,11 @@ impl<'a> PartitionChange<'a> {
         self.bump_epoch_when_isr_shrinks(&mut record);
         self.write_last_known_leader(&mut record);
         self.write_assignment(&mut record);
-        record.emptied_replica = self.emptied.unwrap_or(NodeId::NONE).0;
+        match self.log {
+            Some(LogChange::Emptied(replica)) => record.emptied_replica = replica.0,
+            Some(LogChange::Restored(replica)) => record.restored_replica = replica.0,
+            None => {}
+        }
         if record.leader_recovery_state == NO_RECOVERY_CHANGE && self.recovery != self.partition.recovery {
             record.leader_recovery_state = self.recovery.code();
         }
@@ -141,7 +155,11 @@ impl<'a> PartitionChange<'a> {
     fn may_lead(&self, replica: NodeId) -> bool {
         let broker = self.context.image.cluster.broker(replica);
         let active = match self.broker {
-            Some(BrokerChange::Leaves(id) | BrokerChange::StoppedUncleanly(id)) if id == replica => false,
+            Some(BrokerChange::Leaves(id) | BrokerChange::StoppedUncleanly(id) | BrokerChange::Unregisters(id))
+                if id == replica =>
+            {
+                false
+            }
             Some(BrokerChange::Returns(id)) if id == replica => true,
             _ => broker.is_some_and(|broker| broker.is_active()),
         };
@@ -198,15 +216,25 @@ impl<'a> PartitionChange<'a> {
     }
 
     fn is_emptied(&self, replica: NodeId) -> bool {
-        self.emptied == Some(replica) || self.partition.emptied.contains(&replica)
+        let is_marked = self.partition.emptied.contains(&replica) && self.log != Some(LogChange::Restored(replica));
+        is_marked || self.log == Some(LogChange::Emptied(replica))
     }
 
     /// Returns the replicas whose brokers are registered, those with the most committed records first.
     fn candidates(&self) -> impl Iterator<Item = NodeId> {
-        let mut replicas = self.partition.by_completeness();
-        replicas.sort_by_key(|replica| self.emptied == Some(*replica));
+        let mut replicas = match self.log {
+            Some(LogChange::Restored(restored)) => {
+                let emptied = self.partition.emptied.iter().copied().filter(|replica| *replica != restored).collect();
+                Partition { emptied, ..self.partition.clone() }.by_completeness()
+            }
+            _ => self.partition.by_completeness(),
+        };
+        replicas.sort_by_key(|replica| self.log == Some(LogChange::Emptied(*replica)));
         replicas.into_iter().filter(|replica| {
-            self.assignment.replicas.contains(replica) && self.context.image.cluster.broker(*replica).is_some()
+            let is_registered = self.context.image.cluster.broker(*replica).is_some();
+            self.assignment.replicas.contains(replica)
+                && is_registered
+                && self.broker != Some(BrokerChange::Unregisters(*replica))
         })
     }
 
@@ -268,7 +296,7 @@ impl<'a> PartitionChange<'a> {
             return;
         }
         let unclean = match self.broker {
-            Some(BrokerChange::StoppedUncleanly(id)) => Some(id),
+            Some(BrokerChange::StoppedUncleanly(id) | BrokerChange::Unregisters(id)) => Some(id),
             _ => None,
         };
         let candidates: BTreeSet<NodeId> = self.elr.iter().chain(&self.partition.isr).copied().collect();
@@ -279,10 +307,12 @@ impl<'a> PartitionChange<'a> {
         self.elr = candidates.into_iter().filter(eligible).collect();
     }
 
+    /// Returns the size of the ISR from which the leader commits. Replicas that are still being added do not raise it.
     fn minimum_isr(&self) -> usize {
         let configured = effective_topic_value(self.context, &self.topic.name, "min.insync.replicas");
         let configured = configured.and_then(|text| text.parse().ok()).unwrap_or(1);
-        self.topic.replication_factor().min(configured)
+        let Assignment { replicas, adding, .. } = &self.assignment;
+        replicas.iter().filter(|replica| !adding.contains(replica)).count().min(configured)
     }
 
     fn write_elr(&mut self, record: &mut PartitionChangeRecord<'static>) {
@@ -358,32 +388,42 @@ impl<'a> PartitionChange<'a> {
 }
 
 /// Returns the partition changes that follow from a broker's change: for the partitions with that broker in their ISR
-/// or, if it returns, for the leaderless ones.
+/// and, if it returns or is unregistered, for the leaderless ones.
 pub(super) fn on_broker_change(context: Context<'_>, change: BrokerChange) -> Vec<Record> {
     on_restart(context, change, |_, _, _| None)
 }
 
-/// Like [`on_broker_change`], for a broker that may have lost logs. `emptied` returns the broker for each of those.
+/// Like [`on_broker_change`], for a broker that may have lost logs or found them again.
 pub(super) fn on_restart(
     context: Context<'_>,
     change: BrokerChange,
-    emptied: impl Fn(&Topic, PartitionIndex, &Partition) -> Option<NodeId>,
+    log_change: impl Fn(&Topic, PartitionIndex, &Partition) -> Option<LogChange>,
 ) -> Vec<Record> {
     let concerned = |partition: &Partition| match change {
         BrokerChange::Leaves(id) => partition.isr.contains(&id),
         BrokerChange::StoppedUncleanly(id) => partition.isr.contains(&id) || partition.elr.contains(&id),
         BrokerChange::Returns(_) => partition.leader.is_none(),
+        BrokerChange::Unregisters(id) => {
+            let may_wait = partition.leader.is_none() && partition.replicas.contains(&id);
+            may_wait || partition.isr.contains(&id) || partition.elr.contains(&id)
+        }
     };
     let mut records = Vec::new();
     for topic in context.image.topics.sorted() {
         for (index, partition) in &topic.partitions {
-            let emptied = emptied(topic, *index, partition);
-            if emptied.is_none() && !concerned(partition) {
+            let log = log_change(topic, *index, partition);
+            if log.is_none() && !concerned(partition) {
                 continue;
             }
             let mut made = PartitionChange::new(context, topic, *index, partition);
-            (made.broker, made.emptied) = (Some(emptied.map_or(change, BrokerChange::StoppedUncleanly)), emptied);
-            if let BrokerChange::Leaves(id) | BrokerChange::StoppedUncleanly(id) = change {
+            made.log = log;
+            made.broker = Some(match log {
+                Some(LogChange::Emptied(id)) => BrokerChange::StoppedUncleanly(id),
+                Some(LogChange::Restored(_)) | None => change,
+            });
+            if let BrokerChange::Leaves(id) | BrokerChange::StoppedUncleanly(id) | BrokerChange::Unregisters(id) =
+                change
+            {
                 made.isr.retain(|replica| *replica != id);
             }
             records.extend(made.record());

@@ -12,7 +12,7 @@ use ottla_wire::{
     BrokerRegistrationRequest, ControllerRegistrationRequest, ErrorCode, RegisterBrokerRecord, RegisterControllerRecord,
 };
 
-use super::leadership::{BrokerChange, on_restart};
+use super::leadership::{BrokerChange, LogChange, on_restart};
 use super::{Context, Outcome, Record, Refusal, outcome};
 use crate::image::features::{KRAFT_VERSION, METADATA_VERSION};
 use crate::image::{Broker, LevelRange, Topic, directory};
@@ -81,8 +81,13 @@ fn register_broker(
                 false => BrokerChange::StoppedUncleanly(id),
             };
             let has_lost = lost_logs(context, request, existing.map(AsRef::as_ref));
+            let filled = logs_with_records(request);
             records = on_restart(context, change, |topic, index, partition| {
-                partition.directory_of(id).is_some_and(|directory| has_lost(topic, index, directory)).then_some(id)
+                if has_lost(topic, index, partition.directory_of(id)?) {
+                    return Some(LogChange::Emptied(id));
+                }
+                let has_records = || filled.get(topic.name.as_str()).is_some_and(|indexes| indexes.contains(&index.0));
+                (partition.can_be_restored(id) && has_records()).then_some(LogChange::Restored(id))
             });
             record.broker_epoch = end.0;
         }
@@ -116,6 +121,12 @@ fn lost_logs(
         Some(held) => held.get(topic.name.as_str()).is_none_or(|indexes| !indexes.contains(&index.0)),
         None => has_new && !directory::is_reserved(recorded) && !present.contains(&recorded),
     }
+}
+
+/// Returns the partitions of each topic in which a restarted broker has found records.
+fn logs_with_records(request: &BrokerRegistrationRequest<'_>) -> BTreeMap<String, BTreeSet<i32>> {
+    let topics = request.held_topics.iter().flatten();
+    topics.map(|topic| (topic.name.into_owned(), topic.with_records.iter().collect())).collect()
 }
 
 /// Returns the record of a fenced broker, without its epoch and its directories.

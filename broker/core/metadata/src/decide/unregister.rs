@@ -12,7 +12,7 @@ pub fn decide_unregister_broker(context: Context<'_>, id: NodeId) -> Outcome<()>
         let message = format!("Broker ID {id} is not currently registered");
         return outcome(Err(Refusal::new(ErrorCode::BrokerIdNotRegistered, message)));
     };
-    let mut records = on_broker_change(context, BrokerChange::Leaves(id));
+    let mut records = on_broker_change(context, BrokerChange::Unregisters(id));
     records.push(UnregisterBrokerRecord { broker_id: id.0, broker_epoch: broker.epoch.0 }.into());
     outcome(Ok((records, ())))
 }

@@ -65,7 +65,7 @@ pub struct Partition {
     pub last_known_elr: Vec<NodeId>,
     /// The replicas that have left the ISR, the latest first. Each has all the committed records of those after it.
     pub former_isr: Vec<NodeId>,
-    /// The replicas that have lost their logs and have not been in sync since, the earliest first.
+    /// The replicas that have lost their logs and have neither found them again nor been in sync since, the earliest first.
     pub emptied: Vec<NodeId>,
 }
 
@@ -123,6 +123,11 @@ impl Partition {
         self.replicas.iter().copied().filter(|replica| !self.adding.contains(replica)).collect()
     }
 
+    /// Returns the number of replicas, without those that a reassignment is adding. It caps `min.insync.replicas`.
+    pub fn original_factor(&self) -> usize {
+        self.replicas.iter().filter(|replica| !self.adding.contains(replica)).count()
+    }
+
     /// Returns all replicas, those with the most committed records first, as far as the history of the ISR tells.
     pub fn by_completeness(&self) -> Vec<NodeId> {
         let place = |nodes: &[NodeId], replica: &NodeId| nodes.iter().position(|node| node == replica);
@@ -132,6 +137,13 @@ impl Partition {
             (place(&self.emptied, replica), !self.isr.contains(replica), left, self.adding.contains(replica))
         });
         replicas
+    }
+
+    /// Returns whether a replica is emptied and has had no leader to copy from since, so that any records are its old ones.
+    pub(crate) fn can_be_restored(&self, replica: NodeId) -> bool {
+        let has_place =
+            [&self.isr, &self.former_isr, &self.last_known_elr].iter().any(|nodes| nodes.contains(&replica));
+        has_place && self.emptied.contains(&replica)
     }
 
     /// Returns the directory of a replica.
@@ -220,6 +232,7 @@ impl Partition {
             changed.recovery = LeaderRecovery::from_code(record.leader_recovery_state)?;
         }
         changed.partition_epoch = self.partition_epoch.checked_add(1)?;
+        changed.emptied.retain(|node| node.0 != record.restored_replica);
         changed.update_history(&self.isr, leader(record.emptied_replica));
         Some(changed)
     }
@@ -233,7 +246,9 @@ impl Partition {
         let all_emptied = self.emptied.iter().copied().filter(|node| Some(*node) != emptied).chain(emptied);
         self.emptied = all_emptied.filter(|node| replicas.contains(node) && !is_complete(node)).collect();
         let earlier = self.former_isr.iter().filter(|node| !isr_before.contains(node));
-        let has_left = |node: &NodeId| replicas.contains(node) && !isr.contains(node) && !self.emptied.contains(node);
+        // An emptied replica keeps its place until it can copy from a leader, because its real disk may still return.
+        let is_void = |node: &NodeId| leader.is_some() && self.emptied.contains(node);
+        let has_left = |node: &NodeId| replicas.contains(node) && !isr.contains(node) && !is_void(node);
         self.former_isr = isr_before.iter().chain(earlier).copied().filter(has_left).collect();
     }
 }

@@ -55,10 +55,11 @@ impl Controller {
             is_migrating_zk_broker: false,
             log_dirs: directories.into(),
             previous_broker_epoch: command.number("previous", -1),
-            // `holds=t` lists partition 0 of that topic.
-            held_topics: command
-                .option("holds")
-                .map(|name| vec![HeldTopic { name: name.to_owned().into(), partitions: vec![0].into() }].into()),
+            // `holds=t` lists partition 0 of that topic, which has records unless the command says `empty`.
+            held_topics: command.option("holds").map(|name| {
+                let with_records = if command.has("empty") { vec![] } else { vec![0] }.into();
+                vec![HeldTopic { name: name.to_owned().into(), partitions: vec![0].into(), with_records }].into()
+            }),
         };
         let (end, now) = (self.harness.end(), self.now);
         self.act(

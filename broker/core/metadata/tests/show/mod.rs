@@ -85,6 +85,9 @@ fn partition_change(change: &PartitionChangeRecord<'_>) -> String {
     if change.emptied_replica != -1 {
         text += &format!(" emptied={}", change.emptied_replica);
     }
+    if change.restored_replica != -1 {
+        text += &format!(" restored={}", change.restored_replica);
+    }
     if change.leader_recovery_state != -1 {
         text += &format!(" recovery={}", change.leader_recovery_state);
     }

@@ -194,7 +194,7 @@ impl<F: Files> Broker<F> {
             is_migrating_zk_broker: false,
             log_dirs: directories.into(),
             previous_broker_epoch: self.former_epoch().map_or(-1, |epoch| epoch.0),
-            held_topics: self.replicas.held().map(|held| held_topics(held).into()),
+            held_topics: self.replicas.held().map(|held| held_topics(held, &self.replicas.with_records()).into()),
         }
     }
 
@@ -263,11 +263,12 @@ impl<F: Files> Broker<F> {
     }
 }
 
-fn held_topics(held: BTreeSet<TopicPartition>) -> Vec<HeldTopic<'static>> {
+fn held_topics(held: BTreeSet<TopicPartition>, with_records: &BTreeSet<TopicPartition>) -> Vec<HeldTopic<'static>> {
     let held: Vec<TopicPartition> = held.into_iter().collect();
     let topics = held.chunk_by(|one, next| one.topic == next.topic).map(|same| HeldTopic {
         name: same[0].topic.as_str().to_owned().into(),
         partitions: same.iter().map(|one| one.partition.0).collect(),
+        with_records: same.iter().filter(|one| with_records.contains(*one)).map(|one| one.partition.0).collect(),
     });
     topics.collect()
 }

@@ -167,7 +167,7 @@ impl Followers {
     /// Calculates the high watermark: the lowest log end offset in the maximal ISR. Returns `None` while the ISR is smaller than
     /// `min.insync.replicas`. `accepted` is the leader's own offset.
     pub(crate) fn committed(&mut self, accepted: Offset, in_sync_min: usize) -> Option<Offset> {
-        if self.described.isr.len() < in_sync_min.min(self.described.replicas.len()) {
+        if self.described.isr.len() < in_sync_min.min(self.in_sync_cap()) {
             return None;
         }
         let asked = self.asked.iter().flatten().map(|(node, _)| node);
@@ -177,6 +177,13 @@ impl Followers {
         let committed = ends.min().map_or(accepted, |end| end.min(accepted));
         self.committed = self.committed.max(committed);
         Some(committed)
+    }
+
+    /// Returns the upper bound for `min.insync.replicas`. Replicas that are being added do not count, or a move would stop a
+    /// partition with fewer replicas than that. Apache Kafka's controllers do count them, and may then hold a replica
+    /// to be eligible; nothing may be committed without it.
+    fn in_sync_cap(&self) -> usize {
+        if self.described.elr.is_empty() { self.described.original_factor() } else { self.described.replicas.len() }
     }
 
     /// Returns the ISR to request from the controller, if it differs from the current one and no request is pending.
@@ -251,8 +258,11 @@ impl Followers {
                 (self.asked, self.is_waiting) = (None, false);
                 if self.described.partition_epoch < altered.partition_epoch {
                     // AlterPartition responses do not contain the replicas and their reassignment.
-                    let Described { replicas, adding, move_rate_max, .. } = std::mem::take(&mut self.described);
-                    self.described = Described { replicas, adding, move_rate_max, ..altered.clone() };
+                    let Described { replicas, adding, move_rate_max, isr, elr, .. } =
+                        std::mem::take(&mut self.described);
+                    // Nor do they contain the eligible replicas. Until the record arrives, all that have left may be.
+                    let elr = isr.into_iter().chain(elr).filter(|node| !altered.isr.contains(node)).collect();
+                    self.described = Described { replicas, adding, move_rate_max, elr, ..altered.clone() };
                 }
             }
             // Nothing was changed.
@@ -299,6 +309,7 @@ impl Followers {
             epoch: self.described.leader_epoch,
             in_sync: self.described.isr.len(),
             replicas: self.described.replicas.len(),
+            in_sync_cap: self.in_sync_cap(),
             adding: self.described.adding.len(),
             led_since: self.led_since,
             is_in_sync: self.described.isr.contains(&self.own),
@@ -412,6 +423,20 @@ mod tests {
         followers.describe(&changed, at(2));
         fetch(&mut followers, node(2, 1), 21, 21, 3);
         assert_eq!(followers.committed(Offset(21), 2), Some(Offset(21)));
+    }
+
+    #[test]
+    fn a_move_raises_the_minimum_isr_only_while_a_replica_may_be_eligible() {
+        let (mut followers, nodes) = (leading(), |ids: &[i32]| ids.iter().copied().map(NodeId).collect());
+        let moving = Described { adding: nodes(&[2, 3]), ..followers.described.clone() };
+        followers.describe(&moving, at(1));
+        let shrunk = Described { isr: nodes(&[1]), partition_epoch: 1, ..moving };
+        followers.on_answer(&Ok(shrunk.clone()));
+        assert_eq!(followers.committed(Offset(20), 2), None);
+        followers.describe(&Described { elr: nodes(&[2]), ..shrunk.clone() }, at(2));
+        assert_eq!(followers.committed(Offset(20), 2), None);
+        followers.describe(&shrunk, at(3));
+        assert_eq!((followers.committed(Offset(20), 2), followers.role().in_sync_cap), (Some(Offset(20)), 1));
     }
 
     #[test]

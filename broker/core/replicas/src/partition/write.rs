@@ -203,7 +203,7 @@ impl<F: Files> Partition<F> {
             if !role.is_leader || led_since.is_some_and(|since| since != role.led_since) {
                 return Err(NotWritten::not_leader(role));
             }
-            if acks == Acks::All && role.in_sync < settings.in_sync_min.min(role.replicas) {
+            if acks == Acks::All && role.in_sync < settings.in_sync_min.min(role.in_sync_cap) {
                 return Err(ErrorCode::NotEnoughReplicas.into());
             }
             self.check_writable()?;

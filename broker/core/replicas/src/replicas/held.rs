@@ -44,6 +44,12 @@ impl<F: Files> Replicas<F> {
         Some(held)
     }
 
+    /// Returns the partitions whose logs are open, and have had records.
+    pub fn with_records(&self) -> BTreeSet<TopicPartition> {
+        let filled = self.all().into_iter().filter(|partition| Offset::ZERO < partition.log_end());
+        filled.map(|partition| partition.name.clone()).collect()
+    }
+
     /// Drops the list, which would be outdated in a later registration, and the marks of the logs that it has left out.
     pub fn on_registered(self: &Arc<Self>) {
         for (disk, mark) in self.held.with(Option::take).into_iter().flat_map(|held| held.marks) {

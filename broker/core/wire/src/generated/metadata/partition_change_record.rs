@@ -37,6 +37,8 @@ pub struct PartitionChangeRecord<'a> {
     pub move_rate_max: i64,
     /// Versions 0+, tag 10001 in 0+, default -1; a brokerId.
     pub emptied_replica: i32,
+    /// Versions 0+, tag 10002 in 0+, default -1; a brokerId.
+    pub restored_replica: i32,
 }
 
 impl Default for PartitionChangeRecord<'_> {
@@ -55,6 +57,7 @@ impl Default for PartitionChangeRecord<'_> {
             last_known_elr: None,
             move_rate_max: -1,
             emptied_replica: -1,
+            restored_replica: -1,
         }
     }
 }
@@ -75,6 +78,7 @@ impl<'a> Element<'a> for PartitionChangeRecord<'a> {
             last_known_elr: None,
             move_rate_max: -1,
             emptied_replica: -1,
+            restored_replica: -1,
         };
         reader.tags(|tag, reader| {
             match tag {
@@ -89,6 +93,7 @@ impl<'a> Element<'a> for PartitionChangeRecord<'a> {
                 7 if form.version >= 2 => value.last_known_elr = reader.nullable_array(form)?,
                 10000 => value.move_rate_max = reader.int64()?,
                 10001 => value.emptied_replica = reader.int32()?,
+                10002 => value.restored_replica = reader.int32()?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -151,6 +156,12 @@ impl<'a> Element<'a> for PartitionChangeRecord<'a> {
         if self.emptied_replica != -1 {
             tags.field(10001, |writer| {
                 writer.int32(self.emptied_replica);
+                Ok(())
+            })?;
+        }
+        if self.restored_replica != -1 {
+            tags.field(10002, |writer| {
+                writer.int32(self.restored_replica);
                 Ok(())
             })?;
         }

@@ -179,19 +179,31 @@ pub struct HeldTopic<'a> {
     pub name: Cow<'a, str>,
     /// Versions 0+.
     pub partitions: Array<'a, i32>,
+    /// Versions 0+, tag 10000 in 0+.
+    pub with_records: Array<'a, i32>,
 }
 
 impl<'a> Element<'a> for HeldTopic<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self { name: reader.string(form)?, partitions: reader.array(form)? };
-        reader.skip_tags()?;
+        let mut value =
+            Self { name: reader.string(form)?, partitions: reader.array(form)?, with_records: Array::default() };
+        reader.tags(|tag, reader| {
+            match tag {
+                10000 => value.with_records = reader.array(form)?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(value)
     }
 
     fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
         writer.string(&self.name, form)?;
         writer.array(&self.partitions, form)?;
-        writer.unsigned_varint(0);
+        let mut tags = writer.tags();
+        if !self.with_records.is_empty() {
+            tags.field(10000, |writer| writer.array(&self.with_records, form))?;
+        }
         Ok(())
     }
 }
