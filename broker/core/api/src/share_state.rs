@@ -72,17 +72,22 @@ handler! {
         state_epoch: state.state_epoch,
         start_offset: state.start_offset.0,
         state_batches: state.batches.iter().map(Into::into).collect(),
+        log_epoch: state.log_epoch.0,
     }
 }
 
 handler! {
-    write(WriteShareGroupStateRequest), asked => Request::Write(ShareState {
-        state_epoch: asked.state_epoch,
-        leader_epoch: LeaderEpoch(asked.leader_epoch),
-        start_offset: Offset(asked.start_offset),
-        delivery_complete_count: asked.delivery_complete_count,
-        batches: asked.state_batches.iter().map(Into::into).collect(),
-    }),
+    write(WriteShareGroupStateRequest), asked => {
+        let state = ShareState {
+            state_epoch: asked.state_epoch,
+            leader_epoch: LeaderEpoch(asked.leader_epoch),
+            log_epoch: LeaderEpoch(asked.log_epoch),
+            start_offset: Offset(asked.start_offset),
+            delivery_complete_count: asked.delivery_complete_count,
+            batches: asked.state_batches.iter().map(Into::into).collect(),
+        };
+        if asked.rewinds { Request::Rewind(state) } else { Request::Write(state) }
+    },
     write_share_group_state_response::{WriteShareGroupStateResponse, WriteStateResult}, _ => {}
 }
 

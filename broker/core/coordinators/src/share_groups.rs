@@ -15,7 +15,7 @@ use ottla_groups::share::request::{Answer, Job, JobKind, Outcome, Request};
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
 use ottla_share_state::{Request as StateRequest, ShareKey, ShareState};
-use ottla_vocabulary::{GroupId, Instant};
+use ottla_vocabulary::{GroupId, Instant, Offset};
 use ottla_waiting::{BoxFuture, Disks, before};
 use ottla_wire::ErrorCode;
 
@@ -86,27 +86,47 @@ impl<F: Files> ShareGroups<F> {
     }
 
     async fn run(&self, group: &GroupId, job: Job) -> Result<Answer, Refusal> {
-        let request = |start_offset| match job.kind {
-            JobKind::Initialize | JobKind::Reset => {
-                StateRequest::Initialize { state_epoch: job.state_epoch, start_offset }
-            }
-            JobKind::DeleteTopics | JobKind::DeleteGroup => StateRequest::Delete,
-        };
-        let requests = job.partitions.iter().map(|(partition, start)| (*partition, request(*start))).collect();
         // The next coordinator does not know of this job, so its retries must stop when the group moves.
         let (view, id) = (Arc::clone(&self.view), group.clone());
         let moved: BoxFuture<()> = Box::pin(async move {
             let here = Some(view.identity.node_id);
             view.image_satisfies(|image| locate(image, OFFSETS_TOPIC, id.as_str()).and_then(|at| at.1) != here).await;
         });
-        let replies = before(moved, self.call_each(group, requests, job.deadline)).await;
-        let codes =
-            replies.ok_or(ErrorCode::NotCoordinator)?.into_iter().map(|one| one.err().unwrap_or(ErrorCode::None));
-        let outcome: Outcome = job.partitions.keys().copied().zip(codes).collect();
+        let outcome = before(moved, self.change_states(group, &job)).await.ok_or(ErrorCode::NotCoordinator)?;
         if let Some(code) = first_error(&outcome) {
             tracing::warn!(%group, job = ?job.kind, "cannot change the group's state in __share_group_state: {}", code.name());
         }
         self.ask(group, Request::Finish(job, outcome)).await
+    }
+
+    /// Sends the requests of a job to the share coordinators.
+    async fn change_states(&self, group: &GroupId, job: &Job) -> Outcome {
+        let partitions = match job.kind {
+            JobKind::Restore => self.find_lost(group, job).await,
+            _ => job.partitions.keys().copied().collect(),
+        };
+        let request = |partition: &PartitionId| match job.kind {
+            JobKind::Initialize | JobKind::Reset | JobKind::Restore => {
+                StateRequest::Initialize { state_epoch: job.state_epoch, start_offset: job.partitions[partition] }
+            }
+            JobKind::DeleteTopics | JobKind::DeleteGroup => StateRequest::Delete,
+        };
+        let requests = partitions.iter().map(|partition| (*partition, request(partition))).collect();
+        let replies = self.call_each(group, requests, job.deadline).await;
+        partitions.into_iter().zip(replies.into_iter().map(|one| one.err().unwrap_or(ErrorCode::None))).collect()
+    }
+
+    /// Returns the partitions of a job for which the share coordinators report that they have no state.
+    async fn find_lost(&self, group: &GroupId, job: &Job) -> Vec<PartitionId> {
+        let requests = job.partitions.keys().map(|partition| (*partition, StateRequest::Summarize)).collect();
+        let states = self.call_each(group, requests, job.deadline).await;
+        let is_lost = |state: &ShareState| state.state_epoch == 0 && state.start_offset == Offset::NONE;
+        let lost = job.partitions.keys().zip(states).filter(|(_, state)| state.as_ref().is_ok_and(is_lost));
+        let lost: Vec<PartitionId> = lost.map(|(partition, _)| *partition).collect();
+        if !lost.is_empty() {
+            tracing::error!(%group, partitions = lost.len(), "__share_group_state has lost the group's state; delivering from the beginning");
+        }
+        lost
     }
 
     async fn call_each(

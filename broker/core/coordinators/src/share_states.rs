@@ -109,6 +109,15 @@ impl<F: Files> ShareStates<F> {
         self.call(key, Request::Write(change), deadline).await.map(drop)
     }
 
+    /// Replaces the state of a share partition if it has an earlier log epoch, and waits until that is committed. Apache
+    /// Kafka's coordinators take this for a write.
+    ///
+    /// # Errors
+    /// Fails like [`ShareStates::write`].
+    pub async fn rewind(&self, key: &ShareKey, state: ShareState, deadline: Instant) -> Result<(), ErrorCode> {
+        self.call(key, Request::Rewind(state), deadline).await.map(drop)
+    }
+
     /// Sends requests to the coordinators of this node, once, and returns their replies in order.
     pub async fn handle_here(&self, requests: Vec<(ShareKey, Request)>) -> Vec<Reply> {
         let handle = |(key, request)| {

@@ -1,10 +1,14 @@
 //! Share sessions: the partitions that each member fetches from this broker. A session ends with its connection.
+//!
+//! One user may fill all the room while nobody else needs it. Another user then takes room from whoever has the most,
+//! until their shares are equal.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use ottla_vocabulary::{PartitionIndex, TopicId};
+use ottla_vocabulary::{PartitionIndex, Principal, TopicId};
 use ottla_wire::ErrorCode;
 
 /// The epoch of a request that opens a session.
@@ -37,11 +41,14 @@ pub struct Sessions {
     sessions: BTreeMap<Member, Session>,
     partitions: usize,
     requests: u64,
+    /// The members whose sessions have made room for another user's, until their locks are released.
+    evicted: Vec<Member>,
 }
 
 #[derive(Debug)]
 struct Session {
     connection: Connection,
+    user: Principal,
     /// The epoch that the next request must have.
     epoch: i32,
     places: BTreeSet<Place>,
@@ -64,15 +71,21 @@ impl Sessions {
     /// Opens a session without partitions, in place of the member's previous one. Call [`Sessions::update`] next.
     ///
     /// # Errors
-    /// When there are `sessions_max` sessions of other members.
-    pub fn open(&mut self, member: &Member, connection: Connection, sessions_max: usize) -> Result<(), ErrorCode> {
+    /// When there are `sessions_max` sessions of other members, and the user has its share of them.
+    pub fn open(
+        &mut self,
+        member: &Member,
+        user: &Principal,
+        connection: Connection,
+        sessions_max: usize,
+    ) -> Result<(), ErrorCode> {
         self.close(member);
         if sessions_max <= self.sessions.len() {
-            return Err(ErrorCode::ShareSessionLimitReached);
+            self.evict(user, 1, |_| 1)?;
         }
         self.sessions.insert(
             member.clone(),
-            Session { connection, epoch: 1, places: BTreeSet::new(), fetches: 0, latest_fetch: 0 },
+            Session { connection, user: user.clone(), epoch: 1, places: BTreeSet::new(), fetches: 0, latest_fetch: 0 },
         );
         Ok(())
     }
@@ -98,11 +111,16 @@ impl Sessions {
     /// # Errors
     /// When there is no session, or there would be too many partitions.
     pub fn update(&mut self, member: &Member, named: &[Place], forgotten: &[Place]) -> Result<Turn, ErrorCode> {
-        let session = self.sessions.get_mut(member).ok_or(ErrorCode::ShareSessionNotFound)?;
+        let session = self.sessions.get(member).ok_or(ErrorCode::ShareSessionNotFound)?;
         let mut added: Vec<Place> = named.iter().copied().filter(|place| !session.places.contains(place)).collect();
-        if PARTITIONS_MAX < session.places.len() + added.len() || ALL_PARTITIONS_MAX < self.partitions + added.len() {
+        if PARTITIONS_MAX < session.places.len() + added.len() {
             return Err(ErrorCode::ShareSessionLimitReached);
         }
+        while ALL_PARTITIONS_MAX < self.partitions + added.len() {
+            let user = self.sessions[member].user.clone();
+            self.evict(&user, added.len(), |session| session.places.len())?;
+        }
+        let session = self.sessions.get_mut(member).expect("only the sessions of other users are evicted");
         self.partitions -= session.places.len();
         session.places.extend(&added);
         for place in forgotten {
@@ -117,6 +135,11 @@ impl Sessions {
         places.rotate_left(first);
         (session.latest_fetch, session.fetches) = (self.requests, session.fetches.wrapping_add(1));
         Ok(Turn { places, added, number: self.requests })
+    }
+
+    /// Returns the members whose sessions were evicted since the last call. The caller releases their locks.
+    pub fn take_evicted(&mut self) -> Vec<Member> {
+        std::mem::take(&mut self.evicted)
     }
 
     /// Returns whether a fetch is the latest of an open session. Nobody is likely to read the response to any other.
@@ -143,5 +166,41 @@ impl Sessions {
     /// Returns the number of sessions, and the number of their partitions.
     pub fn counts(&self) -> (usize, usize) {
         (self.sessions.len(), self.partitions)
+    }
+
+    /// Ends a session of the user that has the most of a resource, if that is more than `user` would have with `wanted`
+    /// more. Its largest session goes first, and among equal ones the one that has not fetched for the longest time.
+    fn evict(&mut self, user: &Principal, wanted: usize, size: impl Fn(&Session) -> usize) -> Result<(), ErrorCode> {
+        let mut totals = BTreeMap::<&Principal, usize>::new();
+        self.sessions.values().for_each(|session| *totals.entry(&session.user).or_default() += size(session));
+        let own = totals.get(user).copied().unwrap_or(0) + wanted;
+        let rank = |session: &Session| (totals[&session.user], size(session), Reverse(session.latest_fetch));
+        let richer = self.sessions.iter().filter(|(_, session)| own < totals[&session.user]);
+        let victim =
+            richer.max_by_key(|(_, session)| rank(session)).ok_or(ErrorCode::ShareSessionLimitReached)?.0.clone();
+        self.close(&victim);
+        self.evicted.push(victim);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_that_fills_all_sessions_with_partitions_makes_room_for_another() {
+        let mut sessions = Sessions::default();
+        let places: Vec<Place> =
+            (0..PARTITIONS_MAX as i32).map(|index| (TopicId::default(), PartitionIndex(index))).collect();
+        let mut fetch = |user: &str, id: usize, count: usize| {
+            let member = Member { group: user.into(), id: id.to_string().into() };
+            sessions.open(&member, &Principal::new("User", user), (([127, 0, 0, 1], 1).into(), String::new()), 100)?;
+            sessions.update(&member, &places[..count], &[]).map(drop)
+        };
+        (0..ALL_PARTITIONS_MAX / PARTITIONS_MAX).for_each(|id| fetch("eve", id, PARTITIONS_MAX).unwrap());
+        assert_eq!(fetch("eve", 99, 1), Err(ErrorCode::ShareSessionLimitReached));
+        assert_eq!(fetch("ann", 0, 1), Ok(()));
+        assert_eq!(sessions.take_evicted(), [Member { group: "eve".into(), id: "0".into() }]);
     }
 }

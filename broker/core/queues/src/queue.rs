@@ -17,7 +17,7 @@ pub(crate) struct Queue<F: Files> {
     pub(crate) partition: Arc<Partition<F>>,
     /// The leader epoch with which the share coordinator fences earlier leaders.
     pub(crate) epoch: LeaderEpoch,
-    led_since: LeaderEpoch,
+    pub(crate) led_since: LeaderEpoch,
     /// Wakes fetches.
     pub(crate) state: Watched<State>,
     /// Why the queue was closed. Its mark is the saved revision.
@@ -58,6 +58,11 @@ impl<F: Files> Queue<F> {
         let readable = self.partition.readable(isolation)?;
         // Another leader may have delivered records meanwhile.
         if readable.led_since == self.led_since { Ok(readable) } else { Err(ErrorCode::NotLeaderOrFollower) }
+    }
+
+    /// Returns the current leader epoch. It rises above `epoch` when a reassignment keeps the leader.
+    pub(crate) fn log_epoch(&self) -> Result<LeaderEpoch, ErrorCode> {
+        Ok(self.readable(Isolation::ReadUncommitted)?.epoch)
     }
 
     /// Estimates the memory of an empty queue and its task.

@@ -157,6 +157,13 @@ impl<F: Files> Queues<F> {
         }
     }
 
+    /// Releases the locks of the members whose sessions have made room for those of other users.
+    pub fn release_evicted(&self) {
+        for member in self.sessions.with(Sessions::take_evicted) {
+            self.release(&member);
+        }
+    }
+
     fn release(&self, member: &Member) {
         let rules = self.rules(&member.group);
         for queue in self.groups.with(|groups| groups.get(&member.group).cloned()).unwrap_or_default().values() {

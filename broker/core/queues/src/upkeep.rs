@@ -123,6 +123,7 @@ impl<F: Files> Upkeep<F> {
         let change = ShareState {
             state_epoch,
             leader_epoch: self.queue.epoch,
+            log_epoch: self.queue.log_epoch()?,
             start_offset: changes.start,
             delivery_complete_count: changes.complete,
             batches: batches.collect(),
@@ -136,10 +137,18 @@ impl<F: Files> Upkeep<F> {
     async fn load(&mut self, rules: &DeliveryRules) -> Result<(), ErrorCode> {
         let (queues, queue) = (&self.queues, &self.queue);
         let mut saved = queues.states.read(&self.key, queue.epoch, queues.now() + REQUEST_MAX).await?;
+        queue.partition.opened().await;
         if saved.start_offset < Offset::ZERO {
             // Saved before the first delivery. The next leader would otherwise choose a later start, and skip records.
             (saved.start_offset, saved.delivery_complete_count) = (self.first_offset(rules).await?, 0);
+            saved.log_epoch = queue.log_epoch()?;
             queues.states.write(&self.key, saved.clone(), queues.now() + REQUEST_MAX).await?;
+        } else if let Some(end) = self.lost_from(&saved).await? {
+            let (group, partition, reached) = (&*queue.group, &queue.partition.name, saved.end());
+            tracing::warn!(group, %partition, "the log has lost records; moving the share group back from offset {reached} to {end}");
+            saved.truncate(end);
+            saved.log_epoch = queue.log_epoch()?;
+            queues.states.rewind(&self.key, saved.clone(), queues.now() + REQUEST_MAX).await?;
         }
         let runs = saved.batches.iter().map(|batch| SavedRun {
             offsets: batch.first.0.max(0)..batch.last.0.saturating_add(1),
@@ -147,21 +156,29 @@ impl<F: Files> Upkeep<F> {
             deliveries: batch.delivery_count,
         });
         let runs: Vec<SavedRun> = runs.collect();
-        queue.partition.opened().await;
-        let ((revision, end), woken) = queue.state.update_and_wake(|state| {
+        let (revision, woken) = queue.state.update_and_wake(|state| {
             state.window.restore(saved.start_offset, &runs, rules);
             state.is_loaded = true;
-            (state.window.revision(), state.window.end())
+            state.window.revision()
         });
         drop(woken.and(queue.saved.advance(Offset(revision.0), |_| ())));
         queues.loading_bytes.fetch_sub(queue.bytes(), Ordering::Relaxed);
         self.state_epoch = Some(saved.state_epoch);
-        let (group, partition, log_end) = (&*queue.group, &queue.partition.name, queue.partition.log_end());
-        if log_end < end {
-            let what = format!("the share group has reached offset {end}, but the log ends at {log_end}");
-            tracing::warn!(group, %partition, "{what}; reset the group's offsets, or it skips the records in between");
-        }
         Ok(())
+    }
+
+    /// Returns the offset from which the log no longer has the records that a saved state describes, if there is one. An
+    /// unclean election or a power loss can take the end of a log, and new records then reuse those offsets.
+    async fn lost_from(&self, saved: &ShareState) -> Result<Option<Offset>, ErrorCode> {
+        let (queue, is_known) = (&self.queue, saved.log_epoch != LeaderEpoch::NONE);
+        // Without its epoch, a state shows a loss only while it is ahead of the log.
+        let epoch = if is_known { saved.log_epoch } else { LeaderEpoch(queue.led_since.0 - 1) };
+        if queue.led_since <= epoch || (!is_known && saved.end() <= queue.partition.log_end()) {
+            return Ok(None);
+        }
+        let found =
+            queue.partition.soon(&self.queues.disks, move |partition| partition.epoch_end(LeaderEpoch::NONE, epoch));
+        Ok(found.get().await?.map(|(_, end)| end).filter(|end| *end < saved.end()))
     }
 
     /// Applies `share.auto.offset.reset`.

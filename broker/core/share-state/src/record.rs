@@ -40,6 +40,8 @@ pub struct Snapshot {
     pub epoch: i32,
     /// The state.
     pub state: ShareState,
+    /// The start offset that the last initialization or reset asked for.
+    pub initial_offset: Offset,
     /// When a request last caused a snapshot.
     pub created: Timestamp,
     /// When this snapshot was written.
@@ -59,7 +61,7 @@ impl Record {
             Change::Snapshot(_) | Change::Tombstone => ShareSnapshotKey { group_id, topic_id, partition }.into(),
         };
         let value = match &self.change {
-            Change::Snapshot(Snapshot { epoch, state, created, written }) => {
+            Change::Snapshot(Snapshot { epoch, state, initial_offset, created, written }) => {
                 ShareRecordValue::from(ShareSnapshotValue {
                     snapshot_epoch: *epoch,
                     state_epoch: state.state_epoch,
@@ -68,11 +70,14 @@ impl Record {
                     delivery_complete_count: state.delivery_complete_count,
                     create_timestamp: created.0,
                     write_timestamp: written.0,
+                    log_epoch: state.log_epoch.0,
+                    initial_offset: initial_offset.0,
                     state_batches: state.batches.iter().map(Into::into).collect(),
                 })
             }
             Change::Update { snapshot_epoch, state } => ShareRecordValue::from(ShareUpdateValue {
                 snapshot_epoch: *snapshot_epoch,
+                log_epoch: state.log_epoch.0,
                 leader_epoch: state.leader_epoch.0,
                 start_offset: state.start_offset.0,
                 delivery_complete_count: state.delivery_complete_count,
@@ -97,11 +102,13 @@ impl Record {
                 epoch: value.snapshot_epoch,
                 state: ShareState {
                     state_epoch: value.state_epoch,
+                    log_epoch: LeaderEpoch(value.log_epoch),
                     leader_epoch: LeaderEpoch(value.leader_epoch),
                     start_offset: Offset(value.start_offset),
                     delivery_complete_count: value.delivery_complete_count,
                     batches: value.state_batches.iter().map(Into::into).collect(),
                 },
+                initial_offset: Offset(value.initial_offset),
                 created: Timestamp(value.create_timestamp),
                 written: Timestamp(value.write_timestamp),
             }),
@@ -109,6 +116,7 @@ impl Record {
                 snapshot_epoch: value.snapshot_epoch,
                 state: ShareState {
                     state_epoch: 0,
+                    log_epoch: LeaderEpoch(value.log_epoch),
                     leader_epoch: LeaderEpoch(value.leader_epoch),
                     start_offset: Offset(value.start_offset),
                     delivery_complete_count: value.delivery_complete_count,

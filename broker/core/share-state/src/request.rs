@@ -19,6 +19,8 @@ pub enum Request {
     Read(LeaderEpoch),
     /// Merges a change into the state.
     Write(ShareState),
+    /// Replaces a state of an earlier log epoch, whose last records the partition has lost.
+    Rewind(ShareState),
     /// Deletes the state.
     Delete,
     /// Returns the state without its batches.

@@ -54,16 +54,23 @@ impl Shard {
         self.entries.len()
     }
 
-    /// Decides a request. `exists` says whether the cluster has the key's partition.
-    pub fn decide(&self, now: Timestamp, key: &ShareKey, exists: bool, request: &Request) -> Decision<Record, Reply> {
-        if let Err(refusal) = self.check(key, exists, request) {
+    /// Decides a request. `log_epoch` is the leader epoch of the key's partition, if the cluster has that partition.
+    pub fn decide(
+        &self,
+        now: Timestamp,
+        key: &ShareKey,
+        log_epoch: Option<LeaderEpoch>,
+        request: &Request,
+    ) -> Decision<Record, Reply> {
+        if let Err(refusal) = self.check(key, log_epoch.is_some(), request) {
             return Decision::reply(Err(refusal));
         }
         let entry = self.entries.get(key);
         let stored = entry.map(|entry| &entry.current.state);
         let change = match (request, entry) {
-            (Request::Initialize { state_epoch, start_offset }, _) => {
-                decide_initialize(now, entry, *state_epoch, *start_offset)
+            (&Request::Initialize { state_epoch, start_offset }, _) => {
+                let log_epoch = log_epoch.unwrap_or(LeaderEpoch::NONE);
+                decide_initialize(now, entry, ShareState { state_epoch, start_offset, log_epoch, ..ShareState::UNSET })
             }
             (Request::Read(leader_epoch), Some(entry))
                 if entry.is_unread() || entry.current.state.leader_epoch < *leader_epoch =>
@@ -72,6 +79,10 @@ impl Shard {
                 Some(self.decide_write(now, entry, &fence))
             }
             (Request::Write(written), Some(entry)) => Some(self.decide_write(now, entry, written)),
+            // A delayed copy finds its own log epoch, and changes nothing.
+            (Request::Rewind(state), Some(entry)) if entry.current.state.log_epoch < state.log_epoch => {
+                Some(entry.replaced(now, state.clone()))
+            }
             (Request::Delete, Some(_)) => Some(Change::Tombstone),
             _ => None,
         };
@@ -112,7 +123,7 @@ impl Shard {
         let (leader_epoch, state_epoch) = match request {
             Request::Initialize { state_epoch, .. } => (None, Some(*state_epoch)),
             Request::Read(leader_epoch) => (Some(leader_epoch.0), None),
-            Request::Write(state) => (Some(state.leader_epoch.0), Some(state.state_epoch)),
+            Request::Write(state) | Request::Rewind(state) => (Some(state.leader_epoch.0), Some(state.state_epoch)),
             Request::Delete | Request::Summarize => (None, None),
         };
         let is_below = |epoch: Option<i32>, bound| epoch.is_some_and(|epoch| epoch < bound);
@@ -122,12 +133,22 @@ impl Shard {
             _ if is_below(leader_epoch, 0) => invalid("The leader epoch cannot be a negative number."),
             _ if is_below(state_epoch, 0) => invalid("The state epoch cannot be a negative number."),
             (None, Request::Read(_)) => invalid("Read operation on uninitialized share partition not allowed."),
-            (None, Request::Write(_)) => invalid("Write operation on uninitialized share partition not allowed."),
+            (None, Request::Write(_) | Request::Rewind(_)) => {
+                invalid("Write operation on uninitialized share partition not allowed.")
+            }
             (Some(stored), _) if is_below(leader_epoch, stored.leader_epoch.0) => ErrorCode::FencedLeaderEpoch.into(),
             (Some(stored), _) if is_below(state_epoch, stored.state_epoch) => ErrorCode::FencedStateEpoch.into(),
             // The writer has read the state of a deleted group with the same name. Kafka accepts such a write.
-            (Some(stored), Request::Write(written))
+            (Some(stored), Request::Write(written) | Request::Rewind(written))
                 if stored.state_epoch < written.state_epoch || self.entries[key].is_unread() =>
+            {
+                ErrorCode::FencedStateEpoch.into()
+            }
+            // The request is a delayed copy, or comes from a new group with the same name, which must raise its epoch.
+            (Some(stored), &Request::Initialize { state_epoch, start_offset })
+                if start_offset != Offset::NONE
+                    && self.entries[key].was_initialized_by(state_epoch, start_offset)
+                    && stored.end() != start_offset =>
             {
                 ErrorCode::FencedStateEpoch.into()
             }
@@ -149,32 +170,28 @@ impl Shard {
             Ordering::Equal => stored.delivery_complete_count.max(written.delivery_complete_count),
             Ordering::Greater => written.delivery_complete_count,
         };
+        let is_known = written.log_epoch != LeaderEpoch::NONE;
+        let log_epoch = if is_known { written.log_epoch.max(stored.log_epoch) } else { LeaderEpoch::NONE };
         let on_top_of = |old| {
             let batches = merge(old, &written.batches, start_offset);
-            ShareState { start_offset, delivery_complete_count, batches, ..*written }
+            ShareState { log_epoch, start_offset, delivery_complete_count, batches, ..*written }
         };
         if entry.updates < self.settings.updates_per_snapshot {
             let state = ShareState { state_epoch: 0, ..on_top_of(&[]) };
             return Change::Update { snapshot_epoch: entry.current.epoch, state };
         }
-        Change::Snapshot(Snapshot {
-            epoch: entry.next_epoch(),
-            state: on_top_of(&stored.batches),
-            created: now,
-            written: now,
-        })
+        entry.replaced(now, on_top_of(&stored.batches))
     }
 }
 
-fn decide_initialize(now: Timestamp, entry: Option<&Entry>, state_epoch: i32, start_offset: Offset) -> Option<Change> {
-    let is_unset = start_offset == Offset::NONE;
-    // A delayed copy of the first request must not make the leader choose a later start, which would skip records.
-    if is_unset && entry.is_some_and(|entry| entry.current.state.state_epoch == state_epoch) {
+fn decide_initialize(now: Timestamp, entry: Option<&Entry>, state: ShareState) -> Option<Change> {
+    // A delayed copy of a request must not make records return, or make the leader choose a later start.
+    if entry.is_some_and(|entry| entry.was_initialized_by(state.state_epoch, state.start_offset)) {
         return None;
     }
-    let delivery_complete_count = if is_unset { -1 } else { 0 };
-    let state = ShareState { state_epoch, start_offset, delivery_complete_count, ..ShareState::UNSET };
-    Some(Change::Snapshot(Snapshot { epoch: entry.map_or(0, Entry::next_epoch), state, created: now, written: now }))
+    let (epoch, initial_offset) = (entry.map_or(0, Entry::next_epoch), state.start_offset);
+    let state = ShareState { delivery_complete_count: if initial_offset == Offset::NONE { -1 } else { 0 }, ..state };
+    Some(Change::Snapshot(Snapshot { epoch, state, initial_offset, created: now, written: now }))
 }
 
 fn bytes_of(key: &ShareKey) -> usize {
@@ -185,6 +202,18 @@ impl Entry {
     /// Returns whether it has only its first record. A leader's read always adds a second one.
     fn is_unread(&self) -> bool {
         self.current.epoch == 0 && self.updates == 0
+    }
+
+    /// Returns whether an initialization repeats the one that created this state.
+    fn was_initialized_by(&self, state_epoch: i32, start_offset: Offset) -> bool {
+        self.current.state.state_epoch == state_epoch
+            && [Offset::NONE, self.current.initial_offset].contains(&start_offset)
+    }
+
+    /// Returns the next snapshot, with another state.
+    fn replaced(&self, now: Timestamp, state: ShareState) -> Change {
+        let (epoch, initial_offset) = (self.next_epoch(), self.current.initial_offset);
+        Change::Snapshot(Snapshot { epoch, state, initial_offset, created: now, written: now })
     }
 
     fn next_epoch(&self) -> i32 {
@@ -199,7 +228,7 @@ impl Entry {
         if update.leader_epoch != LeaderEpoch::NONE {
             state.leader_epoch = update.leader_epoch;
         }
-        state.delivery_complete_count = update.delivery_complete_count;
+        (state.log_epoch, state.delivery_complete_count) = (update.log_epoch, update.delivery_complete_count);
         state.batches = merge(&state.batches, &update.batches, state.start_offset);
         self.updates += 1;
     }

@@ -23,6 +23,8 @@ pub struct ShareState {
     pub state_epoch: i32,
     /// The epoch of the partition's leader.
     pub leader_epoch: LeaderEpoch,
+    /// The leader epoch of the log that the offsets refer to. [`LeaderEpoch::NONE`] if Apache Kafka wrote the state last.
+    pub log_epoch: LeaderEpoch,
     /// The offset below which all records are finished, or [`Offset::NONE`] until a leader has chosen it.
     pub start_offset: Offset,
     /// The number of finished records from the start offset on, or −1 if it is unknown.
@@ -67,10 +69,23 @@ impl ShareState {
     pub const UNSET: ShareState = ShareState {
         state_epoch: 0,
         leader_epoch: LeaderEpoch(0),
+        log_epoch: LeaderEpoch::NONE,
         start_offset: Offset::NONE,
         delivery_complete_count: -1,
         batches: Vec::new(),
     };
+
+    /// Returns the offset from which no record has a state.
+    pub fn end(&self) -> Offset {
+        self.batches.iter().map(|batch| Offset(batch.last.0.saturating_add(1))).fold(self.start_offset, Offset::max)
+    }
+
+    /// Forgets the records from an offset on. The next write corrects the count of finished records.
+    pub fn truncate(&mut self, end: Offset) {
+        (self.start_offset, self.delivery_complete_count) = (self.start_offset.min(end), 0);
+        self.batches.retain(|batch| batch.first < end);
+        self.batches.iter_mut().for_each(|batch| batch.last = batch.last.min(Offset(end.0 - 1)));
+    }
 }
 
 /// Each of Kafka's schemas declares its own copy of a state batch.

@@ -24,7 +24,8 @@ impl World {
     }
 
     fn ask(&mut self, partition: i32, request: &Request) -> Result<ShareState, ErrorCode> {
-        let decision = self.shard.decide(Timestamp(7), &key(partition), partition < 9, request);
+        let decision =
+            self.shard.decide(Timestamp(7), &key(partition), (partition < 9).then_some(LeaderEpoch(0)), request);
         self.append(decision.records);
         decision.reply.map_err(|refusal| refusal.code)
     }
@@ -64,7 +65,7 @@ fn initialize(state_epoch: i32, start: i64) -> Request {
 
 fn write(state_epoch: i32, leader_epoch: i32, start: i64, delivery_complete_count: i32) -> Request {
     let (leader_epoch, start_offset) = (LeaderEpoch(leader_epoch), Offset(start));
-    Request::Write(ShareState { state_epoch, leader_epoch, start_offset, delivery_complete_count, batches: Vec::new() })
+    Request::Write(ShareState { state_epoch, leader_epoch, start_offset, delivery_complete_count, ..ShareState::UNSET })
 }
 
 #[test]
@@ -99,6 +100,38 @@ fn stale_requests_do_not_change_the_state() {
         let state = world.ask(0, &Request::Summarize).unwrap();
         assert_eq!((state.start_offset.0, state.delivery_complete_count), after, "{request:?}");
     }
+}
+
+#[test]
+fn a_delayed_copy_of_a_reset_makes_no_record_return() {
+    let mut world = World::new();
+    let requests = [initialize(2, 4), initialize(2, 4), Request::Read(LeaderEpoch(0)), write(2, 0, 9, 0)];
+    requests.iter().for_each(|request| drop(world.ask(0, request).unwrap()));
+    world.snapshot_cold(world.end());
+    world.shard = world.replayed_from(world.end().0 - 1);
+    assert_eq!(world.ask(0, &initialize(2, 4)), Err(ErrorCode::FencedStateEpoch));
+    assert_eq!(world.ask(0, &Request::Summarize).unwrap().start_offset, Offset(9));
+    world.ask(0, &initialize(2, 5)).unwrap();
+    assert_eq!(world.ask(0, &Request::Summarize).unwrap().start_offset, Offset(5), "another offset is another reset");
+}
+
+#[test]
+fn a_state_is_rewound_once_for_each_log_epoch() {
+    let (mut world, leader_epoch) = (World::new(), LeaderEpoch(2));
+    world.ask(0, &initialize(1, 5)).unwrap();
+    let mut state = ShareState { leader_epoch, ..world.ask(0, &Request::Read(leader_epoch)).unwrap() };
+    let batch = |first, last| StateBatch { first: Offset(first), last: Offset(last), state: 2, delivery_count: 1 };
+    state.batches = vec![batch(6, 8), batch(10, 11)];
+    world.ask(0, &Request::Write(state.clone())).unwrap();
+    assert_eq!(world.ask(0, &Request::Read(leader_epoch)).unwrap().log_epoch, LeaderEpoch(0));
+    state.truncate(Offset(8));
+    state.log_epoch = leader_epoch;
+    world.ask(0, &Request::Rewind(state.clone())).unwrap();
+    assert_eq!(world.ask(0, &Request::Read(leader_epoch)).unwrap().batches, [batch(6, 7)]);
+    world.ask(0, &Request::Write(ShareState { start_offset: Offset(9), ..state.clone() })).unwrap();
+    world.ask(0, &Request::Rewind(state)).unwrap();
+    assert_eq!(world.ask(0, &Request::Summarize).unwrap().start_offset, Offset(9));
+    assert_eq!(world.replayed_from(0), world.shard);
 }
 
 #[test]

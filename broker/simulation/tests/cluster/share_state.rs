@@ -12,6 +12,8 @@ use ottla_wire::create_topics_request::{CreatableReplicaAssignment, CreatableTop
 use ottla_wire::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use ottla_wire::*;
 
+use crate::interruptions::{self, create, produce, started};
+
 const GROUP: &str = "workers";
 /// More partitions than connections, so that requests share messages.
 const PARTITIONS: i32 = 8;
@@ -137,4 +139,65 @@ fn an_unavailable_share_coordinator_hides_only_the_lag_of_its_own_partitions() {
     let topics = report.get().unwrap().groups[0].topics.iter();
     let known = topics.map(|topic| topic.partitions.iter().filter(|one| one.records.is_some()).count());
     assert_eq!(known.collect::<Vec<_>>(), [4, 4], "consecutive partitions alternate between the two coordinators");
+}
+
+/// Acquires and accepts all available records of the first partition, and returns their offsets.
+fn work_off(cluster: &mut Cluster, leader: usize) -> Vec<i64> {
+    let topic_id = cluster.image(leader).unwrap().topics.by_text("jobs").unwrap().id.0;
+    let partitions = vec![share_fetch_request::FetchPartition::default()].into();
+    let topics = vec![share_fetch_request::FetchTopic { topic_id, partitions }].into();
+    let (group_id, member_id) = (Some(GROUP.into()), Some("a".into()));
+    let fetch =
+        ShareFetchRequest { group_id, member_id, max_wait_ms: 2000, max_records: 99, topics, ..Default::default() };
+    let bytes = cluster.ask(leader, &fetch, 2, 9000).unwrap().unwrap();
+    let response: ShareFetchResponse<'_> = cluster.read(&bytes, 2).unwrap();
+    let data = response.responses.iter().next().unwrap().partitions.iter().next().unwrap();
+    let offsets = Vec::from_iter(data.acquired_records.iter().flat_map(|one| one.first_offset..=one.last_offset));
+    let acknowledgement_batches = offsets.iter().map(|offset| share_acknowledge_request::AcknowledgementBatch {
+        first_offset: *offset,
+        last_offset: *offset,
+        acknowledge_types: vec![1].into(),
+    });
+    let acknowledgement_batches = acknowledgement_batches.collect();
+    let partitions =
+        vec![share_acknowledge_request::AcknowledgePartition { partition_index: 0, acknowledgement_batches }].into();
+    let topics = vec![share_acknowledge_request::AcknowledgeTopic { topic_id, partitions }].into();
+    let (group_id, member_id) = (fetch.group_id, fetch.member_id);
+    let accept = ShareAcknowledgeRequest { group_id, member_id, share_session_epoch: -1, is_renew_ack: false, topics };
+    cluster.ask(leader, &accept, 2, 9000).unwrap().unwrap();
+    offsets
+}
+
+#[test]
+fn a_share_group_gets_the_records_that_replace_those_lost_in_an_unclean_election() {
+    let (cluster, old, new) = (&mut started(7), interruptions::LEADER, interruptions::FOLLOWER);
+    create(cluster, "__consumer_offsets", 1, &[4]);
+    create(cluster, "__share_group_state", 1, &[4]);
+    create(cluster, "jobs", 1, &[2, 3]);
+    cluster.pass(1000).unwrap();
+    let partitions = vec![AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset: 0 }].into();
+    let topics = vec![AlterShareGroupOffsetsRequestTopic { topic_name: "jobs".into(), partitions }].into();
+    cluster.ask(3, &AlterShareGroupOffsetsRequest { group_id: GROUP.into(), topics }, 0, 5000).unwrap().unwrap();
+    let write = |cluster: &mut Cluster, leader, count| (0..count).for_each(|_| _ = produce(cluster, leader, "jobs"));
+    write(cluster, old, 2);
+    cluster.end(new, Death::Kill);
+    cluster.pass(12_000).unwrap();
+    write(cluster, old, 2);
+    assert_eq!(work_off(cluster, old), [0, 1, 2, 3]);
+
+    cluster.end(old, Death::Kill);
+    cluster.start(new);
+    cluster.pass(12_000).unwrap();
+    let elect = ElectLeadersRequest { election_type: 1, topic_partitions: None, timeout_ms: 5000 };
+    cluster.ask(3, &elect, 2, 6000).unwrap().unwrap();
+    cluster.pass(1000).unwrap();
+    write(cluster, new, 3);
+    assert_eq!(work_off(cluster, new), [2, 3, 4], "the log has already grown beyond the group's position");
+
+    cluster.start(old);
+    cluster.pass(12_000).unwrap();
+    cluster.end(new, Death::Kill);
+    cluster.pass(12_000).unwrap();
+    write(cluster, old, 1);
+    assert_eq!(work_off(cluster, old), [5], "a clean election repeats nothing");
 }

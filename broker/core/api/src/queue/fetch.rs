@@ -42,14 +42,16 @@ pub(crate) fn handle<F: Files>(
     let rights =
         Rights::check(context, named.topics().chain(queues.sessions.with(|sessions| sessions.topics(&member))))?;
     let places: Vec<Place> = named.0.keys().copied().collect();
+    let (peer, sessions_max) = (context.peer, context.view.config.delivery.sessions_max);
     let begun = queues.sessions.with(|sessions| {
         match request.share_session_epoch {
-            OPEN => sessions.open(&member, context.peer.connection(), context.view.config.delivery.sessions_max)?,
+            OPEN => sessions.open(&member, &peer.principal, peer.connection(), sessions_max)?,
             CLOSE => return sessions.advance(&member, CLOSE).map(|()| Turn::default()),
             epoch => sessions.advance(&member, epoch)?,
         }
         sessions.update(&member, &places, &forgotten)
     });
+    queues.release_evicted();
     let mut turn = match begun {
         Ok(turn) => turn,
         // Clients would try again without a pause.

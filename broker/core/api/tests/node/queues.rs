@@ -5,7 +5,7 @@ pub(crate) mod client;
 use std::path::Path;
 
 use ottla_records::{Decompressor, batches};
-use ottla_vocabulary::Timestamp;
+use ottla_vocabulary::{Principal, Timestamp};
 use ottla_waiting::{Disk, Work};
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::initialize_share_group_state_request::{InitializeStateData, PartitionData};
@@ -200,6 +200,19 @@ fn sessions_are_limited_and_release_their_locks_when_they_close() {
     ann.epoch = -1;
     assert_eq!(ann.acknowledge(&mut world, 0, &[ACCEPT]), ErrorCode::None);
     assert_eq!(delivered(&world.ask(&third, 2)), "b2");
+}
+
+#[test]
+fn a_user_that_has_all_sessions_gives_up_its_half() {
+    let folder = tempfile::tempdir().unwrap();
+    let (mut world, [mut ann, mut bob]) = begin(folder.path(), &["a", "b", "c"], &[]);
+    assert_eq!([ann.fetch(&mut world, 2), bob.fetch(&mut world, 2)], ["a1 b1", "c1"]);
+    world.peer.principal = Principal::new("User", "other");
+    for (id, expected) in [("cat", "a2 b2"), ("dan", "SHARE_SESSION_LIMIT_REACHED")] {
+        let request = ShareFetchRequest { max_wait_ms: 0, ..Worker::new(id, world.topic_id(TOPIC)).fetch_request(9) };
+        assert_eq!(delivered(&world.ask(&request, 2)), expected);
+    }
+    assert_eq!(ann.fetch(&mut world, 9), "SHARE_SESSION_NOT_FOUND");
 }
 
 #[test]

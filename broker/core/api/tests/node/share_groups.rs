@@ -99,9 +99,37 @@ fn an_empty_group_is_reset_and_deleted_with_its_state() {
         assert_eq!((offsets(world), stored(world)), (vec![], 0));
     }
     alter(world, 9);
-    assert_eq!(offsets(world), [(9, 0)]);
+    assert_eq!(offsets(world), [(9, 0), (-1, -1)]);
     assert_eq!([delete_group(world), delete_group(world)], ["NONE", "GROUP_ID_NOT_FOUND"]);
     assert_eq!(stored(world), 0);
+}
+
+#[test]
+fn a_reset_of_one_partition_of_a_new_topic_leaves_the_start_of_the_others_open() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut begin(folder.path(), CONFIG);
+    beat(world, -1);
+    assert_eq!(delete_group(world), "NONE");
+    assert_eq!(codes_of!(world, alter_offsets(GROUP, &["flights"], 4), AlterShareGroupOffsetsResponse, 0), "NONE NONE");
+    beat(world, 0);
+    world.pass(250);
+    assert_eq!(offsets(world), [(4, 1), (-1, -1)]);
+}
+
+#[test]
+fn a_partition_whose_state_is_lost_starts_again_at_the_beginning() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut begin(folder.path(), CONFIG);
+    assert_eq!(beat(world, 2), (3, vec![0, 1]));
+    assert_eq!(write(world), "NONE");
+    let partitions = vec![delete_share_group_state_request::PartitionData { partition: 1 }].into();
+    let topic = delete_share_group_state_request::DeleteStateData { topic_id: world.topic_id("flights"), partitions };
+    world.ask(&DeleteShareGroupStateRequest { group_id: GROUP.into(), topics: vec![topic].into() }, 0);
+    for _ in 0..5 {
+        world.pass(30_000);
+        beat(world, 3);
+    }
+    assert_eq!((offsets(world), stored(world)), (vec![(1, 2), (0, 0)], 2));
 }
 
 #[test]

@@ -52,18 +52,21 @@ pub(super) async fn exchange(
             read::{ReadShareGroupStateRequest, ReadStateData}, Request::Read(epoch) => { leader_epoch: epoch.0 },
             ReadShareGroupStateResponse, result => ShareState {
                 state_epoch: result.state_epoch,
+                log_epoch: LeaderEpoch(result.log_epoch),
                 start_offset: Offset(result.start_offset),
                 batches: result.state_batches.iter().map(Into::into).collect(),
                 ..ShareState::UNSET
             }
         ),
-        Request::Write(_) => call!(
-            write::{WriteShareGroupStateRequest, WriteStateData}, Request::Write(state) => {
+        Request::Write(_) | Request::Rewind(_) => call!(
+            write::{WriteShareGroupStateRequest, WriteStateData}, Request::Write(state) | Request::Rewind(state) => {
                 state_epoch: state.state_epoch,
                 leader_epoch: state.leader_epoch.0,
                 start_offset: state.start_offset.0,
                 delivery_complete_count: state.delivery_complete_count,
                 state_batches: state.batches.iter().map(Into::into).collect(),
+                log_epoch: state.log_epoch.0,
+                rewinds: matches!(kind, Request::Rewind(_)),
             },
             WriteShareGroupStateResponse, result => ShareState::UNSET
         ),
@@ -78,7 +81,7 @@ pub(super) async fn exchange(
                 leader_epoch: LeaderEpoch(result.leader_epoch),
                 start_offset: Offset(result.start_offset),
                 delivery_complete_count: result.delivery_complete_count,
-                batches: Vec::new(),
+                ..ShareState::UNSET
             }
         ),
     }

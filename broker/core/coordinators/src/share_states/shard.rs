@@ -56,8 +56,9 @@ impl HostedShard {
         key: &ShareKey,
         request: &Request,
     ) -> Reply {
-        let exists = journal.coordinator.context.view.image().topics.partition(key.topic_id, key.partition).is_some();
-        let decision = self.shard.decide(journal.now.wall, key, exists, request);
+        let image = journal.coordinator.context.view.image();
+        let log_epoch = image.topics.partition(key.topic_id, key.partition).map(|partition| partition.leader_epoch);
+        let decision = self.shard.decide(journal.now.wall, key, log_epoch, request);
         self.append(journal, &decision.records)?;
         decision.reply
     }

@@ -43,6 +43,8 @@ pub(super) struct Notes {
     pub(super) settled_with: Option<Offset>,
     /// The deadline of the running job.
     pub(super) job: Option<Instant>,
+    /// When to look for lost state next.
+    pub(super) restore_at: Option<Instant>,
 }
 
 impl Stored {

@@ -32,6 +32,7 @@ impl Draft<'_> {
         }
         let is_settled = self.notes.settled_with.is_some_and(|end| !self.cluster.partitions_changed_since(end));
         let job = if is_settled { None } else { self.settle() };
+        let job = job.or_else(|| self.restore());
         if has_new_subscription || before.epoch != self.group.target_epoch().epoch {
             self.reconcile(&member, &before);
         }

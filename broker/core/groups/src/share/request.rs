@@ -82,6 +82,8 @@ pub enum JobKind {
     Initialize,
     /// Initializes partitions for an administrator.
     Reset,
+    /// Initializes those partitions again whose state the share coordinator has lost, and leaves the others alone.
+    Restore,
     /// Deletes the state of whole topics.
     DeleteTopics,
     /// Deletes all state, and then the group.

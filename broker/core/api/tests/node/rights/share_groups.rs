@@ -36,7 +36,7 @@ pub(super) const ROWS: &[Row] = &[
     row("DescribeShareGroupOffsets", |world| codes_of!(world, describe_offsets("sharing", Some(NAMES)), DescribeShareGroupOffsetsResponse, 1),
         DESCRIBE, "NONE NONE NONE", &[GROUP, "TOPIC_AUTHORIZATION_FAILED TOPIC_AUTHORIZATION_FAILED NONE"]),
     row("DescribeShareGroupOffsets of all", |world| codes_of!(world, describe_offsets("sharing", None), DescribeShareGroupOffsetsResponse, 1),
-        DESCRIBE, "NONE NONE", &[GROUP, "NONE"]),
+        DESCRIBE, "NONE NONE NONE", &[GROUP, "NONE"]),
     row("DeleteShareGroupOffsets", |world| codes_of!(world, delete_offsets("sharing", NAMES), DeleteShareGroupOffsetsResponse, 0),
         &["Delete Group", "Read Topic"], CHANGED, &[GROUP, UNCHANGED]),
     row("ShareGroupHeartbeat", join, &["Read Group", "Describe Topic"], "NONE", &[GROUP, TOPIC]),

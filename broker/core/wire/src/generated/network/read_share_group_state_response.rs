@@ -64,7 +64,7 @@ impl<'a> Element<'a> for ReadStateResult<'a> {
 }
 
 /// Of [`ReadShareGroupStateResponse`], in versions 0+.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct PartitionResult<'a> {
     /// Versions 0+.
     pub partition: i32,
@@ -78,19 +78,42 @@ pub struct PartitionResult<'a> {
     pub start_offset: i64,
     /// Versions 0+.
     pub state_batches: Array<'a, StateBatch>,
+    /// Versions 0+, tag 10000 in 0+, default -1.
+    pub log_epoch: i32,
+}
+
+impl Default for PartitionResult<'_> {
+    fn default() -> Self {
+        Self {
+            partition: 0,
+            error_code: 0,
+            error_message: None,
+            state_epoch: 0,
+            start_offset: 0,
+            state_batches: Array::default(),
+            log_epoch: -1,
+        }
+    }
 }
 
 impl<'a> Element<'a> for PartitionResult<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             partition: reader.int32()?,
             error_code: reader.int16()?,
             error_message: reader.nullable_string(form)?,
             state_epoch: reader.int32()?,
             start_offset: reader.int64()?,
             state_batches: reader.array(form)?,
+            log_epoch: -1,
         };
-        reader.skip_tags()?;
+        reader.tags(|tag, reader| {
+            match tag {
+                10000 => value.log_epoch = reader.int32()?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(value)
     }
 
@@ -101,7 +124,13 @@ impl<'a> Element<'a> for PartitionResult<'a> {
         writer.int32(self.state_epoch);
         writer.int64(self.start_offset);
         writer.array(&self.state_batches, form)?;
-        writer.unsigned_varint(0);
+        let mut tags = writer.tags();
+        if self.log_epoch != -1 {
+            tags.field(10000, |writer| {
+                writer.int32(self.log_epoch);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

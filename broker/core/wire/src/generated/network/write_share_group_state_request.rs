@@ -81,6 +81,10 @@ pub struct PartitionData<'a> {
     pub delivery_complete_count: i32,
     /// Versions 0+.
     pub state_batches: Array<'a, StateBatch>,
+    /// Versions 0+, tag 10000 in 0+, default -1.
+    pub log_epoch: i32,
+    /// Versions 0+, tag 10001 in 0+, default false.
+    pub rewinds: bool,
 }
 
 impl Default for PartitionData<'_> {
@@ -92,21 +96,32 @@ impl Default for PartitionData<'_> {
             start_offset: 0,
             delivery_complete_count: -1,
             state_batches: Array::default(),
+            log_epoch: -1,
+            rewinds: false,
         }
     }
 }
 
 impl<'a> Element<'a> for PartitionData<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             partition: reader.int32()?,
             state_epoch: reader.int32()?,
             leader_epoch: reader.int32()?,
             start_offset: reader.int64()?,
             delivery_complete_count: if form.version >= 1 { reader.int32()? } else { -1 },
             state_batches: reader.array(form)?,
+            log_epoch: -1,
+            rewinds: false,
         };
-        reader.skip_tags()?;
+        reader.tags(|tag, reader| {
+            match tag {
+                10000 => value.log_epoch = reader.int32()?,
+                10001 => value.rewinds = reader.bool()?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(value)
     }
 
@@ -119,7 +134,19 @@ impl<'a> Element<'a> for PartitionData<'a> {
             writer.int32(self.delivery_complete_count);
         }
         writer.array(&self.state_batches, form)?;
-        writer.unsigned_varint(0);
+        let mut tags = writer.tags();
+        if self.log_epoch != -1 {
+            tags.field(10000, |writer| {
+                writer.int32(self.log_epoch);
+                Ok(())
+            })?;
+        }
+        if self.rewinds {
+            tags.field(10001, |writer| {
+                writer.bool(self.rewinds);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

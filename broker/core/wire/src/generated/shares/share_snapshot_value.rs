@@ -25,6 +25,10 @@ pub struct ShareSnapshotValue<'a> {
     pub write_timestamp: i64,
     /// Versions 0+.
     pub state_batches: Array<'a, StateBatch>,
+    /// Versions 0+, tag 10000 in 0+, default -1.
+    pub log_epoch: i32,
+    /// Versions 0+, tag 10001 in 0+, default -1.
+    pub initial_offset: i64,
 }
 
 impl Default for ShareSnapshotValue<'_> {
@@ -38,6 +42,8 @@ impl Default for ShareSnapshotValue<'_> {
             create_timestamp: 0,
             write_timestamp: 0,
             state_batches: Array::default(),
+            log_epoch: -1,
+            initial_offset: -1,
         }
     }
 }
@@ -53,10 +59,14 @@ impl<'a> Element<'a> for ShareSnapshotValue<'a> {
             create_timestamp: reader.int64()?,
             write_timestamp: reader.int64()?,
             state_batches: reader.array(form)?,
+            log_epoch: -1,
+            initial_offset: -1,
         };
         reader.tags(|tag, reader| {
             match tag {
                 0 => value.delivery_complete_count = reader.int32()?,
+                10000 => value.log_epoch = reader.int32()?,
+                10001 => value.initial_offset = reader.int64()?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -76,6 +86,18 @@ impl<'a> Element<'a> for ShareSnapshotValue<'a> {
         if self.delivery_complete_count != -1 {
             tags.field(0, |writer| {
                 writer.int32(self.delivery_complete_count);
+                Ok(())
+            })?;
+        }
+        if self.log_epoch != -1 {
+            tags.field(10000, |writer| {
+                writer.int32(self.log_epoch);
+                Ok(())
+            })?;
+        }
+        if self.initial_offset != -1 {
+            tags.field(10001, |writer| {
+                writer.int64(self.initial_offset);
                 Ok(())
             })?;
         }

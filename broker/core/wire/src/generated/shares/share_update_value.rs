@@ -19,6 +19,8 @@ pub struct ShareUpdateValue<'a> {
     pub delivery_complete_count: i32,
     /// Versions 0+.
     pub state_batches: Array<'a, StateBatch>,
+    /// Versions 0+, tag 10000 in 0+, default -1.
+    pub log_epoch: i32,
 }
 
 impl Default for ShareUpdateValue<'_> {
@@ -29,6 +31,7 @@ impl Default for ShareUpdateValue<'_> {
             start_offset: 0,
             delivery_complete_count: -1,
             state_batches: Array::default(),
+            log_epoch: -1,
         }
     }
 }
@@ -41,10 +44,12 @@ impl<'a> Element<'a> for ShareUpdateValue<'a> {
             start_offset: reader.int64()?,
             delivery_complete_count: -1,
             state_batches: reader.array(form)?,
+            log_epoch: -1,
         };
         reader.tags(|tag, reader| {
             match tag {
                 0 => value.delivery_complete_count = reader.int32()?,
+                10000 => value.log_epoch = reader.int32()?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -61,6 +66,12 @@ impl<'a> Element<'a> for ShareUpdateValue<'a> {
         if self.delivery_complete_count != -1 {
             tags.field(0, |writer| {
                 writer.int32(self.delivery_complete_count);
+                Ok(())
+            })?;
+        }
+        if self.log_epoch != -1 {
+            tags.field(10000, |writer| {
+                writer.int32(self.log_epoch);
                 Ok(())
             })?;
         }
