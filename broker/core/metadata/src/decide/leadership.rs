@@ -230,12 +230,13 @@ impl<'a> PartitionChange<'a> {
             _ => self.partition.by_completeness(),
         };
         replicas.sort_by_key(|replica| self.log == Some(LogChange::Emptied(*replica)));
-        replicas.into_iter().filter(|replica| {
-            let is_registered = self.context.image.cluster.broker(*replica).is_some();
-            self.assignment.replicas.contains(replica)
-                && is_registered
-                && self.broker != Some(BrokerChange::Unregisters(*replica))
-        })
+        replicas
+            .into_iter()
+            .filter(|replica| self.assignment.replicas.contains(replica) && self.is_registered(*replica))
+    }
+
+    fn is_registered(&self, replica: NodeId) -> bool {
+        self.context.image.cluster.broker(replica).is_some() && self.broker != Some(BrokerChange::Unregisters(replica))
     }
 
     fn most_complete(&self) -> Option<NodeId> {
@@ -296,13 +297,16 @@ impl<'a> PartitionChange<'a> {
             return;
         }
         let unclean = match self.broker {
-            Some(BrokerChange::StoppedUncleanly(id) | BrokerChange::Unregisters(id)) => Some(id),
+            Some(BrokerChange::StoppedUncleanly(id)) => Some(id),
             _ => None,
         };
+        // As in Kafka, an unregistered broker stays eligible, unless the partition would wait for it in place of an emptied one.
+        let has_emptied = self.assignment.replicas.iter().any(|replica| self.is_emptied(*replica));
         let candidates: BTreeSet<NodeId> = self.elr.iter().chain(&self.partition.isr).copied().collect();
         let eligible = |replica: &NodeId| {
             let is_replica = self.assignment.replicas.contains(replica);
-            is_replica && !self.isr.contains(replica) && Some(*replica) != unclean
+            let is_gone = has_emptied && !self.is_registered(*replica);
+            is_replica && !self.isr.contains(replica) && Some(*replica) != unclean && !is_gone
         };
         self.elr = candidates.into_iter().filter(eligible).collect();
     }
