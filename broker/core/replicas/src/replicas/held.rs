@@ -44,9 +44,12 @@ impl<F: Files> Replicas<F> {
         Some(held)
     }
 
-    /// Returns the partitions whose logs are open, and have had records.
+    /// Returns the partitions whose logs are open, and have records. An empty log can end above 0.
     pub fn with_records(&self) -> BTreeSet<TopicPartition> {
-        let filled = self.all().into_iter().filter(|partition| Offset::ZERO < partition.log_end());
+        let filled = self.all().into_iter().filter(|partition| {
+            let status = partition.status();
+            status.local_start < status.log_end
+        });
         filled.map(|partition| partition.name.clone()).collect()
     }
 
