@@ -182,11 +182,14 @@ fn note_refused<'a, F: Files>(
     let node = Arc::clone(&apis.node);
     let note = move |topics: &[TopicWork<'_, Outcome>]| {
         for (place, partition) in topics.iter().flat_map(|topic| &topic.partitions).enumerate() {
-            // A producer splits a batch that is too large, and sends the parts.
-            if let (Some(opening), Err(NotWritten { code, .. })) = (openings.get(&place), &partition.work)
-                && (code.is_retriable() || *code == ErrorCode::MessageTooLarge)
-            {
-                node.replicas.refused_openings.insert(*opening, node.runtime().now().instant);
+            let Some(&opening) = openings.get(&place) else { continue };
+            match &partition.work {
+                Ok(_) => node.replicas.refused_openings.remove(opening),
+                // A producer splits a batch that is too large, and sends the parts.
+                Err(NotWritten { code, .. }) if code.is_retriable() || *code == ErrorCode::MessageTooLarge => {
+                    node.replicas.refused_openings.insert(opening, node.runtime().now().instant);
+                }
+                Err(_) => {}
             }
         }
     };
@@ -261,7 +264,8 @@ impl AnyBatch {
                     let attributes = batch.header().attributes;
                     any.is_transactional |= attributes.is_transactional();
                     any.is_compressed |= !matches!(attributes.codec(), Ok(Codec::None));
-                    let opening = OpeningBatch::of(batch.header(), PartitionIndex(partition.index));
+                    let opening =
+                        OpeningBatch::of(batch.header(), &topic.name, topic.topic_id, PartitionIndex(partition.index));
                     any.openings.extend(opening.map(|opening| (place, opening)));
                 }
                 place += 1;

@@ -7,7 +7,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use ottla_records::BatchHeader;
-use ottla_vocabulary::{Duration, Instant, PartitionIndex, ProducerEpoch, ProducerId, Sequence};
+use ottla_records::crc::crc32c_of_two;
+use ottla_vocabulary::{Duration, Instant, PartitionIndex, ProducerEpoch, ProducerId, Sequence, Uuid};
 use ottla_waiting::{Lock, ranks};
 
 /// How long a refusal counts: the default of `delivery.timeout.ms`, after which the producer has given up.
@@ -16,9 +17,9 @@ const REMEMBERED: Duration = Duration::from_secs(120);
 /// The number of refusals that are kept, in a few megabytes. The next batch follows within a round trip.
 const REFUSALS_MAX: usize = 32_768;
 
-/// A producer's batch with sequence 0. It names no topic, because the broker may not know the topic yet.
+/// A producer's batch with sequence 0. Its last field is a checksum of the topic's name or id, whichever the request has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct OpeningBatch(ProducerId, ProducerEpoch, PartitionIndex);
+pub struct OpeningBatch(ProducerId, ProducerEpoch, PartitionIndex, u32);
 
 /// The opening batches that this broker has refused, and that their producers will send again.
 #[derive(Debug)]
@@ -33,12 +34,10 @@ struct Refusals {
 
 impl OpeningBatch {
     /// Returns `None` unless the batch is a producer's first for its partition.
-    pub fn of(header: &BatchHeader, index: PartitionIndex) -> Option<OpeningBatch> {
-        (header.has_producer_id() && header.base_sequence == Sequence(0)).then_some(OpeningBatch(
-            header.producer_id,
-            header.producer_epoch,
-            index,
-        ))
+    pub fn of(header: &BatchHeader, name: &str, id: Uuid, index: PartitionIndex) -> Option<OpeningBatch> {
+        (header.has_producer_id() && header.base_sequence == Sequence(0)).then(|| {
+            OpeningBatch(header.producer_id, header.producer_epoch, index, crc32c_of_two(name.as_bytes(), &id.0))
+        })
     }
 }
 
@@ -61,10 +60,45 @@ impl RefusedOpenings {
         });
     }
 
-    /// Returns whether the batch of a producer that a log does not know would overtake a refused one.
+    /// Forgets the refusal of a batch that has been appended after all.
+    pub fn remove(&self, batch: OpeningBatch) {
+        self.0.with(|refusals| refusals.times.remove(&batch));
+    }
+
+    /// Returns whether the batch of a producer that a log does not know would overtake a refused one. That may be of any topic,
+    /// because the broker may not have known the topic then.
     pub(crate) fn would_overtake(&self, header: &BatchHeader, index: PartitionIndex, now: Instant) -> bool {
-        let opening = OpeningBatch(header.producer_id, header.producer_epoch, index);
-        header.base_sequence != Sequence(0)
-            && self.0.with(|refusals| refusals.times.get(&opening).is_some_and(|at| now < *at + REMEMBERED))
+        let of_topic = |checksum| OpeningBatch(header.producer_id, header.producer_epoch, index, checksum);
+        let is_refused = |refusals: &mut Refusals| {
+            refusals.times.range(of_topic(0)..=of_topic(u32::MAX)).any(|(_, at)| now < *at + REMEMBERED)
+        };
+        header.base_sequence != Sequence(0) && self.0.with(is_refused)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_records::{BatchBuilder, BatchOptions};
+    use ottla_vocabulary::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn a_refusal_ends_when_the_opening_batches_of_all_topics_are_appended() {
+        let (producer_id, producer_epoch, base_sequence) = (ProducerId(7), ProducerEpoch(0), Sequence(0));
+        let mut builder =
+            BatchBuilder::new(BatchOptions { producer_id, producer_epoch, base_sequence, ..BatchOptions::default() });
+        builder.push(Timestamp(0), None, None, &[]);
+        let first = BatchHeader::parse(&builder.finish().unwrap()).unwrap();
+        let (refused, index, now) = (RefusedOpenings::new(), PartitionIndex(0), Instant::default());
+        let openings = ["a", "b"].map(|topic| OpeningBatch::of(&first, topic, Uuid::ZERO, index).unwrap());
+        for opening in openings {
+            refused.insert(opening, now);
+        }
+        let second = BatchHeader { base_sequence: Sequence(1), ..first };
+        for (opening, would_overtake) in openings.into_iter().zip([true, false]) {
+            refused.remove(opening);
+            assert_eq!(refused.would_overtake(&second, index, now), would_overtake);
+        }
     }
 }
