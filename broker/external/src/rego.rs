@@ -81,7 +81,7 @@ impl Rego {
                     self.connector.record(FILE, None);
                 }
                 Err(error) => {
-                    self.connector.record(FILE, Some(format!("{error:#}; the previous policy stays in force")))
+                    self.connector.record(FILE, Some(format!("{error:#}; the previous policy stays in force")));
                 }
             }
         }
