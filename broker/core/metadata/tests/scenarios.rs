@@ -249,6 +249,19 @@ fn a_partition_stops_waiting_for_a_broker_that_is_unregistered() {
 }
 
 #[test]
+fn an_emptied_replica_that_completes_a_reassignment_leads() {
+    let mut controller = after_commands(&["create-topic t assign=1", "reassign t-0 to=2"]);
+    for command in
+        ["heartbeat 2 want-fence", "after 9001ms", "heartbeat 1", "register 2 life=2 holds=none", "heartbeat 2"]
+    {
+        controller.perform(command);
+    }
+    assert_eq!(controller.partition("t").emptied.len(), 1);
+    controller.perform("in-sync t-0 isr=1+2");
+    assert_eq!(controller.partition("t").leader_id().0, 2);
+}
+
+#[test]
 fn replicas_that_are_being_added_do_not_raise_the_minimum_isr() {
     let controller = after_commands(&[
         "create-topic t assign=1 configs=min.insync.replicas:2",

@@ -217,7 +217,9 @@ impl<'a> PartitionChange<'a> {
 
     fn is_emptied(&self, replica: NodeId) -> bool {
         let is_marked = self.partition.emptied.contains(&replica) && self.log != Some(LogChange::Restored(replica));
-        is_marked || self.log == Some(LogChange::Emptied(replica))
+        // One change can take a replica into the ISR and elect it, if that completes a reassignment.
+        let has_caught_up = self.isr.contains(&replica) && !self.partition.isr.contains(&replica);
+        (is_marked && !has_caught_up) || self.log == Some(LogChange::Emptied(replica))
     }
 
     /// Returns the replicas whose brokers are registered, those with the most committed records first.
