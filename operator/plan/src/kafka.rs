@@ -30,7 +30,7 @@ use crate::metadata_version;
 use crate::metrics;
 use crate::model::Cluster;
 use crate::names;
-use crate::object::{Object, ObjectKind};
+use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::orphans;
 use crate::ownership;
 use crate::plan::{Action, Plan, Wait};
@@ -236,18 +236,13 @@ fn decide(
     waits.extend(volume_removal.waits.into_iter().chain(exposure.waits).chain(certificates.waits.iter().cloned()));
     actions.extend(changes.actions);
     waits.extend(changes.waits);
-    let is_ours =
-        |body: &Value| world::has_our_labels(body, &cluster.name) && world::is_owned_by(body, &cluster.owner.uid);
-    let unwanted = difference::prune(&objects, is_ours, world);
-    let is_held = |action: &Action| {
-        let target = action.target();
+    let is_held = |target: &ObjectKey| {
         // A mistake in a listener's authentication must not cost the addresses of its load balancers.
         let has_address =
             matches!(target.kind, ObjectKind::Service | ObjectKind::Ingress | ObjectKind::Route | ObjectKind::TlsRoute);
-        (has_rejected_listener && has_address) || removal.held.contains(&target) || exposure.held.contains(&target)
+        (has_rejected_listener && has_address) || removal.held.contains(target) || exposure.held.contains(target)
     };
-    let is_of_balancer = |action: &Action| cruise_control::is_of_balancer(&action.target(), &cluster.name);
-    actions.extend(unwanted.into_iter().filter(|action| !is_held(action) && !is_of_balancer(action)));
+    actions.extend(deletions(cluster, &objects, world).filter(|action| !is_held(&action.target())));
     actions.extend(roll::propagate_requests(cluster, world));
     let services_at = services::inspect(cluster, inquiry, now, findings);
     let times = [certificates.due_at, services_at, removal.again_at, volume_removal.again_at, exposure.again_at];
@@ -261,6 +256,14 @@ fn decide(
     // Last, so that they hold back no restart.
     plan.actions.extend(quotas.action.into_iter().chain(console.actions).chain(unguarding));
     Plan { issued: certificates.issued, log_levels, console: console.publishing, ..plan }
+}
+
+/// Returns the deletions of the cluster's objects that are not wanted, except for those that the balancer manages.
+fn deletions(cluster: &Cluster, objects: &[Object], world: &World) -> impl Iterator<Item = Action> {
+    let is_ours =
+        |body: &Value| world::has_our_labels(body, &cluster.name) && world::is_owned_by(body, &cluster.owner.uid);
+    let unwanted = difference::prune(objects, is_ours, world).into_iter();
+    unwanted.filter(|action| !cruise_control::is_of_balancer(&action.target(), &cluster.name))
 }
 
 /// Adds the steps for running pods to a plan that has the steps for all other objects: in-place changes and the next
