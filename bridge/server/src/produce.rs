@@ -23,7 +23,7 @@ use crate::traces::{TRACEPARENT, Trace};
 /// How long the records of an asynchronous send wait for their topic, which is as long as a broker tries to create one.
 /// Their sender already has its response, and would not repeat them.
 const ASYNC_TOPIC_WAIT: Duration = Duration::from_secs(30);
-/// What a waiting record takes beyond its data. Without it, tiny records would exceed the buffer many times over.
+/// The memory of a waiting record beyond its data. Without it, tiny records would exceed the buffer many times over.
 const RECORD_OVERHEAD_BYTES: usize = 256;
 
 /// What the producers of all identities share.

@@ -13,9 +13,9 @@ use crate::decide::Exchange;
 use crate::response::{Code, Failure};
 use crate::rights::topic_of;
 
-/// What a version or a configuration counts beyond its content. This bounds their number, which searches depend on.
+/// The charge for a version or a configuration beyond its content. This bounds their number, which searches depend on.
 const ENTRY_BYTES: usize = 4 << 10;
-/// What a context counts. A read by GUID, or of an unknown subject, looks into every context.
+/// The charge for a context. A read by GUID, or of an unknown subject, looks into every context.
 const CONTEXT_BYTES: usize = 64 << 10;
 /// Metadata and rules are kept as trees, which take about this many times their JSON.
 const TREE_FACTOR: usize = 8;

@@ -49,7 +49,7 @@ pub(super) struct Source {
     settings: GroupSettings,
     choice: Choice,
     client: Client,
-    /// Whether the credentials have changed since `client` started, so that a refusal may concern the old ones.
+    /// True if the credentials have changed since `client` started, so that a refusal may concern the old ones.
     pub(super) is_renewed: bool,
     /// For what a member of a group does not do itself.
     admin: LazyAdmin,

@@ -14,7 +14,7 @@ pub(super) const ENTRY_BYTES_MAX: usize = 768 << 10;
 /// How far the clock of another console may be ahead. A forged entry from the far future would never expire.
 const CLOCK_SKEW_MS: i64 = 3_600_000;
 
-/// What a record takes in the topic beyond its value, if it has a batch of its own.
+/// The size of a record in the topic beyond its value, if it has a batch of its own.
 const RECORD_OVERHEAD_BYTES: u64 = 128;
 
 /// Entries in two rooms. Those that can be put back have their own, so that sending messages cannot push them out. In a
