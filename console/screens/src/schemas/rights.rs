@@ -28,7 +28,7 @@ pub(crate) async fn may_read_schema(call: &Call, registry: &Registry, topic: &st
         return Ok(true);
     }
     let subjects = match registry.subjects_of(id).await {
-        // Not every registry has this route.
+        // Some registries cannot list the subjects of a schema, and answer 404.
         Err(error) if error.is_not_found() => Vec::new(),
         listed => listed.map_err(|error| Problem::of_service("find the subjects of the schema", &error))?,
     };

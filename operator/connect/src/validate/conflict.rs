@@ -56,7 +56,7 @@ pub(super) fn check(resource: &WorkerResource, role: &Role, others: &[&WorkerRes
 }
 
 /// Reports the conflicts with what the workers of other resources still use, whatever their specs and their precedence.
-/// Whatever this resource already uses too is left to the precedence, so that only one of the two is refused.
+/// If both resources already use the same group or topic, [`precedes`] decides, so that only one is refused.
 fn check_applied(resource: &WorkerResource, role: &Role, others: &[&WorkerResource], findings: &mut Findings) {
     let (ours, wanted) = (Applied::of(&resource.status), role.storage());
     let running = running_connectors(resource, &ours);

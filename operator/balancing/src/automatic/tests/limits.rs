@@ -1,4 +1,4 @@
-//! What automatic rebalances wait for, and how much they take on.
+//! Tests of the waiting times and the byte limits of automatic rebalances.
 
 use super::*;
 

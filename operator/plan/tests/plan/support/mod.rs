@@ -134,7 +134,7 @@ pub struct Namespace {
     pub console_password: Option<String>,
     /// The objects for which the API server rejects writes, with the reasons.
     pub refused: BTreeMap<ObjectKey, String>,
-    /// Whether brokers reject new replicas for internal topics.
+    /// If set, brokers reject new replicas for internal topics.
     pub rejects_moves: bool,
     /// The partitions of its brokers.
     pub partitions: Vec<ObservedPartition>,
