@@ -181,13 +181,14 @@ fn note_refused<'a, F: Files>(
     }
     let node = Arc::clone(&apis.node);
     let note = move |topics: &[TopicWork<'_, Outcome>]| {
+        let now = node.runtime().now().instant;
         for (place, partition) in topics.iter().flat_map(|topic| &topic.partitions).enumerate() {
             let Some(&opening) = openings.get(&place) else { continue };
             match &partition.work {
-                Ok(_) => node.replicas.refused_openings.remove(opening),
+                Ok(_) => node.replicas.refused_openings.remove(opening, now),
                 // A producer splits a batch that is too large, and sends the parts.
                 Err(NotWritten { code, .. }) if code.is_retriable() || *code == ErrorCode::MessageTooLarge => {
-                    node.replicas.refused_openings.insert(opening, node.runtime().now().instant);
+                    node.replicas.refused_openings.insert(opening, now);
                 }
                 Err(_) => {}
             }

@@ -5,6 +5,7 @@
 //! good (KAFKA-15591). Kafka 4.5 demands sequence 0 only while a log is empty, which protects only its first producer.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_records::BatchHeader;
 use ottla_records::crc::crc32c_of_two;
@@ -23,7 +24,11 @@ pub struct OpeningBatch(ProducerId, ProducerEpoch, PartitionIndex, u32);
 
 /// The opening batches that this broker has refused, and that their producers will send again.
 #[derive(Debug)]
-pub struct RefusedOpenings(Lock<Refusals>);
+pub struct RefusedOpenings {
+    refusals: Lock<Refusals>,
+    /// The nanosecond at which the latest refusal expires. From then on, no request takes the lock.
+    expiry: AtomicU64,
+}
 
 #[derive(Debug, Default)]
 struct Refusals {
@@ -43,12 +48,13 @@ impl OpeningBatch {
 
 impl RefusedOpenings {
     pub(crate) fn new() -> RefusedOpenings {
-        RefusedOpenings(Lock::new(ranks::TABLE, Refusals::default()))
+        RefusedOpenings { refusals: Lock::new(ranks::TABLE, Refusals::default()), expiry: AtomicU64::new(0) }
     }
 
     /// Notes a refusal.
     pub fn insert(&self, batch: OpeningBatch, now: Instant) {
-        self.0.with(|Refusals { times, order }| {
+        self.expiry.fetch_max((now + REMEMBERED).nanos, Ordering::AcqRel);
+        self.refusals.with(|Refusals { times, order }| {
             if times.insert(batch, now).is_none() {
                 order.push_back(batch);
             }
@@ -61,8 +67,10 @@ impl RefusedOpenings {
     }
 
     /// Forgets the refusal of a batch that has been appended after all.
-    pub fn remove(&self, batch: OpeningBatch) {
-        self.0.with(|refusals| refusals.times.remove(&batch));
+    pub fn remove(&self, batch: OpeningBatch, now: Instant) {
+        if self.has_recent_refusal(now) {
+            self.refusals.with(|refusals| refusals.times.remove(&batch));
+        }
     }
 
     /// Returns whether the batch of a producer that a log does not know would overtake a refused one. That may be of any topic,
@@ -72,7 +80,11 @@ impl RefusedOpenings {
         let is_refused = |refusals: &mut Refusals| {
             refusals.times.range(of_topic(0)..=of_topic(u32::MAX)).any(|(_, at)| now < *at + REMEMBERED)
         };
-        header.base_sequence != Sequence(0) && self.0.with(is_refused)
+        header.base_sequence != Sequence(0) && self.has_recent_refusal(now) && self.refusals.with(is_refused)
+    }
+
+    fn has_recent_refusal(&self, now: Instant) -> bool {
+        now.nanos < self.expiry.load(Ordering::Acquire)
     }
 }
 
@@ -97,7 +109,7 @@ mod tests {
         }
         let second = BatchHeader { base_sequence: Sequence(1), ..first };
         for (opening, would_overtake) in openings.into_iter().zip([true, false]) {
-            refused.remove(opening);
+            refused.remove(opening, now);
             assert_eq!(refused.would_overtake(&second, index, now), would_overtake);
         }
     }

@@ -23,6 +23,17 @@ fn fetch(world: &World, topic: &'static str, _: &[u8]) {
     assert!(world.send(&fetch, 12).take().is_some());
 }
 
+/// Sends a request for each topic, and returns the number of locks that the first one took.
+#[track_caller]
+fn assert_shares_no_lock(request: impl Fn(&'static str) + Sync) -> usize {
+    let locks = |topic| locks_taken(|| request(topic));
+    // On one thread, the second request would put its own locks where the first had them.
+    let (one, other) = (locks(TOPICS[0]), std::thread::scope(|scope| scope.spawn(|| locks(TOPICS[1])).join().unwrap()));
+    let shared: BTreeSet<_> = one.iter().filter(|lock| other.contains(lock)).collect();
+    assert!(shared.is_empty(), "{shared:x?} of {one:x?}");
+    one.len()
+}
+
 #[test]
 fn requests_for_different_partitions_share_no_lock_and_allocate_little() {
     type Request = fn(&World, &'static str, &[u8]);
@@ -36,14 +47,19 @@ fn requests_for_different_partitions_share_no_lock_and_allocate_little() {
             (0..3).for_each(|sequence| produce(&world, topic, &batch(sequence, b"a")));
         }
         let batches = [3, 4].map(|sequence| batch(sequence, b"a"));
-        let locks = |topic| locks_taken(|| request(&world, topic, &batches[0]));
-        // On one thread, the second request would put its own locks where the first had them.
-        let (one, other) =
-            (locks(TOPICS[0]), std::thread::scope(|scope| scope.spawn(|| locks(TOPICS[1])).join().unwrap()));
+        let locks = assert_shares_no_lock(|topic| request(&world, topic, &batches[0]));
         let allocations = allocation_counter::measure(|| request(&world, TOPICS[0], &batches[1])).count_total;
-        println!("{name}: {} locks, {allocations} allocations", one.len());
-        assert!((1..=locks_max).contains(&one.len()) && allocations <= allocations_max, "{name}");
-        let shared: BTreeSet<_> = one.iter().filter(|lock| other.contains(lock)).collect();
-        assert!(shared.is_empty(), "{name}: {shared:x?} of {one:x?}");
+        println!("{name}: {locks} locks, {allocations} allocations");
+        assert!((1..=locks_max).contains(&locks) && allocations <= allocations_max, "{name}");
     }
+}
+
+#[test]
+fn the_first_batches_of_a_producer_share_no_lock() {
+    let world = World::open(SimulatedDisk::new(1));
+    for topic in TOPICS {
+        world.create(topic, &[]).take().unwrap();
+    }
+    let first = batch(0, b"a");
+    assert_shares_no_lock(|topic| produce(&world, topic, &first));
 }
