@@ -23,6 +23,7 @@ pub mod process;
 pub mod quick_start;
 pub mod s3;
 pub mod small_disk;
+pub mod volume;
 
 pub use apache_kafka::ApacheKafka;
 pub use ottla_broker::OttlaBroker;

@@ -5,13 +5,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use ottla_harness::volume::Volume;
 
 use crate::disk::{self, Throttle};
 use crate::latency::{self, Probe, at_rate};
 use crate::report::{Figure, Report};
 use crate::scenario::{Extent, consume_through};
 use crate::server::{Server, Whose};
-use crate::volume::Volume;
 use crate::{batch, load, steady};
 
 const CALM: Figure = Figure { name: "p99 of a 1 KiB produce without readers", unit: "ms", goal: "" };

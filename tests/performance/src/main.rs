@@ -47,7 +47,6 @@ mod stalled;
 mod statistics;
 mod steady;
 mod tls;
-mod volume;
 
 use std::path::PathBuf;
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use ottla_harness::volume::Volume;
 
 use crate::batch;
 use crate::connection::Connection;
@@ -13,7 +14,6 @@ use crate::load;
 use crate::report::{Figure, Report};
 use crate::scenario::Extent;
 use crate::server::{Server, Whose};
-use crate::volume::Volume;
 
 const STALLED: Figure = Figure {
     name: "p99 of a 1 KiB produce while another log directory is stalled, by its calm value",
