@@ -4,6 +4,7 @@
 //! StatefulSets use `OnDelete`, so a pod gets the current template only after it is deleted.
 
 mod controllers;
+mod crashes;
 
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,6 +40,8 @@ pub enum RestartReason {
     NewDisks,
     /// One of its volumes is gone for good.
     VolumeLost,
+    /// Its volume was emptied while the pod lived, and only a new pod formats it.
+    VolumeEmpty,
     /// It changes between Strimzi and Ottla.
     Adoption,
 }
@@ -54,6 +57,7 @@ impl RestartReason {
             RestartReason::ManualRollingUpdate => "ManualRollingUpdate",
             RestartReason::NewDisks => "NewDisks",
             RestartReason::VolumeLost => "VolumeLost",
+            RestartReason::VolumeEmpty => "VolumeEmpty",
             RestartReason::Adoption => "Adoption",
         }
     }
@@ -69,6 +73,7 @@ impl fmt::Display for RestartReason {
             RestartReason::ManualRollingUpdate => "an annotation asks for it",
             RestartReason::NewDisks => "an annotation asks for new disks",
             RestartReason::VolumeLost => "a volume is lost, so it gets a new one and copies its replicas back",
+            RestartReason::VolumeEmpty => "a volume is empty, so it formats it and copies its replicas back",
             RestartReason::Adoption => "an adoption, or its return, has changed its entry in the StrimziPodSet",
         })
     }
@@ -213,7 +218,8 @@ fn examine_pool<'a>(
         let is_next = !(is_lacking && is_behind);
         is_behind |= is_lacking;
         let must_restart = inputs.restarts.contains(&node.pod);
-        let reasons = restart_reasons(&wanted.body, pod, must_restart, inputs.new_keys.get(&node.pod).copied());
+        let mut reasons = restart_reasons(&wanted.body, pod, must_restart, inputs.new_keys.get(&node.pod).copied());
+        reasons.extend(crashes::needs_format(pod).then_some(RestartReason::VolumeEmpty));
         if reasons.is_empty() || is_changing || !is_next || inputs.occupied.contains(&node.pod) {
             continue;
         }
@@ -242,7 +248,7 @@ pub(crate) fn outage_of(name: &str, pod: &Value) -> Option<Wait> {
     if world::is_terminating(pod) {
         return Some(Wait::PodGone(name.to_owned()));
     }
-    (!world::is_ready(pod)).then(|| Wait::PodReady(name.to_owned(), why_not_ready(pod)))
+    (!world::is_ready(pod)).then(|| Wait::PodReady(name.to_owned(), crashes::explain(pod, why_not_ready(pod))))
 }
 
 /// Propagates the restart requests of all pools.

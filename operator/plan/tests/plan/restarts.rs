@@ -310,6 +310,27 @@ fn a_broken_sidecar_does_not_let_running_brokers_be_restarted_together() {
 }
 
 #[test]
+fn a_node_whose_volume_was_emptied_gets_a_new_pod_and_any_other_crash_is_shown() {
+    let unformatted = "log directory /data is not formatted: `ottla-broker format` does it";
+    for (error, seconds, expected) in [(unformatted, 60, 1), (unformatted, 59, 0), ("no port is free", 60, 0)] {
+        let (mut namespace, mut kafka) = built(&smallest());
+        let exit =
+            json!({"message": error, "finishedAt": format!("2030-01-01T00:{:02}:{:02}Z", seconds / 60, seconds % 60)});
+        let state = json!({"waiting": {"reason": "CrashLoopBackOff"}});
+        let containers =
+            json!([{"name": ottla_plan::names::CONTAINER, "state": state, "lastState": {"terminated": exit}}]);
+        namespace.unsettle_with("my-cluster-kafka-0", &containers);
+        let key = ObjectKind::Pod.named("my-cluster-kafka-0");
+        let mut body = namespace.world.remove(&key).unwrap();
+        body["metadata"]["creationTimestamp"] = json!("2030-01-01T00:00:00Z");
+        namespace.world.insert(ottla_plan::Object { key, body });
+        let plan = namespace.reconcile(&mut kafka, &mut []);
+        assert_eq!(restarts(&[plan]), expected, "{error}");
+        assert!(expected == 1 || messages(&kafka.status).concat().contains(error), "{}", kafka.status);
+    }
+}
+
+#[test]
 fn no_controller_is_restarted_while_the_others_are_no_majority_and_the_active_one_is_the_last() {
     let (mut namespace, mut kafka) = reconfigured(3);
     namespace.lagging.insert(NodeId(1));
