@@ -5,6 +5,7 @@
 //! reproduces the failure.
 
 pub mod adoption;
+mod fire;
 mod hostile;
 mod http;
 mod install;
@@ -71,6 +72,8 @@ enum Run {
         #[arg(long)]
         seed: Option<u64>,
     },
+    /// Break pods, disks, the network, the store and the operator on the local Kubernetes, under checked load.
+    Fire(fire::Arguments),
     /// Replace the nodes of Apache Kafka with ours and back, with a kill at every step, while Java clients run.
     Adoption {
         /// Only the clusters whose names start with this, such as 4_3 or 4_4_separate.
@@ -189,6 +192,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Quorum => quorum()?,
         Run::OddValues => odd_values()?,
         Run::Cluster { minutes, seed } => cluster(*minutes, *seed)?,
+        Run::Fire(arguments) => fire::run(arguments)?,
         Run::Adoption { only, trips } => adoption::run(only, *trips)?,
         Run::Ecosystem => ecosystem()?,
         Run::Connect { scenarios, only, seed } => connect(scenarios, only.as_deref(), *seed)?,

@@ -97,7 +97,7 @@ pub const CONNECT_IMAGE: &[Package] = &[
 /// The registry to which tests push images with plugins.
 pub const REGISTRY: Package = package("docker-registry", "docker-registry");
 
-/// For nodes: the network, the sandbox of each pod, and a shell for the pods that make volumes.
+/// For nodes: the network, the sandbox of each pod, a shell for the pods that make volumes, and disks that tests can fill.
 const NODES: &[Package] = &[
     package("containernetworking-plugins", "/usr/lib/cni/bridge"),
     package("iproute2", "ip"),
@@ -105,6 +105,7 @@ const NODES: &[Package] = &[
     package("iptables", "iptables"),
     package("conntrack", "conntrack"),
     package("catatonit", "catatonit"),
+    package("e2fsprogs", "mkfs.ext4"),
     BUSYBOX,
 ];
 

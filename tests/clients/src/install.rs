@@ -90,6 +90,7 @@ pub fn go() -> Result<PathBuf> {
         "record/record.go",
         "franz/main.go",
         "franz/share.go",
+        "franz/stream.go",
         "sarama/main.go",
         "sarama/copy.go",
         "follow/main.go",

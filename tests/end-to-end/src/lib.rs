@@ -15,7 +15,7 @@ pub mod load;
 pub mod namespace;
 pub mod pipeline;
 pub mod proxy;
-mod repeater;
+pub mod repeater;
 pub mod strimzi;
 
 pub use kubernetes::Kubernetes;

@@ -163,6 +163,20 @@ impl Namespace {
         Ok(pods.remove(0))
     }
 
+    /// Deletes a node's PersistentVolume, and its pod once Kubernetes has noticed the loss.
+    ///
+    /// # Errors
+    /// When the pod has no volume, or a command fails.
+    pub fn lose_volume(&self, pod: &str) -> Result<()> {
+        let claim = format!("pvc/data-{pod}");
+        let volume =
+            format!("pv/{}", self.get(&claim)?["spec"]["volumeName"].as_str().context("the claim is unbound")?);
+        self.ask(&["delete", &volume, "--wait=false"])?;
+        self.patch(&volume, &json!({"metadata": {"finalizers": null}}))?;
+        self.wait(&claim, "lost", |found| found["status"]["phase"] == "Lost")?;
+        self.ask(&["delete", "pod", pod, "--wait=false", "--ignore-not-found"]).map(drop)
+    }
+
     /// Returns the metrics that a pod serves on port 9404.
     ///
     /// # Errors

@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use ottla_harness::process::Process;
 use ottla_test_clients::Client;
 use serde_json::json;
 use tempfile::TempDir;
@@ -61,16 +60,9 @@ impl<'a> Pipeline<'a> {
 
         let mut copy =
             client(namespace, &["copy", &bootstrap(namespace, 9092), INPUT, OUTPUT, "copiers", "copier", "500"])?;
-        let log = folder.path().join("copier.log");
-        let mut process = Process::start("the copier", copy.env("CLIENT_SESSION_MS", "10000"), &log)?;
+        copy.env("CLIENT_SESSION_MS", "10000");
         // The copier exits at the first error that its library reports.
-        let copier = Repeater::start(INTERVAL, move || {
-            if process.ended()?.is_some() {
-                eprintln!("restarting the copier after: {}", process.output().lines().last().unwrap_or_default());
-                process = Process::start("the copier", &mut copy, &log)?;
-            }
-            Ok(())
-        });
+        let copier = Repeater::restarting("the copier", copy, folder.path().join("copier.log"))?;
         Ok(Pipeline { namespace, sent, producer, feeder, _copier: copier, _folder: folder })
     }
 

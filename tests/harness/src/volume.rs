@@ -18,6 +18,7 @@ umount --lazy "$2"
 "#;
 
 /// A mounted volume. Dropping it unmounts it.
+#[derive(Debug)]
 pub struct Volume {
     path: PathBuf,
     keeper: Child,
@@ -58,10 +59,18 @@ impl Volume {
     /// # Errors
     /// When the volume cannot be frozen or thawed, or `act` fails. It is always thawed.
     pub fn while_stalled<T>(&mut self, act: impl FnOnce() -> Result<T>) -> Result<T> {
-        self.tell("freeze")?;
+        self.set_stalled(true)?;
         let done = act();
-        self.tell("unfreeze")?;
+        self.set_stalled(false)?;
         done
+    }
+
+    /// Freezes or thaws the volume.
+    ///
+    /// # Errors
+    /// When the system refuses.
+    pub fn set_stalled(&mut self, is_stalled: bool) -> Result<()> {
+        self.tell(if is_stalled { "freeze" } else { "unfreeze" })
     }
 
     fn tell(&mut self, act: &str) -> Result<()> {

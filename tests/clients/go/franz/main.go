@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"os"
 	"strings"
 	"sync"
@@ -164,6 +165,28 @@ func consume(bootstrap, topic, group string, count int) (int, error) {
 	return seen, client.CommitUncommittedOffsets(context.Background())
 }
 
+// gather polls until it has size records or has caught up. A fetch from tiered storage returns one segment at most.
+func gather(session *kgo.GroupTransactSession, size int) kgo.Fetches {
+	all := session.PollRecords(context.Background(), size)
+	for last := all; all.Err() == nil && all.NumRecords() < size && isBehind(last); all = append(all, last...) {
+		deadline, cancel := context.WithTimeout(context.Background(), time.Second)
+		last = session.PollRecords(deadline, size-all.NumRecords())
+		cancel()
+		if errors.Is(last.Err0(), context.DeadlineExceeded) {
+			break
+		}
+	}
+	return all
+}
+
+func isBehind(fetches kgo.Fetches) (behind bool) {
+	fetches.EachPartition(func(partition kgo.FetchTopicPartition) {
+		records := partition.Records
+		behind = behind || len(records) > 0 && records[len(records)-1].Offset+1 < partition.LastStableOffset
+	})
+	return behind
+}
+
 // copyTopic commits every other attempt. The session rewinds its consumer when a transaction is aborted.
 func copyTopic(job record.Copy) error {
 	options := member(job.Group, job.From, kgo.TransactionalID(job.TransactionalID), kgo.RecordPartitioner(kgo.ManualPartitioner()),
@@ -178,7 +201,7 @@ func copyTopic(job record.Copy) error {
 		return err
 	}
 	for outcome := kgo.TryAbort; ; outcome = !outcome {
-		fetches := session.PollRecords(forever, job.Size)
+		fetches := gather(session, job.Size)
 		if err := errors.Join(fetches.Err(), session.Begin()); err != nil {
 			return err
 		}
@@ -196,9 +219,14 @@ func copyTopic(job record.Copy) error {
 }
 
 func main() {
-	if os.Args[1] == "share" {
+	switch os.Args[1] {
+	case "share":
 		share(os.Args[2])
-		return
+	case "write":
+		log.Fatal(write(os.Args[2], os.Args[3]))
+	case "tail":
+		log.Fatal(tail(os.Args[2], os.Args[3]))
+	default:
+		record.Main(produce, consume, copyTopic)
 	}
-	record.Main(produce, consume, copyTopic)
 }

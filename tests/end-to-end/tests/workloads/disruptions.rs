@@ -73,11 +73,7 @@ fn lose_volume(namespace: &Namespace, pod: &str) {
     namespace.ask(&["annotate", &kafka(), "ottla.io/healing-graces=volume=1s"]).unwrap();
     let claim = format!("pvc/data-{pod}");
     let before = namespace.get(&claim).unwrap();
-    let volume = format!("pv/{}", before["spec"]["volumeName"].as_str().unwrap());
-    namespace.ask(&["delete", &volume, "--wait=false"]).unwrap();
-    namespace.patch(&volume, &json!({"metadata": {"finalizers": null}})).unwrap();
-    namespace.wait(&claim, "lost", |found| found["status"]["phase"] == "Lost").unwrap();
-    namespace.ask(&["delete", "pod", pod, "--wait=false"]).unwrap();
+    namespace.lose_volume(pod).unwrap();
     let is_new =
         |found: &Value| found["metadata"]["uid"] != before["metadata"]["uid"] && found["status"]["phase"] == "Bound";
     namespace.wait(&claim, "another and bound", is_new).unwrap();
