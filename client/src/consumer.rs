@@ -7,6 +7,7 @@
 //! many consumers together.
 
 pub(crate) mod batches;
+mod edges;
 pub(crate) mod fetch;
 mod legacy;
 pub(crate) mod memory;
@@ -27,6 +28,7 @@ use crate::error::ClientError;
 use crate::leaders::Leaders;
 use crate::metadata::Missing;
 use crate::record::Record;
+use edges::FoundEdges;
 use memory::Memory;
 pub use memory::MemoryPool;
 use reader::{Progress, Reader};
@@ -132,6 +134,7 @@ pub struct Consumer {
     positions: Offsets,
     /// The topic to which each position belongs.
     topic_ids: BTreeMap<PartitionName, TopicId>,
+    edges: FoundEdges,
     memory: Memory,
     progress: mpsc::Receiver<Result<Progress, ClientError>>,
     /// The reader's task, which ends when this is dropped.
@@ -216,15 +219,26 @@ impl Consumer {
             Start::Edge(_) => None,
         });
         let positions = known.collect();
-        let mut reader = JoinSet::new();
+        let (mut reader, edges) = (JoinSet::new(), FoundEdges::default());
         reader.spawn(
-            Reader::new(bootstrap, settings.clone(), starts.clone(), sender, memory.clone())
+            Reader::new(bootstrap, settings.clone(), starts.clone(), sender, memory.clone(), edges.clone())
                 .of_topics(&topic_ids)
                 .run(),
         );
         let leaders = Leaders::new(bootstrap, settings.connection.clone());
         let (bootstrap, settings) = (bootstrap.to_vec(), settings.clone());
-        Consumer { bootstrap, leaders, settings, starts, positions, topic_ids, memory, progress, _reader: reader }
+        Consumer {
+            bootstrap,
+            leaders,
+            settings,
+            starts,
+            positions,
+            topic_ids,
+            edges,
+            memory,
+            progress,
+            _reader: reader,
+        }
     }
 
     /// Waits for the next records, which belong to one partition and are in order. The result is empty if the position
@@ -269,6 +283,12 @@ impl Consumer {
         let mut starts = self.assignment();
         for (name, start) in &mut starts {
             *start = offsets.get(name).map_or(*start, |offset| Start::At(*offset));
+            if let Start::Edge(_) = start
+                && let Some((offset, topic_id)) = self.edges.get(name)
+            {
+                *start = Start::At(offset);
+                self.topic_ids.extend(topic_id.map(|id| (name.clone(), id)));
+            }
         }
         let topic_ids = std::mem::take(&mut self.topic_ids);
         *self = Consumer::start_with(&self.bootstrap, &self.settings, starts, self.memory.clone(), topic_ids);

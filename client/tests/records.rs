@@ -6,17 +6,20 @@
 mod proxy;
 
 use std::collections::BTreeMap;
+use std::pin::Pin;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ottla_client::admin::quotas::CLIENT_ID;
 use ottla_client::{
-    Admin, ClientError, Codec, Compression, Consumer, ConsumerSettings, Edge, Effect, Header, NewRecord, NewTopic,
-    Producer, ProducerSettings, Record, SharedProducer, Start, Written,
+    Admin, ClientError, Codec, Compression, Consumer, ConsumerSettings, Edge, Effect, Header, MemoryPool, NewRecord,
+    NewTopic, Offsets, Producer, ProducerSettings, Record, SharedProducer, Start, Written,
 };
 use ottla_test_clients::Broker;
 use ottla_vocabulary::{Offset, Timestamp};
 use ottla_wire::{ApiKey, ErrorCode};
 use proxy::Proxy;
+use tokio::sync::Notify;
 
 /// Starts a broker and returns it with its bootstrap address.
 fn broker(properties: &[&str]) -> (tempfile::TempDir, Broker, [String; 1]) {
@@ -206,7 +209,7 @@ async fn a_shared_producer_fails_only_the_bad_records_and_writes_the_others_once
 async fn a_shared_producer_does_not_need_a_request_for_each_bad_record() {
     let (_folder, _broker, bootstrap) = broker(&["log.cleanup.policy=compact"]);
     let settings = ProducerSettings::default();
-    let traffic = std::sync::Arc::clone(&settings.connection.traffic);
+    let traffic = Arc::clone(&settings.connection.traffic);
     let producer = SharedProducer::start(&bootstrap, settings, 1 << 20);
     let records = (0..600).map(|number| record((number % 2 == 0).then_some("key"), "needs a key"));
     let outcomes = producer.send("flights", records.collect()).unwrap().outcomes().await;
@@ -367,4 +370,41 @@ async fn a_connection_that_the_broker_has_closed_is_opened_again() {
         cluster = admin.cluster() => assert_eq!(cluster.unwrap().brokers.len(), 1),
         ended = serve() => panic!("{ended:?}"),
     }
+}
+
+/// A pool without a limit, which reports that its consumer is about to fetch.
+#[derive(Debug, Default)]
+struct Fetching(Notify);
+
+impl MemoryPool for Fetching {
+    fn has_room(&self, _: usize) -> bool {
+        true
+    }
+
+    fn room(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
+        Box::pin(async { self.0.notify_one() })
+    }
+
+    fn hold(&self, _: usize) {}
+
+    fn release(&self, _: usize) {}
+}
+
+#[tokio::test]
+async fn a_refetch_keeps_an_end_that_was_looked_up_but_not_returned_yet() {
+    let (_folder, _broker, bootstrap) = broker(&[]);
+    let mut producer = Producer::connect(&bootstrap, ProducerSettings::default()).await.unwrap();
+    producer.send("t", &[record(None, "before")]).await.unwrap();
+    let (pool, name) = (Arc::new(Fetching::default()), ("t".to_owned(), 0));
+    let starts = [(name.clone(), Start::Edge(Edge::End))].into();
+    let mut consumer =
+        Consumer::start_in_pool(&bootstrap, &ConsumerSettings::default(), starts, Arc::clone(&pool) as _);
+    pool.0.notified().await;
+    producer.send("t", &[record(None, "meanwhile")]).await.unwrap();
+    consumer.refetch(&Offsets::new());
+    let mut records = Vec::new();
+    while !consumer.has_reached(&[(name.clone(), Offset(2))].into()) {
+        records.extend(next(&mut consumer).await.unwrap());
+    }
+    assert_eq!(Vec::from_iter(records.iter().map(|record| record.offset)), [Offset(1)]);
 }

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use ottla_records::{BatchError, BatchView, Decompressor, batches};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, TopicId};
 use ottla_wire::ErrorCode;
@@ -19,6 +20,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::batches::{BatchReader, Fetched, Part, encoded_bytes};
+use super::edges::FoundEdges;
 use super::fetch::{Found, Position};
 use super::memory::{Held, Memory};
 use super::{ConsumerSettings, OffsetQuery, Start, fetch, offsets};
@@ -62,6 +64,7 @@ pub(super) struct Reader {
     rack_resumes: Instant,
     decompressor: Decompressor,
     memory: Memory,
+    edges: FoundEdges,
     progress: mpsc::Sender<Result<Progress, ClientError>>,
 }
 
@@ -108,6 +111,7 @@ impl Reader {
         starts: BTreeMap<PartitionName, Start>,
         progress: mpsc::Sender<Result<Progress, ClientError>>,
         memory: Memory,
+        edges: FoundEdges,
     ) -> Reader {
         let partitions = starts.into_iter().map(|(name, position)| {
             let topic = Arc::from(name.0.as_str());
@@ -137,6 +141,7 @@ impl Reader {
             rack_resumes: Instant::now(),
             decompressor: Decompressor::new(),
             memory,
+            edges,
             progress,
         }
     }
@@ -218,7 +223,15 @@ impl Reader {
             let connection = self.leaders.lend(leader);
             let mut settings = self.settings.clone();
             settings.rack.take_if(|_| Instant::now() < self.rack_resumes);
-            self.rounds.spawn(round(leader, connection, edges, positions, settings, *turn, self.memory.clone()));
+            let sought = edges.keys().map(|name| (name.clone(), self.leaders.topic_id(&name.0))).collect();
+            let found = self.edges.clone();
+            let request = round(leader, connection, edges, positions, settings, *turn, self.memory.clone());
+            // The request's own task notes the offsets, because this one may be waiting for its caller.
+            self.rounds.spawn(request.inspect(move |round| {
+                if let Ok(Answer::Offsets(answers)) = &round.answer {
+                    found.note(sought, answers);
+                }
+            }));
         }
         for (name, error) in leaderless {
             self.fail(vec![name], error).await;
