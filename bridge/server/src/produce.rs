@@ -23,8 +23,6 @@ use crate::traces::{TRACEPARENT, Trace};
 /// How long the records of an asynchronous send wait for their topic, which is as long as a broker tries to create one.
 /// Their sender already has its response, and would not repeat them.
 const ASYNC_TOPIC_WAIT: Duration = Duration::from_secs(30);
-/// The memory of a waiting record beyond its data. Without it, tiny records would exceed the buffer many times over.
-const RECORD_OVERHEAD_BYTES: usize = 256;
 
 /// What the producers of all identities share.
 pub(crate) struct Producers {
@@ -72,7 +70,7 @@ pub(crate) async fn send(
 ) -> Result<Response, Failure> {
     let sizes: Vec<usize> = records.iter().map(format::NewRecord::bytes).collect();
     let traceparent = trace.map(Trace::traceparent);
-    let records = records.into_iter().map(|record| convert(record, traceparent.as_deref())).collect();
+    let records: Vec<NewRecord> = records.into_iter().map(|record| convert(record, traceparent.as_deref())).collect();
     let buffer_bytes = bridge.config.producer.buffer_bytes;
     let (producer, buffer) =
         session.clients.producer.get_or_init(|| (start(bridge, &session.endpoint), Budget::new(buffer_bytes as usize)));
@@ -80,8 +78,7 @@ pub(crate) async fn send(
         let remedy = "try again later, or raise kafka.producer.buffer.memory";
         Failure::new(503, format!("{}; {remedy}", BufferFull(buffer_bytes)))
     };
-    let room =
-        buffer.try_take(caller, sizes.iter().map(|bytes| bytes + RECORD_OVERHEAD_BYTES).sum()).ok_or_else(full)?;
+    let room = buffer.try_take(caller, SharedProducer::waiting_bytes(&records)).ok_or_else(full)?;
     let queued = if is_async {
         producer.send_with_topic_wait(&topic, records, ASYNC_TOPIC_WAIT)
     } else {

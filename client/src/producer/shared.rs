@@ -77,6 +77,11 @@ impl SharedProducer {
         SharedProducer { submissions, buffer: Arc::new(Semaphore::new(buffer_bytes as usize)), buffer_bytes }
     }
 
+    /// Returns the memory that these records take while they wait.
+    pub fn waiting_bytes(records: &[NewRecord]) -> usize {
+        records.iter().map(|record| record_bytes(record) + RECORD_OVERHEAD_BYTES).sum()
+    }
+
     /// Queues records for a topic. The records of a partition are written in the order of the calls. A missing topic is
     /// created if the brokers have `auto.create.topics.enable`.
     ///
@@ -97,8 +102,7 @@ impl SharedProducer {
         records: Vec<NewRecord>,
         appearance_max: Duration,
     ) -> Result<Receipt, BufferFull> {
-        let bytes: usize = records.iter().map(|record| record_bytes(record) + RECORD_OVERHEAD_BYTES).sum();
-        let bytes = bytes.min(self.buffer_bytes as usize) as u32;
+        let bytes = SharedProducer::waiting_bytes(&records).min(self.buffer_bytes as usize) as u32;
         let room = Arc::clone(&self.buffer).try_acquire_many_owned(bytes);
         let room = Some(room.map_err(|_full| BufferFull(self.buffer_bytes))?);
         let (receipt, received) = oneshot::channel();
