@@ -10,8 +10,7 @@ use super::{Caller, Shares};
 #[derive(Debug)]
 pub struct Budget {
     bytes_max: usize,
-    /// The bytes in use, in all and by caller.
-    used: Mutex<(usize, Shares)>,
+    used: Mutex<Shares>,
 }
 
 /// Bytes of a budget, which are returned when this is dropped.
@@ -30,39 +29,35 @@ impl Budget {
 
     /// Takes bytes if there is room for them. More than the whole budget counts as all of it.
     pub fn try_take(self: &Arc<Self>, caller: Caller, bytes: usize) -> Option<Portion> {
-        let (bytes, (total, shares)) = (bytes.min(self.bytes_max), &mut *self.used.lock());
-        if self.bytes_max < *total + bytes && !shares.is_crowded_out(caller, *total, self.bytes_max) {
+        let mut used = self.used.lock();
+        let (bytes, total) = (bytes.min(self.bytes_max), used.total());
+        if self.bytes_max < total + bytes && !used.is_crowded_out(caller, total, self.bytes_max) {
             return None;
         }
-        *total += bytes;
-        shares.add(caller, bytes);
+        used.add(caller, bytes);
         Some(Portion { budget: Arc::clone(self), caller, bytes })
     }
 
     /// Returns whether a caller may begin work whose size is not known yet. `ignored_bytes` of those in use do not count.
     pub fn has_room(&self, caller: Caller, ignored_bytes: usize) -> bool {
-        let (total, shares) = &mut *self.used.lock();
-        let total = total.saturating_sub(ignored_bytes);
-        total <= self.bytes_max || shares.is_crowded_out(caller, total, self.bytes_max)
+        let mut used = self.used.lock();
+        let total = used.total().saturating_sub(ignored_bytes);
+        total <= self.bytes_max || used.is_crowded_out(caller, total, self.bytes_max)
     }
 
     /// Counts bytes that are already allocated, whether there is room or not.
     pub fn add(&self, caller: Caller, bytes: usize) {
-        let (total, shares) = &mut *self.used.lock();
-        *total += bytes;
-        shares.add(caller, bytes);
+        self.used.lock().add(caller, bytes);
     }
 
     /// Subtracts bytes that were added.
     pub fn remove(&self, caller: Caller, bytes: usize) {
-        let (total, shares) = &mut *self.used.lock();
-        *total -= bytes;
-        shares.remove(caller, bytes);
+        self.used.lock().remove(caller, bytes);
     }
 
     /// Returns the bytes to free if the budget is exceeded: enough to leave a quarter of it unused.
     pub fn excess_bytes(&self) -> usize {
-        let total = self.used.lock().0;
+        let total = self.used.lock().total();
         if total <= self.bytes_max { 0 } else { total - self.bytes_max / 4 * 3 }
     }
 }
