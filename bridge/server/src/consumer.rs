@@ -138,6 +138,11 @@ impl Instance {
         *self.last_request.lock()
     }
 
+    /// Returns whether the consumer has no request in progress, and has had none for `max.poll.interval.ms`.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.state.try_lock().is_ok_and(|state| state.config.poll_interval_max <= self.last_request().elapsed())
+    }
+
     /// Takes another replica's report that it has written a response.
     pub(crate) fn on_delivered(&self, receipt: &str) {
         if let Some((_, written)) = self.receipt.lock().take_if(|(secret, _)| secret == receipt) {
@@ -224,13 +229,12 @@ impl Instance {
     /// Drops the records that the consumer has fetched ahead, unless it is being polled. Returns their size.
     pub(crate) fn park(&self) -> usize {
         let Ok(mut state) = self.state.try_lock() else { return 0 };
-        let (bytes, fetched) = (state.source.memory.held_bytes(), state.source.fetched());
-        let is_active = state.last_read.elapsed() < state.park_after;
-        // A partition without a position would look up its end again, and skip the records written meanwhile.
-        if bytes == 0 || is_active || fetched.len() < state.source.assignment().len() {
+        let bytes = state.source.memory.held_bytes();
+        if bytes == 0 || state.last_read.elapsed() < state.park_after {
             return 0;
         }
         state.source.memory.set_parked(true);
+        let fetched = state.source.fetched();
         let positions = state.cursor.drop_backlog(fetched);
         state.source.refetch(&positions);
         state.count_backlog();
@@ -387,3 +391,6 @@ impl State {
         self.count_backlog();
     }
 }
+
+#[cfg(test)]
+pub(crate) mod tests;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use ottla_bridge_api::call::{Action, ConsumerId, NewConsumer, WAIT_MAX};
 use ottla_bridge_api::{Failure, response};
-use ottla_http::fair::{Budget, Shares, Turns};
+use ottla_http::fair::{Budget, Caller, Shares, Turns};
 use ottla_http::{Request, Response};
 use parking_lot::Mutex;
 
@@ -95,6 +95,32 @@ impl Consumers {
 }
 
 impl Table {
+    /// Finds a place for a new consumer. Returns the idle consumer that was removed for it, which must be closed.
+    fn make_room(&mut self, caller: Caller, limit: usize) -> Result<Option<Arc<Instance>>, Failure> {
+        if self.by_id.len() < limit {
+            return Ok(None);
+        }
+        let idle = self.by_id.values().filter(|other| other.is_idle());
+        let idle = idle.map(|other| (other.caller, (Reverse(other.last_request()), &other.id)));
+        if let Some(loser) = self.places.displace(caller, idle).map(|(_, id)| Arc::clone(&self.by_id[id])) {
+            self.remove(&loser);
+            return Ok(Some(loser));
+        }
+        if self.places.may_exceed(caller, self.by_id.values().map(|other| other.caller), limit) {
+            return Ok(None);
+        }
+        let rule = format!("the {limit} places of this replica are taken, and this caller has its share");
+        Err(Failure::new(
+            503,
+            format!("bridge.consumers.max: {rule}; delete unused consumers, or set http.timeoutSeconds"),
+        ))
+    }
+
+    fn insert(&mut self, consumer: Instance) {
+        self.places.add(consumer.caller, 1);
+        self.by_id.insert(consumer.id.clone(), Arc::new(consumer));
+    }
+
     /// Removes a consumer, but not a namesake that has taken its place.
     fn remove(&mut self, consumer: &Instance) {
         if self.by_id.get(&consumer.id).is_some_and(|listed| std::ptr::eq(Arc::as_ptr(listed), consumer)) {
@@ -132,27 +158,17 @@ pub(crate) async fn create(
     if table.by_id.contains_key(&id) {
         return Err(Failure::name_taken());
     }
-    if limit <= table.by_id.len() {
-        let holders = table.by_id.values().map(|other| (other.caller, (Reverse(other.last_request()), &other.id)));
-        let Some(loser) = table.places.displace(caller, holders).map(|(_, id)| Arc::clone(&table.by_id[id])) else {
-            let remedy = "delete unused ones, or set http.timeoutSeconds";
-            return Err(Failure::new(
-                503,
-                format!("bridge.consumers.max: a replica has at most {limit} consumers; {remedy}"),
-            ));
-        };
+    if let Some(loser) = table.make_room(caller, limit)? {
         let (group, client_id) = (&loser.id.group, &loser.id.name);
         tracing::warn!(
             group,
             client_id,
-            "bridge.consumers.max is reached; deleting a consumer of the caller with the most"
+            "bridge.consumers.max is reached; deleting an idle consumer of a caller with more"
         );
-        table.remove(&loser);
         tokio::spawn(async move { Box::pin(loser.close()).await });
     }
     tracing::debug!(group = id.group, client_id = id.name, "created a consumer");
-    table.places.add(caller, 1);
-    table.by_id.insert(id.clone(), Arc::new(Instance::new(id, new, session, caller, &bridge.consumers)));
+    table.insert(Instance::new(id, new, session, caller, &bridge.consumers));
     Ok(ok(&created))
 }
 
@@ -190,5 +206,37 @@ pub(crate) async fn respond(
     match action? {
         Action::Poll { wait, bytes_max } => reader::respond(bridge, consumer, session, request, wait, bytes_max).await,
         action => consumer.act(bridge, Some(session), action).await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_bridge_api::config::ConsumerConfig;
+    use tokio::time::advance;
+
+    use super::*;
+    use crate::consumer::tests::instance;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_idle_consumers_give_up_their_places_and_the_longest_idle_goes_first() {
+        let (consumers, limit) = (Consumers::new(100), 6);
+        // Returns the name of the displaced consumer, which is empty if there is none, or `None` for a refusal.
+        let create = |name: &str, host: u8| {
+            let (consumer, mut table) = (instance(&consumers, name, host), consumers.table.lock());
+            let loser = table.make_room(consumer.caller, limit).ok()?;
+            table.insert(consumer);
+            Some(loser.map(|loser| loser.id.name.clone()).unwrap_or_default())
+        };
+        for (name, host) in [("a", 1), ("b", 1), ("c", 1), ("d", 1), ("e", 2), ("f", 2)] {
+            assert_eq!(create(name, host).as_deref(), Some(""));
+            advance(Duration::from_secs(1)).await;
+        }
+        advance(ConsumerConfig::default().poll_interval_max).await;
+        consumers.all()[..2].iter().for_each(|consumer| consumer.on_request());
+        assert_eq!(create("g", 1), None);
+        assert_eq!(create("h", 3).as_deref(), Some("c"));
+        consumers.all()[2].on_request();
+        assert_eq!(create("i", 4).as_deref(), Some("e"), "all consumers of the caller with the most are active");
+        assert_eq!(create("j", 5).as_deref(), Some(""));
     }
 }

@@ -11,12 +11,12 @@ fn call_from(bridge: &mut Bridge, host: u8) {
     bridge.headers = format!("x-forwarded-for: 192.0.2.{host}\r\n");
 }
 
-/// Creates a consumer in a group of its own, assigns partition 0 of a topic to it, and returns its path.
-fn assigned(bridge: &Bridge, group: &str, topic: &str) -> String {
+/// Creates a consumer in a group of its own, assigns partition 0 of these topics to it, and returns its path.
+fn assigned(bridge: &Bridge, group: &str, topics: &[&str]) -> String {
     let path = format!("/consumers/{group}/instances/c");
     bridge.expect(200, &format!("POST /consumers/{group}"), r#"{"name":"c","format":"text"}"#);
-    let partitions = json!({ "partitions": [{ "topic": topic, "partition": 0 }] });
-    bridge.expect(204, &format!("POST {path}/assignments"), &partitions.to_string());
+    let partitions = Vec::from_iter(topics.iter().map(|topic| json!({ "topic": topic, "partition": 0 })));
+    bridge.expect(204, &format!("POST {path}/assignments"), &json!({ "partitions": partitions }).to_string());
     path
 }
 
@@ -32,7 +32,7 @@ fn resident_bytes(bridge: &Bridge) -> usize {
 }
 
 #[test]
-fn a_caller_with_all_consumers_gives_up_its_longest_idle_ones_down_to_its_share() {
+fn a_caller_with_all_consumers_keeps_its_active_ones_and_others_get_extra_places() {
     let rig = Rig::start("");
     let mut bridge = rig.bridge("bridge.consumers.max=4");
     let create = |bridge: &Bridge, name: usize| {
@@ -40,11 +40,10 @@ fn a_caller_with_all_consumers_gives_up_its_longest_idle_ones_down_to_its_share(
     };
     call_from(&mut bridge, 1);
     assert_eq!([0, 1, 2, 3, 4].map(|name| create(&bridge, name)), [200, 200, 200, 200, 503]);
-    bridge.expect(200, "GET /consumers/g/instances/c0/subscription", "");
     call_from(&mut bridge, 2);
     assert_eq!([5, 6, 7].map(|name| create(&bridge, name)), [200, 200, 503]);
-    for (name, status) in [200, 404, 404, 200].into_iter().enumerate() {
-        bridge.expect(status, &format!("GET /consumers/g/instances/c{name}/subscription"), "");
+    for name in [0, 1, 2, 3, 5, 6] {
+        bridge.expect(200, &format!("GET /consumers/g/instances/c{name}/subscription"), "");
     }
 }
 
@@ -75,7 +74,7 @@ fn consumers_that_are_not_polled_give_up_their_memory_and_lose_no_record() {
     let bridge = rig.bridge_with(ports::free::<1>().unwrap()[0], properties, &[("MALLOC_ARENA_MAX", "1")]);
     let (mut paths, before) = (Vec::new(), resident_bytes(&bridge));
     for number in 0..CONSUMERS {
-        paths.push(assigned(&bridge, &format!("g{number}"), "t"));
+        paths.push(assigned(&bridge, &format!("g{number}"), &["t"]));
         assert_eq!(offsets(&bridge.read(TEXT, &paths[number], "", 1)), [0]);
     }
     let grown = resident_bytes(&bridge).saturating_sub(before);
@@ -86,4 +85,20 @@ fn consumers_that_are_not_polled_give_up_their_memory_and_lose_no_record() {
     until("the topic is gone", || writer.call_as(V2_JSON, "GET /topics/t", "").0 == 404);
     assert_eq!(rig.bridge("").send("t", 0..3)[0]["offset"], 0);
     assert_eq!(offsets(&bridge.read(TEXT, &paths[1], "", 1)), [0], "the offset of the old topic does not apply");
+}
+
+#[test]
+fn a_consumer_that_waits_for_a_missing_topic_gives_up_its_memory_too() {
+    let rig = Rig::start("");
+    // The records of one consumer exceed the budget.
+    let bridge = rig.bridge("bridge.consumers.buffer.bytes=100000\nkafka.consumer.max.poll.records=1");
+    bridge.send("t", vec!["x".repeat(50_000); 4]);
+    let [first, second] = ["first", "second"].map(|group| assigned(&bridge, group, &["t", "late"]));
+    for path in [&first, &second] {
+        assert_eq!(offsets(&bridge.read(TEXT, path, "", 1)), [0]);
+    }
+    bridge.expect(204, &format!("DELETE {second}"), "");
+    assert_eq!(offsets(&bridge.read(TEXT, &first, "", 3)), [1, 2, 3]);
+    bridge.send("late", [0]);
+    assert_eq!(bridge.read(TEXT, &first, "", 1)[0]["topic"], "late");
 }
