@@ -73,7 +73,7 @@ pub(crate) fn context(exchange: &Exchange<'_>) -> Result<Reply, Failure> {
             "Context {context} is not empty: it has the subject '{subject}'. Delete its subjects permanently first"
         )));
     }
-    let exists = exchange.state.contexts().skip(1).any(|known| known == context);
+    let exists = exchange.state.has_context(&context);
     Ok(Reply::from(Response::empty()).after(exists.then_some(Record::Context { context, exists: false })))
 }
 

@@ -37,9 +37,10 @@ mod openapi;
 
 pub use decide::{Outcome, Registry, Settings};
 pub use openapi::openapi;
+pub use ottla_schema_log::subject::topic_of;
 pub use request::{Call, Request, route};
 pub use response::{Code, Response};
-pub use rights::{Access, Rights, topic_of};
+pub use rights::{Access, Rights};
 
 #[cfg(test)]
 mod tests;

@@ -5,13 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use ottla_schema_log::subject::{self, DEFAULT_CONTEXT};
+use ottla_schema_log::subject::{self, DEFAULT_CONTEXT, topic_of};
 use ottla_schema_log::{Config, Record, Schema};
 use serde::Serialize;
 
 use crate::decide::Exchange;
 use crate::response::{Code, Failure};
-use crate::rights::topic_of;
 
 /// The charge for a version or a configuration beyond its content. This bounds their number, which searches depend on.
 const ENTRY_BYTES: usize = 4 << 10;
@@ -46,15 +45,15 @@ pub(crate) fn check(exchange: &Exchange<'_>, records: &[Record]) -> Result<(), F
 
 fn check_growth(exchange: &Exchange<'_>, name: &str, added: usize, is_version: bool) -> Result<(), Failure> {
     let Some(topic) = topic_of(name).filter(|_| 0 < added) else { return Ok(()) };
-    let (index, is_own) = (exchange.index, |other: &str| topic_of(other) == Some(topic));
+    let (index, state) = (exchange.index, exchange.state);
     let (mut bytes, mut contexts) = (added, BTreeSet::from_iter(is_version.then(|| subject::context(name))));
-    for other in index.subjects("").filter(|other| is_own(other)) {
-        contexts.insert(subject::context(other));
+    for other in state.subjects_of_topic(topic) {
+        contexts.extend(index.name(other).map(subject::context));
+        bytes += state.configs().get(other).map_or(0, |config| weigh_config(other, config));
         bytes += index.versions(other).map(|(_, version)| weigh_version(other, &version.schema)).sum::<usize>();
     }
     contexts.remove(DEFAULT_CONTEXT);
-    let configs = exchange.state.configs().iter().filter(|(scope, _)| is_own(scope));
-    bytes += contexts.len() * CONTEXT_BYTES + configs.map(|(scope, config)| weigh_config(scope, config)).sum::<usize>();
+    bytes += contexts.len() * CONTEXT_BYTES;
     let bytes_max = exchange.settings.topic_quota_bytes;
     if bytes <= bytes_max {
         return Ok(());

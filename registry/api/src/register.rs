@@ -194,7 +194,7 @@ fn decide_id(
 fn records(exchange: &Exchange<'_>, subject: String, number: i32, registration: Registration) -> Vec<Record> {
     let mut records = Vec::new();
     let context = subject::context(&subject);
-    if context != DEFAULT_CONTEXT && !exchange.state.contexts().any(|known| known == context) {
+    if context != DEFAULT_CONTEXT && !exchange.state.has_context(context) {
         records.push(Record::Context { context: context.to_owned(), exists: true });
     }
     records.push(Record::Version { subject, version: number, registration: Some(Box::new(registration)) });

@@ -4,7 +4,8 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_schema_log::{State, subject};
+use ottla_schema_log::State;
+use ottla_schema_log::subject::topic_of;
 
 use crate::response::{Code, Failure};
 
@@ -57,21 +58,6 @@ impl Rights {
             None => Ok(Access::Read),
         }
     }
-}
-
-/// Returns the topic of a subject that is named `<topic>-key`, `<topic>-value` or `<topic>-<record name>`, in any context.
-pub fn topic_of(subject: &str) -> Option<&str> {
-    /// Kafka's limit.
-    const TOPIC_BYTES_MAX: usize = 249;
-    let (topic, suffix) = subject::split(subject).1.rsplit_once('-')?;
-    let is_name = |text: &str| {
-        !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
-    };
-    // The subject of a reference is usually a file's name.
-    let is_file = [".proto", ".json", ".avsc"].iter().any(|extension| suffix.ends_with(extension));
-    let is_topic = is_name(topic) && topic.len() <= TOPIC_BYTES_MAX && topic != "." && topic != "..";
-    // A JSON Schema's record name is its title, which is free text.
-    (is_topic && !is_file && !suffix.is_empty() && !suffix.contains('/')).then_some(topic)
 }
 
 /// Checks the permissions of one call. A topic that the [`Rights`] do not mention counts as forbidden and is noted, so

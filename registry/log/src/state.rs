@@ -22,6 +22,8 @@ pub struct State {
     /// The versions that refer to each version.
     referrers: BTreeMap<(String, i32), Vec<Place>>,
     configs: BTreeMap<String, Config>,
+    /// The subjects of each topic that have a version or a configuration.
+    by_topic: BTreeMap<String, BTreeSet<String>>,
     modes: BTreeMap<String, Mode>,
     contexts: BTreeSet<String>,
     associations: BTreeMap<String, Value>,
@@ -42,7 +44,10 @@ impl State {
         let record = Record::decode(key, value)?;
         self.note_spelling(&record, key, value.is_some());
         match record {
-            Record::Config { scope, config } => set(&mut self.configs, scope, config.map(|config| *config)),
+            Record::Config { scope, config } => {
+                set(&mut self.configs, scope.clone(), config.map(|config| *config));
+                self.note_subject(&scope);
+            }
             Record::Mode { scope, mode } => set(&mut self.modes, scope, mode),
             Record::Association { key, association } => set(&mut self.associations, key, association),
             Record::Context { context, exists: true } => _ = self.contexts.insert(context),
@@ -100,6 +105,11 @@ impl State {
         &self.configs
     }
 
+    /// Returns the subjects of a [topic](subject::topic_of) that have a version or a configuration, in all contexts.
+    pub fn subjects_of_topic(&self, topic: &str) -> impl Iterator<Item = &str> + use<'_> {
+        self.by_topic.get(topic).into_iter().flatten().map(String::as_str)
+    }
+
     /// Returns the modes by scope.
     pub fn modes(&self) -> &BTreeMap<String, Mode> {
         &self.modes
@@ -109,6 +119,11 @@ impl State {
     pub fn contexts(&self) -> impl Iterator<Item = &str> {
         let created = self.contexts.iter().map(String::as_str).filter(|&context| context != DEFAULT_CONTEXT);
         std::iter::once(DEFAULT_CONTEXT).chain(created)
+    }
+
+    /// Returns whether a context other than the default one has been created.
+    pub fn has_context(&self, context: &str) -> bool {
+        context != DEFAULT_CONTEXT && self.contexts.contains(context)
     }
 
     /// Returns the associations of topics with subjects, as Confluent's registry has written them.
@@ -128,11 +143,19 @@ impl State {
         }
     }
 
+    /// Updates `by_topic` after a subject's versions or configuration have changed.
+    fn note_subject(&mut self, name: &str) {
+        let Some(topic) = subject::topic_of(name) else { return };
+        if self.index.name(name).is_some() || self.configs.contains_key(name) {
+            self.by_topic.entry(topic.to_owned()).or_default().insert(name.to_owned());
+        } else if self.by_topic.get_mut(topic).is_some_and(|names| names.remove(name) && names.is_empty()) {
+            self.by_topic.remove(topic);
+        }
+    }
+
     fn replay_versions(&mut self, record: Record) -> Result<(), Skipped> {
-        let added = match &record {
-            Record::Version { subject, version, registration: Some(registration) }
-                if !registration.schema.references.is_empty() =>
-            {
+        let added: Option<Place> = match &record {
+            Record::Version { subject, version, registration: Some(_) } => {
                 Some((Arc::from(subject.as_str()), *version))
             }
             Record::HighestId { context, id } => {
@@ -143,8 +166,10 @@ impl State {
         };
         for (place, version) in self.index.apply(record, share)? {
             targets(&place, &version.schema).for_each(|target| index::unlink(&mut self.referrers, &target, &place));
+            self.note_subject(&place.0);
         }
         if let Some(place) = added {
+            self.note_subject(&place.0);
             let version = self.index.version(&place.0, place.1).expect("the version was just inserted");
             targets(&place, &version.schema).for_each(|target| index::link(&mut self.referrers, target, &place));
         }

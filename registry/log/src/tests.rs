@@ -231,3 +231,25 @@ fn an_id_that_was_assigned_again_is_a_conflict_and_neither_schema_is_overwritten
     let mended = [vec![reused], lines(restoration.entries)].concat();
     assert_eq!(versions(replayed(&mended.join("\n")).0.index()), ["b/1=1", "c/1=2"]);
 }
+
+#[test]
+fn a_topic_lists_only_its_own_subjects_while_they_have_a_version_or_a_configuration() {
+    let config = |subject: &str| format!(r#"{{"keytype":"CONFIG","subject":"{subject}","magic":0}}"#);
+    let mut log = Vec::new();
+    for (line, expected) in [
+        (version_line("a-value", 1, "one", true), "a-value"),
+        (version_line("a-b-value", 2, "two", false), "a-value"),
+        (version_line("a-key", 2, "the id is taken", false), "a-value"),
+        (version_line(":.t:a-key", 1, "one", false), ":.t:a-key a-value"),
+        (format!("{} {{}}", config("a-value")), ":.t:a-key a-value"),
+        (format!("{} {{}}", config("a-key")), ":.t:a-key a-key a-value"),
+        (config("a-key"), ":.t:a-key a-value"),
+        (config("a-value"), ":.t:a-key a-value"),
+        (r#"{"keytype":"CLEAR_SUBJECT","subject":"","magic":0} {}"#.to_owned(), ":.t:a-key"),
+        (r#"{"keytype":"SCHEMA","subject":":.t:a-key","version":1,"magic":1}"#.to_owned(), ""),
+    ] {
+        log.push(line);
+        let (state, _) = replayed(&log.join("\n"));
+        assert_eq!(Vec::from_iter(state.subjects_of_topic("a")).join(" "), expected, "{log:?}");
+    }
+}
