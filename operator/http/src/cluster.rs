@@ -56,22 +56,16 @@ pub(crate) fn attach(
     };
     let has_policies = inputs.settings.network_policies && inputs.world.platform.machine().is_none();
     let doubt = |listener: &ClientListener| doubt::about(listener, servers, has_policies);
-    // A doubt must not move a registry that runs, perhaps to a listener without TLS.
     let in_use = inputs.resource.status["bootstrapServers"].as_str();
-    let is_in_use = |listener: &ClientListener| in_use.is_some() && listener.bootstrap.as_deref() == in_use;
-    let (own, of_callers) = match choose(&wanted, kafka, |one| !is_in_use(one) && doubt(one).is_some()) {
+    let (own, of_callers) = match choose(&wanted, kafka, in_use, |one| doubt(one).is_some()) {
         Ok(chosen) => chosen,
         Err(message) => {
             findings.refuse_as(WORKERS, Reason::MissingResource, message);
             return Attached::default();
         }
     };
-    if let Some(why) = doubt(&own).filter(|_| wanted.listener.is_none()) {
-        let message = format!(
-            "the registry uses listener {} of Kafka {}, although {why}; set spec.listener to confirm it, or to choose another",
-            own.name, wanted.kafka
-        );
-        findings.warn(WORKERS, Reason::Configuration, message);
+    if wanted.listener.is_none() {
+        doubt::warn(&wanted.kafka, &own, of_callers.as_ref(), doubt, findings);
     }
     let user_type = USER_TYPES.into_iter().find(|kind| wanted.authentication.is_none() && own.accepts(Some(kind)));
     let user = user_type.map(|kind| render_user(servers, &wanted, kafka, kind));
@@ -103,20 +97,24 @@ pub(crate) fn attach(
     Attached { user, awaited: None }
 }
 
-/// Returns the listener for the registry itself, and the one that checks the logins of its callers. The error says what
-/// to change.
+/// Returns the listener for the registry itself, and the one that checks the logins of its callers. `in_use` is the
+/// address of a running registry's listener. The error says what to change.
 fn choose(
     wanted: &Attachment,
     kafka: &Kafka,
-    is_doubtful: impl Fn(&ClientListener) -> bool,
+    in_use: Option<&str>,
+    has_doubt: impl Fn(&ClientListener) -> bool,
 ) -> Result<(ClientListener, Option<ClientListener>), String> {
     let (mut all, cluster) = (ClientListener::all(kafka), &wanted.kafka);
+    let is_in_use = |one: &ClientListener| in_use.is_some() && one.bootstrap.as_deref() == in_use;
+    let is_doubtful = |one: &ClientListener| !is_in_use(one) && has_doubt(one);
+    // A doubt is no reason to give up TLS.
     all.sort_by_key(|one| {
         (
             wanted.listener.as_ref() != Some(&one.name),
             !one.is_internal,
-            is_doubtful(one),
             !one.has_tls,
+            is_doubtful(one),
             one.authentication.is_none(),
             one.name.clone(),
         )
@@ -148,7 +146,12 @@ fn choose(
             ));
         }
     }
-    let own = all.into_iter().find(fits).ok_or_else(|| match &wanted.authentication {
+    all.retain(fits);
+    // A running registry must not move to a listener that may keep it out.
+    if all.iter().any(is_in_use) {
+        all.retain(|one| !is_doubtful(one));
+    }
+    let own = all.into_iter().next().ok_or_else(|| match &wanted.authentication {
         Some(kind) => format!("spec.authentication.type is {kind}, and no listener of Kafka {cluster} has this type; set spec.listener"),
         None => format!(
             "the operator cannot create a user for the registry: Kafka {cluster} needs spec.entityOperator.userOperator for this \

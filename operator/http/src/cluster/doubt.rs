@@ -1,8 +1,10 @@
 //! Finds reasons why a registry may be unable to use a listener. These are doubts only: another NetworkPolicy may admit the
 //! servers, and the operator knows neither their addresses nor the labels of their namespace.
 
+use ottla_connect_plan::validate::WORKERS;
 use ottla_pki::{Certificate, Name};
 use ottla_plan::binding::ClientListener;
+use ottla_plan::finding::{Findings, Reason};
 use ottla_plan::names::{self, Keys};
 use serde_json::Value;
 
@@ -15,6 +17,33 @@ pub(super) fn about(listener: &ClientListener, servers: &Servers, has_policies: 
     }
     (listener.has_own_certificate && !can_be_verified(listener))
         .then_some("its own certificate may lack the name of the bootstrap Service, or its issuer")
+}
+
+/// Reports the doubts about the listeners that the operator has chosen for a registry and for the logins of its callers.
+pub(super) fn warn(
+    kafka: &str,
+    own: &ClientListener,
+    of_callers: Option<&ClientListener>,
+    doubt: impl Fn(&ClientListener) -> Option<&'static str>,
+    findings: &mut Findings,
+) {
+    if let Some(why) = doubt(own) {
+        let message = format!(
+            "the registry uses listener {} of Kafka {kafka}, although {why}; set spec.listener to confirm it, or to choose another",
+            own.name
+        );
+        findings.warn(WORKERS, Reason::Configuration, message);
+    }
+    if let Some(other) = of_callers.filter(|other| other.name != own.name)
+        && let Some(why) = doubt(other)
+    {
+        let message = format!(
+            "the registry checks logins on listener {} of Kafka {kafka}, although {why}; if logins work, set spec.listener \
+             to {} to end this warning",
+            other.name, own.name
+        );
+        findings.warn(WORKERS, Reason::Configuration, message);
+    }
 }
 
 fn admits(peer: &Value, servers: &Servers) -> bool {

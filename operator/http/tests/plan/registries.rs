@@ -35,6 +35,10 @@ fn start(namespace: &mut Namespace, registry: &mut ServerResource) -> String {
         namespace.put(ObjectKind::KafkaUser.named("my-registry"), user);
         namespace.reconcile(registry);
     }
+    properties(namespace)
+}
+
+fn properties(namespace: &Namespace) -> String {
     let config = namespace.world.named(ObjectKind::ConfigMap, "my-registry-config").unwrap_or(&Value::Null);
     config["data"]["application.properties"].as_str().unwrap_or_default().to_owned()
 }
@@ -264,6 +268,42 @@ fn a_listener_that_may_keep_the_servers_out_is_the_last_choice_and_moves_no_regi
             assert_eq!(status["bootstrapServers"] == "scram-sha-512:9092", fits || is_running, "{fields} {status}");
             assert_eq!(status.to_string().contains("set spec.listener to confirm"), !fits && is_running, "{status}");
         }
+    }
+}
+
+#[test]
+fn a_doubt_never_makes_a_new_registry_give_up_tls() {
+    let peers = json!([{"namespaceSelector": {"matchLabels": {"team": "a"}}}]);
+    let bearer = json!({"http": {"authentication": {"type": "bearer", "allowPlaintext": true}}});
+    for (kinds, spec, line, warning) in [
+        (&["tls", "none"][..], json!({}), "kafkastore.bootstrap.servers=tls:9092", "uses listener tls"),
+        (&["oauth", "tls", "oauth"], bearer, "method.kafka.bootstrap.servers=oauth:9092", "logins on listener oau"),
+    ] {
+        let (mut namespace, mut registry) = (with_kafka(kinds, true, false), resource(Kind::SchemaRegistry, spec));
+        let kafka = namespace.kafka.as_mut().unwrap();
+        let (listeners, last) = (&mut kafka.spec["kafka"]["listeners"], kinds.len() - 1);
+        listeners[0]["networkPolicyPeers"] = peers.clone();
+        (listeners[last]["name"], listeners[last]["tls"]) = (json!("plain"), json!(false));
+        kafka.status["listeners"][last]["name"] = json!("plain");
+        start(&mut namespace, &mut registry);
+        // The choice must not change once the status names a listener.
+        namespace.reconcile(&mut registry);
+        let properties = properties(&namespace);
+        assert!(properties.contains(line), "{properties}");
+        assert!(registry.status.to_string().contains(warning), "{}", registry.status);
+    }
+}
+
+#[test]
+fn a_running_registry_moves_only_to_a_listener_that_admits_it() {
+    for (peers, expected) in [(json!([{"ipBlock": {"cidr": "10.0.0.0/8"}}]), "none:9092"), (json!([]), "tls:9093")] {
+        let (mut namespace, mut registry) =
+            (with_kafka(&["none"], true, false), resource(Kind::SchemaRegistry, json!({})));
+        start(&mut namespace, &mut registry);
+        namespace.kafka = with_kafka(&["none", "tls"], true, false).kafka;
+        namespace.kafka.as_mut().unwrap().spec["kafka"]["listeners"][1]["networkPolicyPeers"] = peers;
+        start(&mut namespace, &mut registry);
+        assert_eq!(registry.status["bootstrapServers"], expected);
     }
 }
 
