@@ -182,6 +182,14 @@ impl State {
         self.resources.insert(name.to_owned(), topic);
     }
 
+    /// Makes Strimzi the author of a resource's conditions.
+    pub(crate) fn attribute_to_strimzi(&mut self, name: &str) {
+        let mut conditions = self.resources[name]["status"]["conditions"].clone();
+        conditions[0]["lastTransitionTime"] = json!("2020-01-01T00:00:00Z");
+        let managers = json!([{"manager": "fabric8", "fieldsV1": {"f:status": {"f:conditions": {}}}}]);
+        self.apply(name, &json!({"metadata": {"managedFields": managers}, "status": {"conditions": conditions}}));
+    }
+
     /// Deletes a resource.
     pub(crate) fn delete(&mut self, name: &str) {
         let mut topic = self.resources.remove(name).unwrap();
@@ -235,8 +243,12 @@ impl State {
                 let topic = self.resources.get_mut(*name)?;
                 let change = match path.len() {
                     3 => {
-                        topic["status"] = Value::Null;
-                        json!({"status": body[1]["value"]})
+                        let (old, new) = (topic["status"].take(), &body[1]["value"]);
+                        // A field keeps its manager unless the write changes it.
+                        match old["conditions"] == new["conditions"] {
+                            true => json!({"status": new}),
+                            false => json!({"status": new, "metadata": {"managedFields": null}}),
+                        }
                     }
                     _ => json!({"metadata": {"finalizers": body["metadata"]["finalizers"]}}),
                 };

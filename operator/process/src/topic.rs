@@ -34,7 +34,7 @@ use crate::context::{Context, WRITES_MAX, now};
 use crate::error::{Attempt, Error};
 use crate::members::{Batch, Done, GRACE, Member};
 use crate::passes::{self, Reconciler, Shared, lock};
-use crate::unserved::{Served, is_abandoned, served};
+use crate::unserved::{Served, claimed, is_abandoned, served};
 use crate::{finalizer, report};
 
 /// The lower bound of the periodic reconciliation interval.
@@ -363,7 +363,7 @@ impl Topics {
             finalizer::remove(&self.context, topic.into(), ottla_plan::names::TOPIC_FINALIZER).await?;
         }
         match status {
-            Some(status) => report::status(&self.context.client, topic.into(), &status).await,
+            Some(status) => report::status(&self.context.client, topic.into(), &claimed(topic, status, now())).await,
             None => Ok(()),
         }
     }

@@ -7,7 +7,9 @@ use kube::api::ListParams;
 use ottla_crds::CustomResource;
 use ottla_crds::resource::Marker;
 use ottla_plan::names;
+use ottla_plan::status::dated;
 use ottla_vocabulary::Timestamp;
+use serde_json::Value;
 
 use crate::clusters::{Key, Link, Part};
 use crate::compact::CompactKafka;
@@ -87,6 +89,18 @@ pub(crate) fn is_abandoned<K: Marker>(resource: &CustomResource<K>, now: Timesta
     let Some(deleted) = &resource.metadata.deletion_timestamp else { return false };
     let has_reacted = resource.status["observedGeneration"].as_i64() == resource.metadata.generation;
     !is_of_strimzi(resource) || (!has_reacted && deleted.0.as_millisecond() + REACTION_MS <= now.0)
+}
+
+/// Returns the status to write to a resource. If Strimzi has written the same conditions, they get a new time: only a
+/// change makes this operator their field manager, which lets it report later that the cluster is gone.
+pub(crate) fn claimed<K: Marker>(resource: &CustomResource<K>, mut status: Value, now: Timestamp) -> Value {
+    if is_of_strimzi(resource)
+        && status["conditions"] == resource.status["conditions"]
+        && let Some(conditions) = status["conditions"].as_array().cloned()
+    {
+        status["conditions"] = dated(conditions, &Value::Null, now);
+    }
+    status
 }
 
 impl Search {

@@ -30,7 +30,7 @@ use crate::context::{Context, USERS_MAX, WRITES_MAX, now};
 use crate::error::{Attempt, Error};
 use crate::members::{Batch, Done, Member};
 use crate::passes::{self, Reconciler, Shared, lock};
-use crate::unserved::served;
+use crate::unserved::{claimed, served};
 use crate::{apply, observe, report};
 
 /// The lower bound of the periodic reconciliation interval.
@@ -292,7 +292,7 @@ impl Users {
             self.context.dependents.wake(Kind::KafkaUser, user.namespace(), user.name());
         }
         if let Some(status) = &plan.status {
-            report::status(&self.context.client, user.into(), status).await?;
+            report::status(&self.context.client, user.into(), &claimed(user, status.clone(), now())).await?;
         }
         Ok(plan.is_waiting.then_some(RETRY))
     }

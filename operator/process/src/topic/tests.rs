@@ -2,6 +2,7 @@
 //! requests.
 
 mod broker;
+mod takeover;
 
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;

@@ -280,3 +280,22 @@ async fn users_are_restored_as_soon_as_brokers_that_lost_them_are_ready_again() 
     }
     assert_eq!(principals(&broker), ["User:alice"]);
 }
+
+#[tokio::test]
+async fn a_user_that_was_ready_under_strimzi_reports_that_its_cluster_is_gone() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    server.state().apply("old", &spec("tls"));
+    operate(&server, &broker, server.until(all_ready)).await;
+    server.state().attribute_to_strimzi("old");
+    operate(&server, &broker, async {
+        // Passes run one at a time, so the first is over when the second of these users is ready.
+        for name in ["second", "third"] {
+            server.state().apply(name, &spec("tls"));
+            server.until(all_ready).await;
+        }
+    })
+    .await;
+    let old: CompactUser = serde_json::from_value(server.state().resources["old"].clone()).unwrap();
+    let gone = crate::unserved::Served::Nowhere { why: "there is no Kafka".to_owned(), is_certain: true };
+    assert!(gone.why_not(&old.resource()).is_some());
+}
