@@ -95,7 +95,7 @@ pub(super) struct Flight {
 pub(super) struct Recreation {
     /// The brokers and paths of the new replicas.
     pub(super) directories: Vec<(i32, String)>,
-    /// The time at which the drop was first observed.
+    /// The time at which the drop was first observed, plus the long pauses between steps since then.
     pub(super) dropped_ms: Option<i64>,
 }
 
@@ -151,7 +151,7 @@ impl Progress {
 
     /// Returns the world with the load that moved partitions would show if their history had moved with them.
     ///
-    /// A new replica or leader has no history: it reports nothing at first, and then whatever its first seconds held.
+    /// Without the history, a new replica or leader reports nothing at first, and then whatever its first seconds held.
     /// Load would seem to vanish or to multiply with each move, and the job would chase it. So the former load stands
     /// in for the time before the move, and fades as that time does from the brokers' averages.
     pub(super) fn restore_loads<'a>(&self, world: &'a World, now_ms: i64) -> Cow<'a, World> {

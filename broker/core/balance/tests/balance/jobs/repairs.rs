@@ -88,6 +88,19 @@ fn a_dropped_replica_is_added_again_despite_a_stop_and_lost_requests() {
 }
 
 #[test]
+fn a_dropped_replica_is_added_again_however_long_the_operator_was_away() {
+    let mut job = with_lost_directory("123=20");
+    job.tick();
+    job.rejects = true;
+    for _ in 0..20 {
+        job.tick();
+        job.now_ms += 2 * 3_600_000;
+    }
+    job.rejects = false;
+    assert_eq!((job.finish(), is_rebuilt(&job.world.partitions[0])), (Status::Done, true));
+}
+
+#[test]
 fn a_full_rebalance_waits_for_an_empty_broker_that_is_expected_back() {
     let mut job = Job::of("1 2:down 3", "1 1 1 1 1 1", Mode::Full);
     job.world.brokers[1].is_awaited = true;
