@@ -46,7 +46,7 @@ pub struct ReplicaLoad {
     pub hourly: Load,
 }
 
-/// The traffic of a replica, per second. `bytes_out` and `requests` start over when it gains or loses the leadership.
+/// The traffic of a replica, per second. `bytes_out` and `requests` are those of its present role, leader or follower.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Load {
     /// Bytes appended while the replica was in sync.

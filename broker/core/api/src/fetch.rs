@@ -4,46 +4,41 @@
 //! the partitions of its session (KIP-227) until it has enough bytes or its wait time is over, and is authorized again
 //! after each wait. On a controller listener it reads the metadata log, without sessions.
 
-use std::borrow::Cow;
+mod response;
+
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_controller::{Controller, METADATA_DISK, METADATA_TOPIC, METADATA_TOPIC_ID, MetadataFetch, MetadataRead};
 use ottla_metadata::image::Partition;
-use ottla_peers::network::Address;
 use ottla_quorum::ReplicaKey;
 use ottla_quotas::Kind;
 use ottla_replicas::fetch_sessions::{
     BorrowedSession, Limits, Owner, PartitionAnswer, Progress, SessionFields, SessionKind,
 };
 use ottla_replicas::partition::{Follower, Isolation, PartitionRequest, Place, Read, Scope, TopicKey};
-use ottla_vocabulary::{BrokerEpoch, Duration, LeaderEpoch, NodeId, Now, Offset, PartitionIndex, TopicId, Uuid};
-use ottla_waiting::{MaybeReady, before};
-use ottla_wire::fetch_response::{
-    AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
-    SnapshotId,
+use ottla_vocabulary::{
+    BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, Now, Offset, PartitionIndex, TopicId, Uuid,
 };
-use ottla_wire::{Budget, ErrorCode, FetchRequest, FetchResponse, Records};
+use ottla_waiting::{MaybeReady, before};
+use ottla_wire::fetch_response::PartitionLoad;
+use ottla_wire::{Budget, ErrorCode, FetchRequest, FetchResponse};
 
+use self::response::{answer, refuse};
 use crate::answer::{Answer, Answered, Close, DescriptorOf, Failure, Reply, now};
 use crate::apis::Apis;
 use crate::authorizer::{Operation, Resource};
 use crate::context::{Context, OwnedContext, millis};
 use crate::quorum::{Sender, refusal};
-use crate::response::Encoded;
 use crate::{throttle, topics};
 
 /// The first version in which consumers may read from followers.
 const ANY_REPLICA: i16 = 11;
-/// The first version whose responses include the current leader, the diverging epoch and the snapshot id.
-const LEADERS: i16 = 12;
 /// The first version that identifies topics by id.
 const BY_ID: i16 = 13;
 /// The first version in which a follower sends its broker epoch with its id.
 const REPLICA_STATE: i16 = 15;
-/// The first version whose responses include the endpoints of leaders.
-const ENDPOINTS: i16 = 16;
 
 /// How long a fetch waits for a disk read that will return records, even if its own wait time is shorter.
 const READ_MAX: Duration = Duration::from_secs(5);
@@ -58,6 +53,10 @@ struct Fetch {
     wait_max: Duration,
     /// The consumer's rack, if it should read from a replica in that rack.
     rack: Option<String>,
+    /// When the request arrived, if a follower wants to know how long it was held.
+    held_since: Option<Instant>,
+    /// The loads that a follower asked for. They are read at once, because a move may delete the replica while it waits.
+    loads: Vec<PartitionLoad<'static>>,
 }
 
 pub(crate) fn handle<F: Files>(
@@ -68,7 +67,10 @@ pub(crate) fn handle<F: Files>(
 ) -> Answered<F> {
     let asked = requested_partitions(context, request, budget)?;
     let forgotten = forgotten(context, request, budget)?;
-    let fetch = Fetch::of(context, request);
+    let mut fetch = Fetch::of(context, request);
+    if !request.loads_of.is_empty() && fetch.is_follower() && context.allows_as_node(fetch.replica()) {
+        fetch.loads = apis.node.replicas.hand_over_loads(request);
+    }
     let fields = SessionFields { id: request.session_id, epoch: request.session_epoch };
     let is_follower = fields.is_initial() && fetch.is_follower() && context.allows_as_node(fetch.replica());
     let kind = SessionKind { by_id: BY_ID <= context.version(), is_follower };
@@ -169,6 +171,8 @@ impl Fetch {
             wait_max: millis(request.max_wait_ms),
             rack: Some(request.rack_id.to_string())
                 .filter(|rack| is_rack_aware && follower.is_none() && !rack.is_empty()),
+            held_since: request.include_held.then_some(context.now.instant),
+            loads: Vec::new(),
         }
     }
 
@@ -197,15 +201,19 @@ impl Fetch {
         session: &mut BorrowedSession<F>,
         progress: Progress,
     ) -> Result<Reply<DescriptorOf<F>>, Failure> {
+        let head = |session_id| FetchResponse { session_id, ..FetchResponse::default() };
         if self.is_follower() {
-            return answer(context, session.id, session.answer(&apis.node.replicas), None);
+            let held = self.held_since.map(|since| context.now.instant.since(since).as_micros());
+            let held_micros = held.map_or(-1, |micros| i32::try_from(micros).unwrap_or(i32::MAX));
+            let head = FetchResponse { held_micros, loads: self.loads.clone().into(), ..head(session.id) };
+            return answer(context, head, session.answer(&apis.node.replicas), None);
         }
         if let Err(throttle_ms) = throttle::admit_fetch(context, progress.bytes) {
             session.withhold();
             let context = Context { head: context.head.throttled(throttle_ms), ..*context };
-            return answer::<F>(&context, session.id, Vec::new(), None);
+            return answer::<F>(&context, head(session.id), Vec::new(), None);
         }
-        let reply = answer(context, session.id, session.answer(&apis.node.replicas), None)?;
+        let reply = answer(context, head(session.id), session.answer(&apis.node.replicas), None)?;
         if let Some(quota) = context.quota(Kind::Fetch) {
             // The bytes around the records count too.
             quota.add(reply.bytes.len() as f64, context.now.instant);
@@ -299,7 +307,7 @@ pub(crate) fn handle_metadata<F: Files>(
             let known = apis.known();
             let context = late.context(runtime.now(), known.view(&apis));
 
-            let reply = answer(&context, 0, vec![read], leader);
+            let reply = answer(&context, FetchResponse::default(), vec![read], leader);
             return reply.map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::Reply);
         }
     })))
@@ -389,100 +397,4 @@ fn key_of(
 ) -> Result<TopicKey, Failure> {
     topics::charge_name(name, partitions, budget)?;
     Ok(if BY_ID <= context.version() { TopicKey::Id(id) } else { TopicKey::Name(name.into()) })
-}
-
-/// Builds a response with a top-level error.
-fn refuse(context: &Context<'_>, code: ErrorCode) -> Result<Encoded, Failure> {
-    let throttle_time_ms = context.head.throttle();
-    context.head.encode(&FetchResponse { throttle_time_ms, error_code: code.code(), ..FetchResponse::default() })
-}
-
-/// Builds the response, with consecutive partitions of a topic grouped. `controller` is the leader of the metadata log,
-/// for fetches of that log.
-fn answer<F: Files>(
-    context: &Context<'_>,
-    session_id: i32,
-    answers: Vec<PartitionAnswer<F>>,
-    controller: Option<(NodeId, Address)>,
-) -> Result<Reply<DescriptorOf<F>>, Failure> {
-    let mut leaders: Vec<NodeId> = Vec::new();
-    let mut responses: Vec<(TopicKey, Vec<PartitionData<'static>>)> = Vec::new();
-    let mut spans = Vec::new();
-    for PartitionAnswer { place, read, span } in answers {
-        if let Some((leader, _)) = read.leader
-            && !leaders.contains(&leader)
-        {
-            leaders.push(leader);
-        }
-        let data = partition_data(context.version(), place.partition, read, spans.len() as u32);
-        spans.extend(span);
-        match responses.last_mut() {
-            Some((topic, partitions)) if *topic == place.topic => partitions.push(data),
-            _ => responses.push((place.topic, vec![data])),
-        }
-    }
-    let responses = responses.into_iter().map(|(topic, partitions)| {
-        let (topic, topic_id) = match topic {
-            TopicKey::Id(id) => (String::new(), id),
-            TopicKey::Name(name) => (name.as_ref().to_owned(), Uuid::ZERO),
-        };
-        FetchableTopicResponse { topic: topic.into(), topic_id, partitions: partitions.into() }
-    });
-    let leaders = leaders.into_iter().filter(|_| ENDPOINTS <= context.version());
-    let endpoints = leaders.filter_map(|leader| topics::endpoint(context, leader));
-    let node_endpoints = endpoints.map(|endpoint| NodeEndpoint {
-        node_id: endpoint.node.0,
-        host: Cow::Borrowed(endpoint.host),
-        port: endpoint.port,
-        rack: endpoint.rack.map(Cow::Borrowed),
-    });
-    let controller = controller.filter(|_| ENDPOINTS <= context.version()).map(|(node, address)| NodeEndpoint {
-        node_id: node.0,
-        host: address.host.into(),
-        port: i32::from(address.port),
-        rack: None,
-    });
-    let node_endpoints = node_endpoints.filter(|_| !context.is_at_controller()).chain(controller);
-    let encoded = context.head.encode(&FetchResponse {
-        throttle_time_ms: context.head.throttle(),
-        error_code: ErrorCode::None.code(),
-        session_id,
-        responses: responses.collect(),
-        node_endpoints: node_endpoints.collect(),
-    })?;
-    Ok(encoded.with_spans::<F>(spans))
-}
-
-/// Builds one partition of the response. `tag` identifies the span of its records for [`Encoded::with_spans`].
-fn partition_data(version: i16, index: PartitionIndex, read: Read, tag: u32) -> PartitionData<'static> {
-    let epoch_end = |(epoch, offset): (LeaderEpoch, Offset)| EpochEndOffset { epoch: epoch.0, end_offset: offset.0 };
-    let knows_leaders = LEADERS <= version;
-    let leader = read.leader.filter(|_| knows_leaders);
-    let (diverging, snapshot) = (read.diverging.filter(|_| knows_leaders), read.snapshot.filter(|_| knows_leaders));
-    let aborted = read.aborted.map(|aborted| {
-        let transactions =
-            aborted.into_iter().map(|(producer_id, first)| AbortedTransaction { producer_id, first_offset: first.0 });
-        transactions.collect()
-    });
-    PartitionData {
-        partition_index: index.0,
-        error_code: read.code.code(),
-        high_watermark: read.high_watermark.0,
-        last_stable_offset: read.last_stable.0,
-        log_start_offset: read.log_start.0,
-        diverging_epoch: diverging.map_or_else(EpochEndOffset::default, epoch_end),
-        current_leader: leader.map_or_else(LeaderIdAndEpoch::default, |(node, epoch)| LeaderIdAndEpoch {
-            leader_id: node.0,
-            leader_epoch: epoch.0,
-        }),
-        snapshot_id: snapshot
-            .map_or_else(SnapshotId::default, |(epoch, offset)| SnapshotId { end_offset: offset.0, epoch: epoch.0 }),
-        aborted_transactions: aborted,
-        preferred_read_replica: read.preferred.unwrap_or(NodeId::NONE).0,
-        // Empty, never null: librdkafka treats null as an error.
-        records: Some(match read.length {
-            0 => Records::Bytes(&[]),
-            length => Records::Elsewhere { length, tag },
-        }),
-    }
 }

@@ -2,7 +2,8 @@
 //!
 //! Racks come first, as for moves. Then each topic is spread evenly, and what does not divide evenly goes to the
 //! brokers with the fewest replicas and leaders. As in Kafka, a fenced broker is used if racks or the replication
-//! factor require it, and never as the preferred leader.
+//! factor require it, and never as the preferred leader. A broker with a full disk is also used only if they require it,
+//! and an emptied broker only if the replication factor does.
 
 use std::collections::BTreeMap;
 
@@ -10,6 +11,10 @@ use ottla_vocabulary::NodeId;
 
 use crate::Limits;
 use crate::model::{Dice, number_racks};
+
+/// A full disk is avoided only in favor of one that is emptier by this many percentage points. Otherwise the one broker
+/// just below the limit would get a replica of every new partition.
+const EMPTIER_PERCENT_MIN: u8 = 5;
 
 /// A broker that takes new replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,6 +25,10 @@ pub struct Candidate<'a> {
     pub rack: Option<&'a str>,
     /// Whether it is down.
     pub is_fenced: bool,
+    /// Whether it has been emptied on purpose, and should stay empty.
+    pub is_emptied: bool,
+    /// How full its emptiest log directory is, if that is known.
+    pub used_percent: Option<u8>,
     /// The number of replicas that it has.
     pub replicas: usize,
     /// The number of partitions whose preferred leader it is.
@@ -32,6 +41,17 @@ pub struct Placer<'a> {
     /// The brokers, ordered by id.
     brokers: Vec<Candidate<'a>>,
     racks: Vec<usize>,
+    rooms: Vec<Room>,
+}
+
+/// How much disk space a broker has for new replicas, from the most to the least.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Room {
+    Enough,
+    /// Moves would not go there.
+    Scarce,
+    /// Not even an evacuation would go there.
+    Exhausted,
 }
 
 /// A broker's part of the topic that is being placed.
@@ -46,7 +66,7 @@ impl<'a> Placer<'a> {
     pub fn new(brokers: impl IntoIterator<Item = Candidate<'a>>) -> Placer<'a> {
         let by_id: BTreeMap<NodeId, Candidate<'a>> = brokers.into_iter().map(|broker| (broker.id, broker)).collect();
         let brokers: Vec<_> = by_id.into_values().collect();
-        Placer { racks: number_racks(brokers.iter().map(|broker| broker.rack)), brokers }
+        Placer { racks: number_racks(brokers.iter().map(|broker| broker.rack)), rooms: rooms(&brokers), brokers }
     }
 
     /// Returns the brokers, ordered by id.
@@ -93,17 +113,41 @@ impl<'a> Placer<'a> {
             let free = (0..count).filter(|index| !chosen.contains(index));
             let best = free.min_by_key(|&index| {
                 let (broker, share) = (&self.brokers[index], shares[index]);
-                let rules = (in_rack[self.racks[index]], broker.is_fenced, replicas_max <= broker.replicas);
+                let limits = (broker.is_fenced, self.rooms[index], replicas_max <= broker.replicas);
+                let rules = (is_leader && broker.is_fenced, broker.is_emptied, in_rack[self.racks[index]], limits);
                 let leaders = if is_leader { (share.leaders, total(broker.leaders)) } else { (0, 0) };
                 (rules, leaders.0, share.replicas, leaders.1, total(broker.replicas), dice.roll())
             })?;
             in_rack[self.racks[best]] += 1;
             shares[best].replicas += 1;
-            shares[best].leaders += usize::from(is_leader);
             self.brokers[best].replicas += 1;
-            self.brokers[best].leaders += usize::from(is_leader);
             chosen.push(best);
         }
+        // Leading takes no disk space, so a broker that needs to have a replica anyway gets its share of leaders.
+        let may_lead = |(position, index): &(usize, &usize)| {
+            *position == 0 || (self.rooms[**index] != Room::Enough && !self.brokers[**index].is_fenced)
+        };
+        let (first, _) = chosen.iter().enumerate().filter(may_lead).min_by_key(|(_, index)| shares[**index].leaders)?;
+        chosen.swap(0, first);
+        shares[chosen[0]].leaders += 1;
+        self.brokers[chosen[0]].leaders += 1;
         Some(chosen.into_iter().map(|index| self.brokers[index].id).collect())
     }
+}
+
+/// Returns the room of each broker. An unknown disk counts as having enough.
+fn rooms(brokers: &[Candidate<'_>]) -> Vec<Room> {
+    let limits = Limits::default();
+    let preferred = brokers.iter().filter(|broker| !broker.is_fenced && !broker.is_emptied);
+    let emptiest = preferred.filter_map(|broker| broker.used_percent).min().unwrap_or(0);
+    let room = |broker: &Candidate<'_>| match broker.used_percent {
+        Some(used) if limits.disk_evacuation_percent < u32::from(used) => Room::Exhausted,
+        Some(used)
+            if limits.disk_full_percent < u32::from(used) && EMPTIER_PERCENT_MIN <= used.saturating_sub(emptiest) =>
+        {
+            Room::Scarce
+        }
+        _ => Room::Enough,
+    };
+    brokers.iter().map(room).collect()
 }

@@ -132,7 +132,8 @@ fn described(key: &'static Key, value: &Value, synonyms: Vec<Synonym>) -> Descri
 fn describe_by_name(broker: &BrokerConfig, name: &str, text: &str) -> Described {
     let exact = catalogue::broker_key(name);
     let key = exact.or_else(|| synonyms(name, true).into_iter().find_map(catalogue::broker_key));
-    let sensitive = key.is_none_or(Key::is_sensitive);
+    // The operator must be able to read the list that it keeps.
+    let sensitive = name != crate::emptied::KEY && key.is_none_or(Key::is_sensitive);
     let chain = broker_chain(&broker.layers, name, sensitive);
     debug_assert!(exact.is_some() || key.is_none() || listener_key(name).is_some());
     Described {

@@ -36,6 +36,7 @@ pub mod claims;
 pub mod describe;
 pub mod document;
 pub mod dynamic;
+pub mod emptied;
 pub mod endpoint;
 pub mod error;
 pub mod explain;

@@ -4,6 +4,7 @@ use std::num::{NonZeroU32, NonZeroU64};
 
 use ottla_vocabulary::Principal;
 
+use crate::emptied::{self, Emptied};
 use crate::endpoint::HostPort;
 use crate::error::ConfigError;
 use crate::lag::{self, LagConfig};
@@ -35,6 +36,8 @@ pub struct OttlaConfig {
     pub connection_rate_per_ip_max: Option<NonZeroU32>,
     /// `ottla.move.rate.min`: the lowest bytes per second to which the broker slows moves; `None` for the default.
     pub move_rate_min: Option<NonZeroU64>,
+    /// `ottla.emptied.log.dirs`: the brokers and log directories that new replicas avoid.
+    pub emptied: Emptied,
     /// `ottla.lag.*`: the metrics of topics and consumer lag; `None` if they are off.
     pub lag: Option<LagConfig>,
     /// The settings of schema validation.
@@ -78,6 +81,13 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "compat",
         "Which topic keys turn [schema validation](../schema-validation.md) on: none, only Redpanda's, or also Confluent's. It can be \
          changed dynamically.",
+    ),
+    (
+        emptied::KEY,
+        "`broker` and `broker:path` entries, separated by commas",
+        "empty",
+        "The brokers and log directories that get a new replica only if there is no other place for it. Set it dynamically, as a \
+         default of all brokers. The operator does so for those that a [KafkaRebalance has emptied](../balancing.md#emptied-brokers-and-volumes).",
     ),
     (
         lag::ENABLE,
@@ -145,7 +155,7 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "1 or more",
         "5000000",
         "The lowest rate in bytes per second to which the broker slows the copying of reassigned replicas. Raise it when moves \
-         matter more than produce latency.",
+         matter more than latency.",
     ),
     (
         RESERVED_PRINCIPALS,
@@ -191,7 +201,7 @@ pub fn is_known(name: &str) -> bool {
 
 /// Returns whether this is one of our own keys, and changing it needs a restart.
 pub(crate) fn is_fixed(name: &str) -> bool {
-    is_known(name) && ![RATE_PER_IP, MOVE_RATE_MIN, schema_validation::MODE].contains(&name)
+    is_known(name) && ![RATE_PER_IP, MOVE_RATE_MIN, emptied::KEY, schema_validation::MODE].contains(&name)
 }
 
 impl OttlaConfig {
@@ -212,6 +222,12 @@ impl OttlaConfig {
             match text.trim().parse() {
                 Ok(rate) => config.move_rate_min = Some(rate),
                 Err(_) => refuse(MOVE_RATE_MIN, text),
+            }
+        }
+        if let Some(text) = properties.get(emptied::KEY) {
+            match Emptied::parse(text) {
+                Some(places) => config.emptied = places,
+                None => refuse(emptied::KEY, text),
             }
         }
         let text = |key| properties.get(key).map(str::trim).filter(|text| !text.is_empty()).map(str::to_owned);

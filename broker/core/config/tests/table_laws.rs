@@ -209,7 +209,12 @@ fn our_own_keys_are_accepted_at_run_time_only_if_they_take_effect() {
     let accepted: Vec<&str> = ottla_config::ottla::KEYS.iter().map(|(key, ..)| *key).filter(is_accepted).collect();
     assert_eq!(
         accepted,
-        ["enable_schema_id_validation", "ottla.max.connection.creation.rate.per.ip", "ottla.move.rate.min"]
+        [
+            "enable_schema_id_validation",
+            "ottla.emptied.log.dirs",
+            "ottla.max.connection.creation.rate.per.ip",
+            "ottla.move.rate.min"
+        ]
     );
 }
 

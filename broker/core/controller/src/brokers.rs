@@ -203,7 +203,8 @@ impl<F: Files> Controller<F> {
         };
         let (broker, epoch) = (NodeId(request.broker_id), BrokerEpoch(request.broker_epoch));
         sessions.on_heartbeat(state.image(), broker, epoch, Offset(request.current_metadata_offset), now.instant);
-        let context = context_of(state, config, &self.cluster_id, self.voters.latest().kraft_version);
+        sessions.on_disk_used(broker, epoch, request.disk_used_percent);
+        let context = context_of(state, sessions, config, &self.cluster_id, self.voters.latest().kraft_version);
         let decision = decide_heartbeat(context, sessions, request);
         self.append_in_parts(&decision.records, now);
         if decision.reply.as_ref().is_ok_and(|reply| reply.should_shut_down) {

@@ -201,9 +201,9 @@ impl<F: Files> Controller<F> {
         let state = self.replay_all()?;
         let in_transaction = state.open_transaction().is_some();
         let kraft_version = self.voters.latest().kraft_version;
-        let context = context_of(&state, config, &self.cluster_id, kraft_version);
-        let decision = decide_activate(context, &self.bootstrap, in_transaction);
         let mut sessions = Sessions::begin(state.image(), config.session.session_timeout, now.instant);
+        let context = context_of(&state, &sessions, config, &self.cluster_id, kraft_version);
+        let decision = decide_activate(context, &self.bootstrap, in_transaction);
         if let Some(former) = self.last_leader {
             // The previous leader's process may have hosted a broker, which is then gone too.
             sessions.expire_early(former, GRACE, now.instant);

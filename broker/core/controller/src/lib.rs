@@ -344,17 +344,18 @@ impl<F: Files> Controller<F> {
 
     /// Returns the context for decisions.
     fn context<'a>(&'a self, leading: &'a Leading, config: &'a BrokerConfig) -> decide::Context<'a> {
-        context_of(&leading.state, config, &self.cluster_id, self.voters.latest().kraft_version)
+        context_of(&leading.state, &leading.sessions, config, &self.cluster_id, self.voters.latest().kraft_version)
     }
 }
 
 fn context_of<'a>(
     state: &'a Metadata,
+    sessions: &'a Sessions,
     config: &'a BrokerConfig,
     cluster_id: &'a str,
     kraft_version: i16,
 ) -> decide::Context<'a> {
-    decide::Context { image: state.image(), config, cluster_id, kraft_version }
+    decide::Context { image: state.image(), config, cluster_id, kraft_version, used_percents: sessions.used_percents() }
 }
 
 /// Reads the voter set from the bootstrap snapshot, the latest snapshot and the log; later sources override earlier

@@ -12,6 +12,7 @@ use crate::image::Image;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sessions {
     brokers: BTreeMap<NodeId, Session>,
+    used_percents: BTreeMap<NodeId, u8>,
     timeout: Duration,
 }
 
@@ -28,7 +29,8 @@ impl Sessions {
     pub fn begin(image: &Image, timeout: Duration, now: Instant) -> Sessions {
         let unfenced = image.cluster.brokers.values().filter(|broker| !broker.fenced);
         let session = |epoch| Session { epoch, expiry: now + timeout, metadata_offset: Offset::NONE };
-        Sessions { brokers: unfenced.map(|broker| (broker.id, session(broker.epoch))).collect(), timeout }
+        let brokers = unfenced.map(|broker| (broker.id, session(broker.epoch))).collect();
+        Sessions { brokers, used_percents: BTreeMap::new(), timeout }
     }
 
     /// Renews a session. Call it before deciding on the heartbeat, so that a slow decision expires no session. A
@@ -46,6 +48,21 @@ impl Sessions {
         }
     }
 
+    /// Notes the `DiskUsedPercent` of a heartbeat that has renewed a session. It is negative if it is unknown.
+    pub fn on_disk_used(&mut self, broker: NodeId, epoch: BrokerEpoch, percent: i8) {
+        if self.brokers.get(&broker).is_some_and(|session| session.epoch == epoch) {
+            match u8::try_from(percent) {
+                Ok(percent) => self.used_percents.insert(broker, percent),
+                Err(_) => self.used_percents.remove(&broker),
+            };
+        }
+    }
+
+    /// Returns how full the emptiest log directory of each broker is. Apache Kafka's brokers do not report that.
+    pub fn used_percents(&self) -> &BTreeMap<NodeId, u8> {
+        &self.used_percents
+    }
+
     /// Makes the session of a broker that seems to have died expire after at most `grace`, unless a heartbeat arrives.
     pub fn expire_early(&mut self, broker: NodeId, grace: Duration, now: Instant) {
         if let Some(session) = self.brokers.get_mut(&broker) {
@@ -61,6 +78,7 @@ impl Sessions {
     /// Removes the session of a broker that was fenced or has left.
     pub fn forget(&mut self, broker: NodeId) {
         self.brokers.remove(&broker);
+        self.used_percents.remove(&broker);
     }
 
     /// Returns whether this registration of a broker has a live session.

@@ -1,7 +1,7 @@
 //! A log directory of the running node. Its partitions share its disk, its health and its checkpoint files.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicI8, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use ottla_commit_log::{Checkpointed, Files, LogDirectory, RecoveryPoints};
@@ -49,6 +49,8 @@ pub struct Directory<F: Files> {
     pub(crate) recovery: OnceLock<Arc<Team>>,
     /// A log has failed to open since the last retry.
     pub(crate) has_refused: AtomicBool,
+    /// How full its volume was when it was last measured; negative if that is unknown.
+    pub(crate) used_percent: AtomicI8,
 }
 
 impl<F: Files> Directory<F> {
@@ -68,6 +70,7 @@ impl<F: Files> Directory<F> {
             agenda: Agenda::new(),
             recovery: OnceLock::new(),
             has_refused: AtomicBool::new(false),
+            used_percent: AtomicI8::new(-1),
             recovery_points: files.as_ref().map(LogDirectory::recovery_points),
             files: Lock::new(ranks::DIRECTORY, files),
         }
@@ -86,6 +89,11 @@ impl<F: Files> Directory<F> {
     /// Waits until the directory fails.
     pub async fn fails(&self) {
         self.health.fails().await;
+    }
+
+    /// Returns how full its volume is, if that is known.
+    pub(crate) fn used_percent(&self) -> Option<u8> {
+        u8::try_from(self.used_percent.load(Ordering::Relaxed)).ok()
     }
 
     /// Returns whether the directory must not get new replicas.

@@ -56,6 +56,8 @@ struct Position<F: Files> {
     watch_committed: Option<Watch>,
     /// The read that waits for a disk thread, or runs on one.
     reading: Option<Arc<QueuedRead<F>>>,
+    /// The time that the last such read took, until records are sent.
+    waited: Duration,
     /// The read result since the last response.
     found: Option<Found<F>>,
     /// The high watermark and log start offset last sent to the client.
@@ -164,6 +166,7 @@ impl<F: Files> Session<F> {
             watch: None,
             watch_committed: None,
             reading: None,
+            waited: Duration::ZERO,
             found: None,
             last_sent,
             first_high_watermark: None,
@@ -312,6 +315,9 @@ impl<F: Files> Session<F> {
             }
             // After an error everything is sent again. A follower that must truncate ignores the rest of the response.
             position.last_sent = (!has_error && read.diverging.is_none()).then_some(marks);
+            if !is_of_follower && 0 < read.length {
+                replicas.moves.reads.record(std::mem::take(&mut position.waited));
+            }
             let partition = position.partition.as_ref().and_then(|found| found.as_ref().ok());
             match partition {
                 Some(partition) if !has_error => replicas.on_sent(partition, self.follower, u64::from(read.length)),

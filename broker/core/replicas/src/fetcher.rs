@@ -11,7 +11,7 @@ mod seat;
 mod session;
 mod size;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -21,7 +21,7 @@ use ottla_peers::network::Address;
 use ottla_peers::{PeerError, Peers, accepted};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, Lock, MaybeReady, before};
-use ottla_wire::fetch_request::ReplicaState;
+use ottla_wire::fetch_request::{LoadPartition, ReplicaState};
 use ottla_wire::{FetchRequest, FetchResponse, Records};
 
 pub(crate) use self::lanes::Fetchers;
@@ -30,6 +30,7 @@ use self::seat::Claim;
 pub(crate) use self::seat::Seat;
 use self::session::Session;
 use self::size::FetchSize;
+use crate::load::LOADS_MAX;
 use crate::partition::{Partition, Phase, Wanted};
 use crate::replicas::Replicas;
 
@@ -60,6 +61,9 @@ const BACKOFF_MIN: Duration = Duration::from_millis(10);
 /// How long after the end of a pause the next error still doubles it.
 const BACKOFF_MEMORY: Duration = Duration::from_secs(1);
 
+/// How often the leader is asked for the load of each partition. A new leader has missed at most this much of it.
+const LOADS_INTERVAL: Duration = Duration::from_secs(15);
+
 type Key = (TopicId, PartitionIndex);
 
 /// The task of one lane.
@@ -81,6 +85,8 @@ struct Fetcher<F: Files> {
     pauses: BTreeMap<Key, (Instant, Duration)>,
     /// Where and when the next patrol starts.
     patrol: (Bound<Key>, Instant),
+    /// The partitions whose load the next fetches ask for, and when all are due again.
+    loads: (BTreeSet<Key>, Instant),
 }
 
 impl<F: Files> Fetcher<F> {
@@ -97,6 +103,7 @@ impl<F: Files> Fetcher<F> {
             taking: BTreeMap::new(),
             pauses: BTreeMap::new(),
             patrol: (Bound::Unbounded, Instant::default()),
+            loads: (BTreeSet::new(), Instant::default()),
         }
     }
 
@@ -143,7 +150,9 @@ impl<F: Files> Fetcher<F> {
                 (idle.next().map_or(Bound::Unbounded, |(key, _)| Bound::Included(*key)), now + PATROL_INTERVAL);
         }
         // These come last, because a key may have a new replica.
-        self.unsettled.extend(self.mailbox.with(|mailbox| std::mem::take(&mut mailbox.changed)));
+        let changed = self.mailbox.with(|mailbox| std::mem::take(&mut mailbox.changed));
+        self.loads.0.extend(changed.keys());
+        self.unsettled.extend(changed);
         self.pauses.retain(|_, (until, _)| now < *until + BACKOFF_MEMORY);
         for (key, mut taking) in std::mem::take(&mut self.taking) {
             match taking.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
@@ -188,6 +197,7 @@ impl<F: Files> Fetcher<F> {
 
     /// Sends one fetch, and appends what arrives.
     async fn fetch_once(&mut self, from: &Address, epoch: BrokerEpoch, wait_max: Duration) -> Result<(), PeerError> {
+        let loads_of = self.due_loads().into();
         let (replication, identity) = (self.replicas.view.config().replication, &self.replicas.view.identity);
         let (partition_max, response_max) = self.size.limits(&replication);
         let bytes = |bytes: u32| i32::try_from(bytes).unwrap_or(i32::MAX);
@@ -197,6 +207,8 @@ impl<F: Files> Fetcher<F> {
             max_wait_ms: i32::try_from(wait_max.min(replication.fetch_wait_max).as_millis()).unwrap_or(i32::MAX),
             min_bytes: bytes(replication.fetch_bytes_min),
             max_bytes: bytes(response_max.min(self.step_of_moves())),
+            include_held: self.lane.traffic != Traffic::CatchUp,
+            loads_of,
             ..self.session.request(&self.wanted, bytes(partition_max))
         };
         let sent = self.now();
@@ -205,6 +217,7 @@ impl<F: Files> Fetcher<F> {
         let response: FetchResponse<'_> = answer.read()?;
         accepted(response.error_code).map_err(PeerError::Refused)?;
         self.session.on_answer(response.session_id);
+        self.replicas.inherit_loads(&response);
         let (mut appending, mut largest, mut total) = (Vec::new(), 0, 0);
         for topic in &response.responses {
             for received in &topic.partitions {
@@ -229,8 +242,23 @@ impl<F: Files> Fetcher<F> {
         }
         // A response has only whole batches, so it can be full at just over half of a limit.
         self.size.on_response(elapsed, partition_max as usize <= 2 * largest || response_max as usize <= 2 * total);
+        // Apache Kafka does not tell how long it has waited for records, so then only the time of the appends counts.
+        let held = u64::try_from(response.held_micros).map_or(elapsed, Duration::from_micros);
         self.wait_for(appending).await;
+        if 0 < total && self.lane.traffic != Traffic::CatchUp {
+            self.replicas.moves.copies.record(self.now().since(sent).saturating_sub(held));
+        }
         Ok(())
+    }
+
+    /// Takes the partitions whose load the next fetch asks for: those that have joined the lane, and regularly all.
+    fn due_loads(&mut self) -> Vec<LoadPartition> {
+        let now = self.now();
+        if self.loads.0.is_empty() && self.loads.1 <= now {
+            self.loads = (self.wanted.keys().copied().collect(), now + LOADS_INTERVAL);
+        }
+        let due = std::iter::from_fn(|| self.loads.0.pop_first()).take(LOADS_MAX);
+        due.map(|(topic, index)| LoadPartition { topic_id: topic.0, partition: index.0 }).collect()
     }
 
     /// Returns the most to ask for, so that moves arrive evenly. A leader sends in small steps only if its own rate is used up.

@@ -2,11 +2,16 @@
 //!
 //! Appends and fetches only add to atomic counters. A background task folds them into moving averages. An average
 //! divides by the time that was really measured, so it is correct from the first seconds and needs no warm-up.
+//! `handover` carries the averages to new replicas and leaders, and across restarts.
+
+mod handover;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_vocabulary::{Duration, Instant};
 use ottla_waiting::{Lock, ranks};
+
+pub(crate) use self::handover::{LOADS_MAX, SavedLoads};
 
 /// The time constants of the averages. Traffic that is this old has about a third of its weight left.
 pub const WINDOWS: [Duration; 2] = [Duration::from_secs(300), Duration::from_secs(3600)];
@@ -25,7 +30,7 @@ pub struct Load {
     pub requests: f64,
     /// The time that `bytes_in` covers. It approaches the length of the window.
     pub seconds: f64,
-    /// The time that `bytes_out` and `requests` cover. They start over when the leadership is gained or lost.
+    /// The time that `bytes_out` and `requests` cover. They are averaged separately for the leader and a follower.
     pub role_seconds: f64,
 }
 
@@ -50,12 +55,20 @@ pub(crate) struct LoadMeter {
 struct History {
     /// The time, the duty and the three counters at the last sample.
     sampled: (Instant, Duty, [u64; 3]),
-    /// The averages of the three counters, for each window.
-    averages: [[Average; 3]; 2],
+    averages: Averages,
 }
 
+/// The averages of a replica, for each window: the bytes in, and then the bytes out and the requests of a leader and of a
+/// follower. Consumers and producers move with the leadership, so only the bytes in are the same in both roles.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Averages([[Average; 5]; 2]);
+
+/// The positions in [`Averages`] of the three counters, for each role.
+const OF_LEADER: [usize; 3] = [0, 1, 2];
+const OF_FOLLOWER: [usize; 3] = [0, 3, 4];
+
 /// An exponentially weighted sum, with the equally weighted time in which it was counted.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct Average {
     sum: f64,
     seconds: f64,
@@ -63,7 +76,7 @@ struct Average {
 
 impl LoadMeter {
     pub(crate) fn new(duty: Duty, now: Instant) -> LoadMeter {
-        let history = History { sampled: (now, duty, [0; 3]), averages: Default::default() };
+        let history = History { sampled: (now, duty, [0; 3]), averages: Averages::default() };
         let zero = AtomicU64::default;
         LoadMeter { bytes_in: zero(), bytes_out: zero(), requests: zero(), history: Lock::new(ranks::TABLE, history) }
     }
@@ -85,18 +98,49 @@ impl LoadMeter {
         self.bytes_in.load(Ordering::Relaxed)
     }
 
-    /// Updates the averages, and returns one for each of [`WINDOWS`]. Returns `None` if the replica has not been in
-    /// sync yet.
+    /// Updates the averages, and returns those of the duty for each of [`WINDOWS`]. Returns `None` if the replica has no
+    /// history yet.
     pub(crate) fn sample(&self, duty: Duty, now: Instant) -> Option<[Load; 2]> {
+        let Averages(windows) = self.averages(duty, now);
+        let load = |all: [Average; 5]| {
+            let averages = duty.positions().map(|position| all[position]);
+            let [bytes_in, bytes_out, requests] = averages.map(|one| one.sum / one.seconds.max(SECONDS_MIN));
+            Load { bytes_in, bytes_out, requests, seconds: averages[0].seconds, role_seconds: averages[1].seconds }
+        };
+        (0.0 < windows[0][0].seconds).then(|| windows.map(load))
+    }
+
+    /// Updates the averages, and returns those of both roles.
+    pub(crate) fn averages(&self, duty: Duty, now: Instant) -> Averages {
         self.history.with(|history| {
             let counts = [&self.bytes_in, &self.bytes_out, &self.requests].map(|count| count.load(Ordering::Relaxed));
             history.add(duty, now, counts);
-            let load = |averages: [Average; 3]| {
-                let [bytes_in, bytes_out, requests] = averages.map(|one| one.sum / one.seconds.max(SECONDS_MIN));
-                Load { bytes_in, bytes_out, requests, seconds: averages[0].seconds, role_seconds: averages[1].seconds }
-            };
-            (0.0 < history.averages[0][0].seconds).then(|| history.averages.map(load))
+            history.averages
         })
+    }
+
+    /// Continues the averages that the replica had before a restart.
+    fn restore(&self, averages: Averages) {
+        self.history.with(|history| history.averages = averages);
+    }
+
+    /// Takes over what the leader has measured, unless the replica knows much more.
+    fn inherit(&self, Averages(of_leader): &Averages) {
+        self.history.with(|history| {
+            for (own, of_leader) in history.averages.0.iter_mut().zip(of_leader) {
+                for position in OF_LEADER {
+                    if own[position].seconds < 2.0 * of_leader[position].seconds {
+                        own[position] = of_leader[position];
+                    }
+                }
+            }
+        });
+    }
+}
+
+impl Duty {
+    fn positions(self) -> [usize; 3] {
+        if self == Duty::Leader { OF_LEADER } else { OF_FOLLOWER }
     }
 }
 
@@ -104,19 +148,16 @@ impl History {
     fn add(&mut self, duty: Duty, now: Instant, counts: [u64; 3]) {
         let (then, former_duty, former_counts) = self.sampled;
         self.sampled = (now.max(then), duty, counts);
-        if (former_duty == Duty::Leader) != (duty == Duty::Leader) {
-            // Consumers and producers move with the leadership. Only the bytes in are the same in both roles.
-            self.averages.iter_mut().for_each(|averages| averages[1..].fill(Average::default()));
-        }
-        if former_duty == Duty::OutOfSync || duty == Duty::OutOfSync {
-            return;
-        }
         let seconds = now.since(then).as_secs_f64();
-        for (averages, window) in self.averages.iter_mut().zip(WINDOWS) {
+        for (averages, window) in self.averages.0.iter_mut().zip(WINDOWS) {
             let kept = window.as_secs_f64() / (window.as_secs_f64() + seconds);
-            for (average, (count, former)) in averages.iter_mut().zip(counts.into_iter().zip(former_counts)) {
-                average.sum = average.sum * kept + (count - former) as f64;
-                average.seconds = average.seconds * kept + seconds;
+            *averages = averages.map(|one| Average { sum: one.sum * kept, seconds: one.seconds * kept });
+            if former_duty == Duty::OutOfSync || duty == Duty::OutOfSync {
+                continue;
+            }
+            for (position, (count, former)) in duty.positions().into_iter().zip(counts.into_iter().zip(former_counts)) {
+                averages[position].sum += (count - former) as f64;
+                averages[position].seconds += seconds;
             }
         }
     }
@@ -167,6 +208,16 @@ mod tests {
         assert_eq!(measure(&[copy]), None);
         let joined = [copy, (5, Duty::Follower, 1 << 26, 0), (5, Duty::Follower, 100, 0)];
         assert_eq!(measure(&joined), Some([(100, 0); 2]));
+    }
+
+    #[test]
+    fn a_leader_without_history_does_not_erase_that_of_its_follower() {
+        let [old, young] = [Duty::Follower, Duty::Leader].map(|duty| LoadMeter::new(duty, Instant::default()));
+        old.on_appended(6000);
+        let now = Instant::from_millis(60_000);
+        old.sample(Duty::Follower, now);
+        old.inherit(&young.averages(Duty::Leader, Instant::from_millis(5000)));
+        assert_eq!(old.sample(Duty::Follower, now).unwrap()[1].bytes_in.round(), 100.0);
     }
 
     #[test]

@@ -129,6 +129,7 @@ impl<F: Files> Replicas<F> {
             let (this, survey) = (Arc::clone(&self), tasks.survey);
             let work = move || {
                 this.run_tasks(place, tasks, expires, now);
+                this.measure_use(place);
                 if survey {
                     this.survey(place);
                 }

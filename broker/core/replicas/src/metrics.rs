@@ -90,7 +90,7 @@ pub struct LogMetrics {
     pub bytes: u64,
     /// For a future replica that is being copied from another directory: its lag in offsets.
     pub copy_lag: Option<i64>,
-    /// Its load in each of [`crate::load::WINDOWS`], once it has been in sync.
+    /// Its load in each of [`crate::load::WINDOWS`], once it has a history.
     pub loads: Option<[Load; 2]>,
 }
 

@@ -1,7 +1,7 @@
 //! The broker's own throttle for replicas that a reassignment adds. It needs no configuration, and ends with the move.
 //!
 //! One rate limits what the broker sends to such replicas, and separately what it fetches for its own. Replicas that
-//! the high watermark waits for are never limited. [`rate`] adapts the rate to the produce [`latency`], and [`credit`]
+//! the high watermark waits for are never limited. [`rate`] adapts the rate to the [`latency`] of other work, and [`credit`]
 //! exempts the partition's new records, so that every move finishes.
 
 pub(crate) mod credit;
@@ -44,7 +44,7 @@ pub struct MoveMetrics {
     pub bytes_out: u64,
     /// The bytes per second that are now allowed in each direction.
     pub rate: u64,
-    /// How often the rate was halved because produce latency rose.
+    /// How often the rate was halved because the latency of producers, consumers or replication rose.
     pub latency_backoffs: u64,
     /// How often the rate was halved because a replica left an ISR.
     pub isr_backoffs: u64,
@@ -72,7 +72,12 @@ pub(crate) struct Census {
 pub(crate) struct Moves {
     pub(crate) sending: Direction,
     pub(crate) receiving: Direction,
-    pub(crate) latencies: Latencies,
+    /// The times from the arrival of a produced batch to its acknowledgement.
+    pub(crate) produces: Latencies,
+    /// The times that consumers' reads have waited for a disk.
+    pub(crate) reads: Latencies,
+    /// The times that in-sync followers took to fetch and append records, without the leader's wait for them.
+    pub(crate) copies: Latencies,
     /// The metadata of a local partition has changed since the last census.
     is_census_stale: AtomicBool,
     state: Lock<State>,
@@ -109,7 +114,9 @@ impl Moves {
         let moves = Moves {
             sending: Direction::default(),
             receiving: Direction::default(),
-            latencies: Latencies::new(),
+            produces: Latencies::new(),
+            reads: Latencies::new(),
+            copies: Latencies::new(),
             is_census_stale: AtomicBool::new(true),
             state,
         };
@@ -153,7 +160,7 @@ impl<F: Files> Replicas<F> {
                 let observation = Observation {
                     is_moving: 0 < census.incoming + census.outgoing,
                     has_isr_shrunk: state.census.shrinks < census.shrinks,
-                    latencies: moves.latencies.take(),
+                    latencies: [&moves.produces, &moves.reads, &moves.copies].map(Latencies::take),
                     charged: [moves.sending.throttle.bytes(), moves.receiving.throttle.bytes()],
                     rate_min,
                     rate_max: census.rate_max.map_or(u64::MAX, NonZeroU64::get),

@@ -188,7 +188,7 @@ impl<F: Files> Replicas<F> {
 
     /// Tells the throttle of moves how long a batch took.
     fn record_latency(&self, arrived: Now) {
-        self.moves.latencies.record(self.disks.runtime().now().instant.since(arrived.instant));
+        self.moves.produces.record(self.disks.runtime().now().instant.since(arrived.instant));
     }
 
     /// Appends once the log is open, and once the registry's topic has been read if the batch has an unknown schema id.

@@ -7,6 +7,7 @@
 mod close;
 mod folders;
 mod held;
+mod room;
 mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +34,7 @@ use crate::cleaner::Schedule;
 use crate::counts::TrafficCounts;
 use crate::directory::{Directory, FoundDirectory, SILENCE_MAX};
 use crate::fetcher::Fetchers;
+use crate::load::SavedLoads;
 use crate::moves::Moves;
 use crate::new_leaderships::NewLeaderships;
 use crate::openings::RefusedOpenings;
@@ -87,6 +89,7 @@ pub struct Replicas<F: Files> {
     preferred: Lock<BTreeMap<TopicPartition, usize>>,
     pub(crate) throttles: Throttles,
     pub(crate) moves: Moves,
+    pub(crate) saved_loads: SavedLoads,
     pub(crate) tier: Option<Arc<Tier<F>>>,
     pub(crate) wall_clock: Arc<WallClock>,
     pub(crate) cleaner: Lock<Schedule<F>>,
@@ -99,7 +102,7 @@ impl<F: Files> core::fmt::Debug for Replicas<F> {
 }
 
 impl<F: Files> Replicas<F> {
-    /// Creates an empty table. Partitions are added as the metadata names them.
+    /// Creates an empty table. Partitions are added as the metadata names them. May block on the disks.
     pub fn new(
         files: F,
         volumes: Option<Volumes>,
@@ -123,7 +126,7 @@ impl<F: Files> Replicas<F> {
         let throttles = Throttles::default();
         throttles.configure(&view.config());
         let moves = Moves::new(&view.config(), disks.runtime().now().instant);
-        Replicas {
+        let replicas = Replicas {
             decompressors: Shelves::new(disks.runtime().processors()),
             files,
             volumes,
@@ -151,10 +154,16 @@ impl<F: Files> Replicas<F> {
             preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
             throttles,
             moves,
+            saved_loads: Lock::new(ranks::TABLE, BTreeMap::new()),
             tier: None,
             wall_clock: Arc::default(),
             cleaner: Lock::new(ranks::TABLE, Schedule::new()),
+        };
+        for place in replicas.opened_directories() {
+            replicas.measure_use(place);
+            replicas.read_loads(place);
         }
+        replicas
     }
 
     /// Returns all log directories. Their positions here are their indexes.
@@ -346,6 +355,7 @@ impl<F: Files> Replicas<F> {
         let remote = self.tier.as_ref().map(|tier| Remote::new(tier, topic.id, index));
         let partition = Arc::new(Partition::new(name, directory, settings, counts, followers, remote));
         partition.join_agenda(topic.id);
+        self.restore_load(topic.id, &partition);
         self.table.insert((topic.id, index), Arc::clone(&partition));
         match id {
             Some(_) => self.queue_open(&partition, topic.id),
@@ -355,7 +365,7 @@ impl<F: Files> Replicas<F> {
     }
 
     /// Chooses the directory of a new replica: the one that already has its folder, else the one that the controller
-    /// assigned, else (as in Kafka) the writable, uncordoned directory with the fewest partitions.
+    /// assigned, else the [best one](Replicas::roomiest).
     ///
     /// A replica that existed before startup and was not found is assumed to be in a directory that could not be
     /// opened, if there is one. Anywhere else it would start empty.
@@ -371,19 +381,7 @@ impl<F: Files> Replicas<F> {
         let here = ours.clone().find(|place| Some(*place) == wanted()).or_else(|| ours.clone().next());
         let unopened = || self.directories.iter().position(|directory| directory.id.is_none()).filter(|_| !is_new);
         let preferred = self.preferred.with(|preferred| preferred.remove(name));
-        here.or_else(wanted).or(preferred).or_else(unopened).unwrap_or_else(|| {
-            let mut logs = vec![0usize; self.directories.len()];
-            self.table
-                .select(|_, partition| Some(partition.directory().place))
-                .into_iter()
-                .for_each(|place| logs[place] += 1);
-            let load = |place: &usize| {
-                let directory = &self.directories[*place];
-                (directory.health.failure().is_some(), directory.is_cordoned(config), logs[*place])
-            };
-            let places = (0..logs.len()).filter(|place| self.directories[*place].keeps_partitions);
-            places.min_by_key(load).unwrap_or(0)
-        })
+        here.or_else(wanted).or(preferred).or_else(unopened).unwrap_or_else(|| self.roomiest(config))
     }
 
     /// Applies a new configuration of the broker to the throttles and to all topics.

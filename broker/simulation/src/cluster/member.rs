@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 
 use super::mutant::Mutant;
 use super::network::{Endpoint, SimulatedNetwork};
-use super::{Death, Layout, Voting};
+use super::{Cluster, Death, Layout, Voting};
 use crate::disk::{DishonestSyncs, SimulatedDisk};
 use crate::random::Random;
 use crate::store::SimulatedStore;
@@ -45,6 +45,7 @@ pub(super) struct Member {
     config: BrokerConfig,
     pub(super) disk: SimulatedDisk,
     pub(super) store: Option<SimulatedStore>,
+    used_percents: Option<[u64; 2]>,
     pub(super) runtime: Simulated,
     /// Set once the directories are open. From then on the node answers other nodes.
     pub(super) apis: Option<Arc<Apis<SimulatedDisk>>>,
@@ -58,6 +59,13 @@ pub(super) struct Member {
     /// The file `quorum-state` as it was a while ago, for [`Mutant::VotesUnsynced`].
     old_votes: (Instant, Option<Vec<u8>>),
     network: Arc<Mutex<SimulatedNetwork>>,
+}
+
+impl Cluster {
+    /// Makes the [`DIRECTORIES`] of a node report that they are this full, from its next start on.
+    pub fn set_used_percents(&mut self, place: usize, percents: [u64; 2]) {
+        self.members[place].used_percents = Some(percents);
+    }
 }
 
 /// Returns the node id and the listener role for an address.
@@ -112,6 +120,7 @@ pub(super) fn all(
                 disk,
                 runtime,
                 store: None,
+                used_percents: None,
                 apis: None,
                 opening: None,
                 entering: None,
@@ -188,6 +197,12 @@ fn properties(id: i32, is_broker: bool, is_controller: bool, controllers: &[i32]
     )
 }
 
+/// Returns the size and the free space of a log directory's volume.
+fn volume(used_percents: [u64; 2], directory: &Path) -> Option<(u64, u64)> {
+    let index = DIRECTORIES.iter().position(|path| Path::new(path) == directory)?;
+    Some((100 << 30, (100 - used_percents[index]) << 30))
+}
+
 fn load(text: &str) -> BrokerConfig {
     let properties = Properties::parse(text).expect("the simulator's properties have no bad escape");
     BrokerConfig::load(&properties).expect("the simulator's configuration is valid").0
@@ -217,7 +232,7 @@ impl Member {
             files: self.disk.clone(),
             config: self.config.clone(),
             seed,
-            volumes: None,
+            volumes: self.used_percents.map(|percents| Arc::new(move |path: &Path| volume(percents, path)) as _),
             store: self.store.as_ref().map(|store| store.client(self.id, Arc::new(self.runtime.clone()))),
             runtime: Arc::new(self.runtime.clone()),
             network: Arc::new(Endpoint { from: self.id, network: Arc::clone(&self.network) }),

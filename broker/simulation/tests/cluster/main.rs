@@ -16,6 +16,7 @@ mod lost_disks;
 mod moves;
 mod mutants;
 mod nearest;
+mod placement;
 mod quorum;
 mod quotas;
 mod scenarios;

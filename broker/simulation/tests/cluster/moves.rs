@@ -79,6 +79,41 @@ impl Moving {
         latencies.max().unwrap()
     }
 
+    /// Asks the first broker for the first records of partition 0, and waits for at most `millis`.
+    fn consume(&mut self, bytes: i32, millis: u64) {
+        let topic_id = self.0.image(0).unwrap().topics.by_text("flights").unwrap().id.0;
+        let data = FetchPartition { partition_max_bytes: bytes, ..Default::default() };
+        let topic = FetchTopic { topic_id, partitions: vec![data].into(), ..FetchTopic::default() };
+        self.0.ask(0, &FetchRequest { topics: vec![topic].into(), ..Default::default() }, 17, millis).unwrap();
+    }
+
+    /// Consumes five times a second, while the disks take `delay_ms` for each read.
+    fn keep_consuming(&mut self, delay_ms: u64, seconds: u64) {
+        self.0.disk(0).set_cold(true);
+        for _ in 0..5 * seconds {
+            (0..2).for_each(|directory| self.0.hang_directory(0, directory, true));
+            self.consume(1000, delay_ms);
+            (0..2).for_each(|directory| self.0.hang_directory(0, directory, false));
+            self.0.pass(200 - delay_ms).unwrap();
+        }
+    }
+
+    /// Starts a cluster in which 1 MB has gone into partition 0 and 2 MB have come out, followed by a minute of silence.
+    fn after_a_burst() -> Moving {
+        let mut moving = Moving::begin(20);
+        (0..2).for_each(|_| moving.consume(2_000_000, 1000));
+        moving.0.pass(60_000).unwrap();
+        moving
+    }
+
+    /// Returns the megabytes in and out that the hourly load of partition 0 at its leader accounts for.
+    fn remembered_megabytes(&mut self) -> [f64; 2] {
+        let leader = partition(&self.0.image(0).unwrap(), 0).leader.unwrap();
+        let hourly = self.describe(leader.0 as usize - 1, true).2.remove(1);
+        [(hourly.bytes_in, hourly.covered_ms), (hourly.bytes_out, hourly.role_covered_ms)]
+            .map(|(rate, ms)| (rate * f64::from(ms) / 1e9).round())
+    }
+
     fn now(&self) -> Instant {
         self.0.now().instant
     }
@@ -156,6 +191,32 @@ fn the_rate_falls_when_latency_rises_but_not_below_its_minimum() {
 }
 
 #[test]
+fn the_rate_falls_when_consumers_wait_for_the_disk() {
+    let mut moving = Moving::begin(100);
+    assert_eq!(set(&mut moving.0, 0, &[(BROKER, "", "ottla.move.rate.min", "30000")]), [ErrorCode::None]);
+    moving.keep_consuming(2, 12);
+    moving.start(100_000);
+    moving.keep_consuming(2, 12);
+    assert_eq!(moving.metrics(0).latency_backoffs, 0);
+    moving.keep_consuming(50, 22);
+    assert_eq!(moving.metrics(0).rate, 30_000);
+}
+
+#[test]
+fn a_broker_that_leads_nothing_lowers_its_rate_when_its_replication_is_slow() {
+    let mut moving = Moving::begin(100);
+    assert_eq!(set(&mut moving.0, 0, &[(BROKER, "", "ottla.move.rate.min", "30000")]), [ErrorCode::None]);
+    assert!(Ledger::reassign(&mut moving.0, 0, 1, Some(vec![1, 2, 4])).unwrap());
+    moving.keep_producing((1, 100), 100, 22);
+    moving.start(100_000);
+    moving.keep_producing((1, 100), 400, 12);
+    assert_eq!(moving.metrics(3).latency_backoffs, 0, "a longer wait for records is no harm");
+    moving.0.hold(ApiKey::Fetch, 150);
+    moving.keep_producing((1, 100), 400, 24);
+    assert_eq!(moving.metrics(3).rate, 30_000);
+}
+
+#[test]
 fn the_rate_falls_when_another_replica_leaves_its_isr() {
     let mut moving = Moving::begin(10);
     moving.start(10_000);
@@ -199,10 +260,7 @@ fn load_is_reported_on_request_and_a_copy_does_not_count_as_load() {
     let mut moving = Moving::begin(0);
     let began = moving.now();
     moving.keep_producing((0, 10_000), 100, 60);
-    let topic_id = moving.0.image(0).unwrap().topics.by_text("flights").unwrap().id.0;
-    let data = FetchPartition { partition_max_bytes: 3_030_000, ..Default::default() };
-    let topic = FetchTopic { topic_id, partitions: vec![data].into(), ..FetchTopic::default() };
-    moving.0.ask(0, &FetchRequest { topics: vec![topic].into(), ..Default::default() }, 17, 1000).unwrap();
+    moving.consume(3_030_000, 1000);
     assert!(moving.now().since(began) < Duration::from_secs(61));
     let rounded = |loads: Vec<DescribeLogDirsLoad>| -> Vec<(i32, f64, f64)> {
         let round = |rate: f64| (rate / 25_000.0).round() * 25.0;
@@ -217,4 +275,33 @@ fn load_is_reported_on_request_and_a_copy_does_not_count_as_load() {
     for follower in [1, 3] {
         assert_eq!(rounded(moving.describe(follower, true).2), [(300, 100.0, 0.0), (3600, 100.0, 0.0)]);
     }
+}
+
+#[test]
+fn the_load_of_a_burst_survives_new_leaders_and_the_loss_of_every_process() {
+    let mut moving = Moving::after_a_burst();
+    for place in 0..3 {
+        moving.0.end(place, Death::Kill);
+        moving.0.pass(2000).unwrap();
+        moving.0.start(place);
+        assert!(moving.0.until(30_000, |cluster| cluster.serves(place)).unwrap());
+        moving.0.pass(5000).unwrap();
+    }
+    assert_eq!(moving.remembered_megabytes(), [1.0, 2.0]);
+}
+
+#[test]
+fn the_load_of_a_single_replica_survives_a_move_and_a_restart() {
+    let mut moving = Moving::after_a_burst();
+    assert!(Ledger::reassign(&mut moving.0, 0, 0, Some(vec![4, 2])).unwrap());
+    moving.finish(moving.now());
+    assert!(Ledger::reassign(&mut moving.0, 0, 0, Some(vec![4])).unwrap());
+    moving.0.pass(5000).unwrap();
+    assert_eq!(moving.remembered_megabytes(), [1.0, 2.0]);
+    moving.0.stop(3);
+    assert!(moving.0.until(30_000, |cluster| cluster.node(3).is_none()).unwrap());
+    moving.0.start(3);
+    assert!(moving.0.until(30_000, |cluster| cluster.serves(3)).unwrap());
+    moving.0.pass(2000).unwrap();
+    assert_eq!(moving.remembered_megabytes(), [1.0, 2.0]);
 }

@@ -31,6 +31,7 @@ pub mod tokens;
 pub mod unregister;
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{BrokerEpoch, NodeId, Uuid};
@@ -60,6 +61,8 @@ pub struct Context<'a> {
     pub cluster_id: &'a str,
     /// The finalized kraft.version, which the quorum knows.
     pub kraft_version: i16,
+    /// How full the disks of brokers are, from [`Sessions::used_percents`](crate::Sessions::used_percents).
+    pub used_percents: &'a BTreeMap<NodeId, u8>,
 }
 
 impl<'a> Context<'a> {

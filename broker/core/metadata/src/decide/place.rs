@@ -1,6 +1,7 @@
 //! Places the replicas of new partitions with the planner's [`Placer`], and refuses with Kafka's messages.
 //!
-//! Kafka starts each topic at a random broker. Here, new replicas prefer the brokers that have the fewest.
+//! Kafka starts each topic at a random broker. Here, new replicas prefer the brokers that have the fewest, and
+//! avoid those that are full or have been emptied.
 
 use ottla_balance::{Candidate, Placer};
 use ottla_vocabulary::NodeId;
@@ -19,8 +20,15 @@ pub(super) fn placer<'a>(context: Context<'a>) -> Placer<'a> {
     let usable = brokers.filter(|broker| !broker.in_controlled_shutdown && broker.has_uncordoned_directory());
     Placer::new(usable.map(|broker| {
         let held = context.image.topics.holdings(broker.id);
-        let (id, rack) = (broker.id, broker.rack.as_deref());
-        Candidate { id, rack, is_fenced: broker.fenced, replicas: held.replicas, leaders: held.leaders }
+        Candidate {
+            id: broker.id,
+            rack: broker.rack.as_deref(),
+            is_fenced: broker.fenced,
+            is_emptied: context.config.ottla.emptied.has_broker(broker.id),
+            used_percent: context.used_percents.get(&broker.id).copied(),
+            replicas: held.replicas,
+            leaders: held.leaders,
+        }
     }))
 }
 
@@ -62,7 +70,15 @@ mod tests {
     #[test]
     fn impossible_placements_are_refused_with_kafkas_messages() {
         let message = |fenced: &[bool], factor| {
-            let broker = |(id, is_fenced)| Candidate { id: NodeId(id), rack: None, is_fenced, replicas: 0, leaders: 0 };
+            let broker = |(id, is_fenced)| Candidate {
+                id: NodeId(id),
+                rack: None,
+                is_fenced,
+                is_emptied: false,
+                used_percent: None,
+                replicas: 0,
+                leaders: 0,
+            };
             let mut placer = Placer::new((1..).zip(fenced.iter().copied()).map(broker));
             place(&mut placer, None, 1, factor, &mut || 0).unwrap_err().message.unwrap().into_owned()
         };

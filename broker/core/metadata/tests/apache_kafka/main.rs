@@ -246,7 +246,13 @@ impl Controller {
             *dice ^ (*dice >> 29)
         };
         let image = self.metadata.image().clone();
-        let context = Context { image: &image, config: &self.config, cluster_id: CLUSTER_ID, kraft_version: 1 };
+        let context = Context {
+            image: &image,
+            config: &self.config,
+            cluster_id: CLUSTER_ID,
+            kraft_version: 1,
+            used_percents: &[].into(),
+        };
         let decision = decide(context, &mut random);
         self.append(&decision.records);
         decision.reply

@@ -81,7 +81,13 @@ fn our_answers() -> String {
             }
         }
         let image = metadata.image().clone();
-        let context = Context { image: &image, config: &config, cluster_id: "cluster", kraft_version: 1 };
+        let context = Context {
+            image: &image,
+            config: &config,
+            cluster_id: "cluster",
+            kraft_version: 1,
+            used_percents: &[].into(),
+        };
         let decision = decide_alter_scram_credentials(context, &deletions, &upsertions);
         for (user, result) in &decision.reply {
             let refusal = result.as_ref().err();

@@ -87,6 +87,7 @@ impl Controller {
             cordoned_log_dirs: command
                 .option("cordoned")
                 .map(|dirs| dirs.split('+').filter_map(|dir| dir.parse().ok()).map(id).collect()),
+            ..BrokerHeartbeatRequest::default()
         };
         let offset = ottla_vocabulary::Offset(request.current_metadata_offset);
         self.sessions.on_heartbeat(self.harness.state.image(), node, epoch, offset, self.now);

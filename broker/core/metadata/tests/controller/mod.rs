@@ -179,7 +179,8 @@ impl Controller {
     fn decide<Reply>(&mut self, decide: impl FnOnce(Context<'_>, &Sessions, &mut u64) -> Decision<Reply>) -> Reply {
         let Controller { harness, sessions, config, dice, .. } = self;
         harness.perform(|metadata| {
-            let context = Context { image: metadata.image(), config, cluster_id: "cluster", kraft_version: 1 };
+            let (image, used_percents) = (metadata.image(), sessions.used_percents());
+            let context = Context { image, config, cluster_id: "cluster", kraft_version: 1, used_percents };
             decide(context, sessions, dice)
         })
     }

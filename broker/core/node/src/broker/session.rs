@@ -255,6 +255,7 @@ impl<F: Files> Broker<F> {
             want_fence: self.replicas.must_hand_over(&self.life.read(|life| life.hanging.clone())),
             want_shut_down: Stage::PendingControlledShutdown <= self.stage(),
             offline_log_dirs: offline.into(),
+            disk_used_percent: self.replicas.used_percent().and_then(|used| i8::try_from(used).ok()).unwrap_or(-1),
         }
     }
 

@@ -152,7 +152,8 @@ impl<F: Files> Position<F> {
         (inbox, key): (&Arc<Inbox>, u32),
     ) -> Option<Fetched<F>> {
         if let Some(reading) = &self.reading {
-            let fetched = reading.take()?;
+            let (fetched, waited) = reading.take()?;
+            self.waited = waited;
             // The limit that it was queued with has ended. Nothing else would make the fetch read again.
             let is_outdated = at_least_one && reading.may_fall_short() && fetched.span.is_none();
             self.reading = None;

@@ -1,4 +1,4 @@
-//! A histogram of produce latencies that takes no lock and allocates nothing.
+//! A histogram of latencies that takes no lock and allocates nothing.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -21,7 +21,7 @@ impl Latencies {
         Latencies([const { AtomicU32::new(0) }; BUCKETS])
     }
 
-    /// Records the time from the arrival of a batch to its acknowledgement.
+    /// Records one latency.
     pub(crate) fn record(&self, latency: Duration) {
         let micros = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX).min(MICROS_MAX);
         let shift = (micros | 4).ilog2() - 2;

@@ -1,7 +1,8 @@
 //! Chooses the rate of moves: it grows slowly while it is used up and does no harm, and halves when it does harm.
 //!
-//! Harm is a produce p99 of twice its calm value, or a replica that leaves an ISR. The calm value is learned while
-//! nothing moves. A broker cannot know the capacity of its network and disks, so the headroom is found by probing.
+//! Harm is a replica that leaves an ISR, or a p99 of twice its calm value for produces, reads or replication. The calm
+//! values are learned while nothing moves. A broker cannot know the capacity of its network and disks, so the
+//! headroom is found by probing.
 
 use ottla_vocabulary::{Duration, Instant};
 
@@ -13,15 +14,20 @@ const RATE_INITIAL: u64 = 50_000_000;
 /// How long the rate is kept after the last move. That covers the pauses between the batches of a rebalance.
 const MEMORY: Duration = Duration::from_secs(300);
 
-/// A window ends when it has this many latencies. With fewer, single outliers would decide the p99.
-const SAMPLES_ENOUGH: u64 = 1000;
+/// The number of kinds of latency. Their order is: produces, consumers' reads, and replication to in-sync followers.
+const KINDS: usize = 3;
+
+/// A window ends when it has this many latencies of each kind that occurs. With fewer, single outliers would decide the
+/// p99. Fetches carry many batches, so they are rarer.
+const SAMPLES_ENOUGH: [u64; KINDS] = [1000, 200, 200];
 /// The longest window, which bounds the reaction time of a broker with few producers.
 const WINDOW_MAX: Duration = Duration::from_secs(10);
 /// A window with fewer latencies says nothing about them.
 const SAMPLES_MIN: u64 = 20;
 
-/// A smaller rise in latency is noise, even if it doubles the calm value.
-const RISE_MIN: Duration = Duration::from_micros(500);
+/// A smaller rise in latency is noise, even if it doubles the calm value. Reads from the page cache wait for nothing, so
+/// their margin allows for one read from a healthy disk.
+const RISE_MIN: [Duration; KINDS] = [Duration::from_micros(500), Duration::from_millis(5), Duration::from_millis(2)];
 
 /// The broker's measurements for one interval.
 #[derive(Clone, Copy, Debug)]
@@ -30,7 +36,7 @@ pub(super) struct Observation {
     pub(super) is_moving: bool,
     /// Whether more replicas are outside their ISR than before, apart from added ones.
     pub(super) has_isr_shrunk: bool,
-    pub(super) latencies: Histogram,
+    pub(super) latencies: [Histogram; KINDS],
     /// The bytes that have counted against the rate since startup, in each direction.
     pub(super) charged: [u64; 2],
     /// `ottla.move.rate.min`.
@@ -43,8 +49,8 @@ pub(super) struct Observation {
 #[derive(Debug)]
 pub(super) struct AdaptiveRate {
     rate: u64,
-    /// The moving average of the p99 without moves.
-    calm: Option<Duration>,
+    /// The moving average of each p99 without moves.
+    calm: [Option<Duration>; KINDS],
     window: Window,
     moved_at: Instant,
     pub(super) latency_backoffs: u64,
@@ -56,20 +62,33 @@ pub(super) struct AdaptiveRate {
 struct Window {
     start: Instant,
     charged_before: [u64; 2],
-    latencies: Histogram,
+    latencies: [Histogram; KINDS],
     has_moves: bool,
 }
 
 impl Window {
     fn new(start: Instant, charged_before: [u64; 2]) -> Window {
-        Window { start, charged_before, latencies: Histogram::EMPTY, has_moves: false }
+        Window { start, charged_before, latencies: [Histogram::EMPTY; KINDS], has_moves: false }
+    }
+
+    fn p99(&self, kind: usize) -> Option<Duration> {
+        (SAMPLES_MIN <= self.latencies[kind].count()).then(|| self.latencies[kind].p99())
+    }
+
+    fn has_enough(&self, kind: usize) -> bool {
+        SAMPLES_ENOUGH[kind] <= self.latencies[kind].count()
+    }
+
+    /// Returns whether a kind of latency is far above its calm value.
+    fn is_slow(&self, kind: usize, calm: Option<Duration>) -> bool {
+        self.p99(kind).zip(calm).is_some_and(|(p99, calm)| (2 * calm).max(calm + RISE_MIN[kind]) < p99)
     }
 }
 
 impl AdaptiveRate {
     pub(super) fn new(rate_min: u64, now: Instant) -> AdaptiveRate {
         let (rate, window) = (RATE_INITIAL.max(rate_min), Window::new(now, [0; 2]));
-        AdaptiveRate { rate, calm: None, window, moved_at: now, latency_backoffs: 0, isr_backoffs: 0 }
+        AdaptiveRate { rate, calm: [None; KINDS], window, moved_at: now, latency_backoffs: 0, isr_backoffs: 0 }
     }
 
     /// Returns the rate in bytes per second, without regard to the bound of a reassignment.
@@ -80,11 +99,13 @@ impl AdaptiveRate {
     /// Takes the observation of one interval.
     pub(super) fn adapt(&mut self, seen: &Observation, now: Instant) {
         let window = &mut self.window;
-        window.latencies.add(&seen.latencies);
+        window.latencies.iter_mut().zip(&seen.latencies).for_each(|(all, more)| all.add(more));
         window.has_moves |= seen.is_moving || window.charged_before != seen.charged;
         let is_shrunk = window.has_moves && seen.has_isr_shrunk;
-        let (samples, elapsed) = (window.latencies.count(), now.since(window.start));
-        if is_shrunk || samples == 0 || SAMPLES_ENOUGH <= samples || WINDOW_MAX <= elapsed {
+        // One kind is enough to show harm, but it takes all of them to rule it out.
+        let is_harmed = (0..KINDS).any(|kind| window.has_enough(kind) && window.is_slow(kind, self.calm[kind]));
+        let is_complete = (0..KINDS).all(|kind| window.has_enough(kind) || window.latencies[kind].count() == 0);
+        if is_shrunk || is_harmed || is_complete || WINDOW_MAX <= now.since(window.start) {
             let window = std::mem::replace(window, Window::new(now, seen.charged));
             self.decide(&window, seen, now);
         }
@@ -92,15 +113,15 @@ impl AdaptiveRate {
     }
 
     fn decide(&mut self, window: &Window, seen: &Observation, now: Instant) {
-        let p99 = (SAMPLES_MIN <= window.latencies.count()).then(|| window.latencies.p99());
-        let is_slow = p99.zip(self.calm).is_some_and(|(p99, calm)| (2 * calm).max(calm + RISE_MIN) < p99);
+        let is_slow = (0..KINDS).any(|kind| window.is_slow(kind, self.calm[kind]));
         let rate = self.rate.min(seen.rate_max);
         // Latency that stays high at the lowest rate has another cause, and becomes the new calm value.
-        let is_calm = !window.has_moves || self.calm.is_none() || rate <= seen.rate_min;
-        // Moves do not lower latency, so a calm value far above it comes from an earlier stall.
-        let is_outdated = p99.zip(self.calm).is_some_and(|(p99, calm)| 2 * p99 < calm);
-        if let Some(p99) = p99.filter(|_| is_calm || is_outdated) {
-            self.calm = Some(self.calm.map_or(p99, |calm| (7 * calm + p99) / 8));
+        let is_calm = !window.has_moves || rate <= seen.rate_min;
+        for (kind, calm) in self.calm.iter_mut().enumerate() {
+            // Moves do not lower latency, so a calm value far above it comes from an earlier stall.
+            if let Some(p99) = window.p99(kind).filter(|p99| is_calm || calm.is_none_or(|calm| 2 * *p99 < calm)) {
+                *calm = Some(calm.map_or(p99, |calm| (7 * calm + p99) / 8));
+            }
         }
         if !window.has_moves {
             if MEMORY <= now.since(self.moved_at) {
@@ -142,7 +163,7 @@ mod tests {
     impl Broker {
         /// Starts with a calm p99 of 2 ms.
         fn calm() -> Broker {
-            let (now, latencies) = (Instant::default(), Histogram::EMPTY);
+            let (now, latencies) = (Instant::default(), [Histogram::EMPTY; KINDS]);
             let (rate_min, rate_max) = (5 * MB, u64::MAX);
             let seen =
                 Observation { is_moving: false, has_isr_shrunk: false, latencies, charged: [0; 2], rate_min, rate_max };
@@ -156,8 +177,8 @@ mod tests {
             let second = |_| {
                 let copied = self.rate.get().min(self.seen.rate_max).min(capacity * MB);
                 let latencies = Latencies::new();
-                (0..SAMPLES_ENOUGH).for_each(|_| latencies.record(Duration::from_millis(millis(copied / MB))));
-                (self.seen.is_moving, self.seen.latencies) = (0 < copied, latencies.take());
+                (0..SAMPLES_ENOUGH[0]).for_each(|_| latencies.record(Duration::from_millis(millis(copied / MB))));
+                (self.seen.is_moving, self.seen.latencies[0]) = (0 < copied, latencies.take());
                 self.seen.charged[0] += copied;
                 self.now = self.now + Duration::from_secs(1);
                 self.rate.adapt(&self.seen, self.now);
@@ -184,6 +205,22 @@ mod tests {
             let harmful = copied.iter().filter(|rate| limit < **rate).count();
             assert!(harmful <= 200 / 6, "{harmful} seconds above {limit} MB/s");
             assert!(200 * limit * 2 / 3 <= copied.iter().sum(), "{copied:?}");
+        }
+    }
+
+    #[test]
+    fn rare_reads_or_copies_slow_moves_down_although_many_produces_stay_fast() {
+        for kind in 1..KINDS {
+            let mut broker = Broker::calm();
+            let mut run = |millis, capacity| {
+                let latencies = Latencies::new();
+                (0..5).for_each(|_| latencies.record(Duration::from_millis(millis)));
+                broker.seen.latencies[kind] = latencies.take();
+                broker.run(20, capacity, |_| 2)
+            };
+            run(1, 0);
+            let copied = run(30, 100);
+            assert_eq!((copied[9], copied[10]), (50, 25), "kind {kind}");
         }
     }
 

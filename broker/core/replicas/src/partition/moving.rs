@@ -11,7 +11,7 @@ use ottla_vocabulary::{Instant, NodeId, Offset};
 use super::followers::Account;
 use super::{Copied, Followers, Partition};
 use crate::agenda::Chore;
-use crate::load::Load;
+use crate::load::{Duty, Load};
 use crate::moves::Census;
 
 /// The state of a reassignment that is read without a lock.
@@ -44,7 +44,12 @@ impl<F: Files> Partition<F> {
 
     /// Updates the averages of the replica's load, and returns them.
     pub(crate) fn sample_load(&self, now: Instant) -> Option<[Load; 2]> {
-        self.load.sample(self.followers.with(|followers| followers.duty()), now)
+        self.load.sample(self.duty(), now)
+    }
+
+    /// Returns what the replica does for its partition.
+    pub(crate) fn duty(&self) -> Duty {
+        self.followers.with(|followers| followers.duty())
     }
 
     fn with_account<T>(&self, node: Option<NodeId>, act: impl FnOnce(&mut Account) -> T) -> Option<T> {

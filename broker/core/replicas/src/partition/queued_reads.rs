@@ -8,6 +8,7 @@ use std::fmt;
 use std::sync::{Arc, Weak};
 
 use ottla_commit_log::{Files, Prefetch};
+use ottla_vocabulary::{Duration, Instant};
 use ottla_waiting::{Account, BoxFuture, Disks, Inbox, Work};
 use parking_lot::Mutex;
 
@@ -26,7 +27,8 @@ pub(crate) struct QueuedRead<F: Files> {
     /// The inbox and the key that announce the result.
     notify: (Arc<Inbox>, u32),
     account: Option<Account>,
-    result: Mutex<Option<Fetched<F>>>,
+    queued_at: Instant,
+    result: Mutex<Option<(Fetched<F>, Duration)>>,
     loading: Loading,
 }
 
@@ -46,8 +48,8 @@ impl<F: Files> QueuedRead<F> {
         !self.at_least_one
     }
 
-    /// Takes the result, if the read has finished.
-    pub(crate) fn take(&self) -> Option<Fetched<F>> {
+    /// Takes the result and the time that it has waited for the disk, if the read has finished.
+    pub(crate) fn take(&self) -> Option<(Fetched<F>, Duration)> {
         self.result.lock().take()
     }
 
@@ -69,7 +71,7 @@ impl<F: Files> QueuedRead<F> {
     fn run(&self, partition: &Partition<F>, disks: &Disks) {
         let start = disks.runtime().now().instant;
         let fetched = partition.fetch(&self.asked, self.scope, self.bytes_max, self.at_least_one);
-        *self.result.lock() = Some(fetched);
+        *self.result.lock() = Some((fetched, disks.runtime().now().instant.since(self.queued_at)));
         self.notify.0.put(self.notify.1);
         if let Some(account) = &self.account {
             account.charge(start);
@@ -98,7 +100,9 @@ impl<F: Files> Partition<F> {
         notify: (Arc<Inbox>, u32),
     ) -> Arc<QueuedRead<F>> {
         let (account, result, loading) = (Account::current(), Mutex::new(None), Loading::default());
-        let read = Arc::new(QueuedRead { asked, scope, bytes_max, at_least_one, notify, account, result, loading });
+        let queued_at = disks.runtime().now().instant;
+        let read =
+            Arc::new(QueuedRead { asked, scope, bytes_max, at_least_one, notify, account, queued_at, result, loading });
         let is_first = self.queued_reads.with(|reads| {
             let is_first = reads.is_empty();
             if reads.len() == reads.capacity() {

@@ -60,7 +60,7 @@ impl<F: Files> Replicas<F> {
         let marking = closed.into_iter().map(|(place, logs)| {
             let this = Arc::clone(self);
             self.disks.later(self.directories[place].disk, Work::Arrange, move || {
-                this.close_directory(place, logs, epoch, is_clean)
+                this.close_directory(place, logs, epoch, is_clean).map(|()| this.save_loads(place))
             })
         });
         for marked in marking.collect::<Vec<_>>() {

@@ -25,6 +25,8 @@ pub struct BrokerHeartbeatRequest<'a> {
     pub offline_log_dirs: Array<'a, Uuid>,
     /// Versions 2+, tag 1 in 2+, null in 2+, default null.
     pub cordoned_log_dirs: Option<Array<'a, Uuid>>,
+    /// Versions 0+, tag 10000 in 0+, default -1.
+    pub disk_used_percent: i8,
 }
 
 impl Default for BrokerHeartbeatRequest<'_> {
@@ -37,6 +39,7 @@ impl Default for BrokerHeartbeatRequest<'_> {
             want_shut_down: false,
             offline_log_dirs: Array::default(),
             cordoned_log_dirs: None,
+            disk_used_percent: -1,
         }
     }
 }
@@ -51,11 +54,13 @@ impl<'a> Element<'a> for BrokerHeartbeatRequest<'a> {
             want_shut_down: reader.bool()?,
             offline_log_dirs: Array::default(),
             cordoned_log_dirs: None,
+            disk_used_percent: -1,
         };
         reader.tags(|tag, reader| {
             match tag {
                 0 if form.version >= 1 => value.offline_log_dirs = reader.array(form)?,
                 1 if form.version >= 2 => value.cordoned_log_dirs = reader.nullable_array(form)?,
+                10000 => value.disk_used_percent = reader.int8()?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -81,6 +86,12 @@ impl<'a> Element<'a> for BrokerHeartbeatRequest<'a> {
         }
         if form.version >= 2 && self.cordoned_log_dirs.is_some() {
             tags.field(1, |writer| writer.nullable_array(self.cordoned_log_dirs.as_ref(), form))?;
+        }
+        if self.disk_used_percent != -1 {
+            tags.field(10000, |writer| {
+                writer.int8(self.disk_used_percent);
+                Ok(())
+            })?;
         }
         Ok(())
     }

@@ -37,6 +37,10 @@ pub struct FetchRequest<'a> {
     pub forgotten_topics_data: Array<'a, ForgottenTopic<'a>>,
     /// Versions 11+, ignorable.
     pub rack_id: Cow<'a, str>,
+    /// Versions 12+, tag 10000 in 12+, ignorable.
+    pub include_held: bool,
+    /// Versions 12+, tag 10001 in 12+, ignorable.
+    pub loads_of: Array<'a, LoadPartition>,
 }
 
 impl Default for FetchRequest<'_> {
@@ -54,6 +58,8 @@ impl Default for FetchRequest<'_> {
             topics: Array::default(),
             forgotten_topics_data: Array::default(),
             rack_id: Cow::Borrowed(""),
+            include_held: false,
+            loads_of: Array::default(),
         }
     }
 }
@@ -73,12 +79,16 @@ impl<'a> Element<'a> for FetchRequest<'a> {
             topics: reader.array(form)?,
             forgotten_topics_data: if form.version >= 7 { reader.array(form)? } else { Array::default() },
             rack_id: if form.version >= 11 { reader.string(form)? } else { Cow::Borrowed("") },
+            include_held: false,
+            loads_of: Array::default(),
         };
         if form.flexible {
             reader.tags(|tag, reader| {
                 match tag {
                     0 => value.cluster_id = reader.nullable_string(form)?,
                     1 if form.version >= 15 => value.replica_state = ReplicaState::decode(reader, form)?,
+                    10000 => value.include_held = reader.bool()?,
+                    10001 => value.loads_of = reader.array(form)?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -122,6 +132,15 @@ impl<'a> Element<'a> for FetchRequest<'a> {
             }
             if form.version >= 15 && self.replica_state != ReplicaState::default() {
                 tags.field(1, |writer| self.replica_state.encode(writer, form))?;
+            }
+            if self.include_held {
+                tags.field(10000, |writer| {
+                    writer.bool(self.include_held);
+                    Ok(())
+                })?;
+            }
+            if !self.loads_of.is_empty() {
+                tags.field(10001, |writer| writer.array(&self.loads_of, form))?;
             }
         }
         Ok(())
@@ -350,5 +369,33 @@ impl<'a> Element<'a> for ForgottenTopic<'a> {
             writer.unsigned_varint(0);
         }
         Ok(())
+    }
+}
+
+/// Of [`FetchRequest`], in versions 12+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct LoadPartition {
+    /// Versions 12+.
+    pub topic_id: Uuid,
+    /// Versions 12+.
+    pub partition: i32,
+}
+
+impl<'a> Element<'a> for LoadPartition {
+    fn decode(reader: &mut Reader<'a>, _form: Form) -> Result<Self, WireError> {
+        let value = Self { topic_id: reader.uuid()?, partition: reader.int32()? };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, _form: Form) -> Result<(), WireError> {
+        writer.uuid(self.topic_id);
+        writer.int32(self.partition);
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+
+    fn width(_form: Form) -> Width {
+        Width::BeforeTags(16 + 4)
     }
 }

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Kafka's `FetchResponse`, API key 1, versions 4-18, flexible 12+.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct FetchResponse<'a> {
     /// Versions 1+, ignorable.
     pub throttle_time_ms: i32,
@@ -23,6 +23,24 @@ pub struct FetchResponse<'a> {
     pub responses: Array<'a, FetchableTopicResponse<'a>>,
     /// Versions 16+, tag 0 in 16+.
     pub node_endpoints: Array<'a, NodeEndpoint<'a>>,
+    /// Versions 12+, tag 10000 in 12+, default -1, ignorable.
+    pub held_micros: i32,
+    /// Versions 12+, tag 10001 in 12+, ignorable.
+    pub loads: Array<'a, PartitionLoad<'a>>,
+}
+
+impl Default for FetchResponse<'_> {
+    fn default() -> Self {
+        Self {
+            throttle_time_ms: 0,
+            error_code: 0,
+            session_id: 0,
+            responses: Array::default(),
+            node_endpoints: Array::default(),
+            held_micros: -1,
+            loads: Array::default(),
+        }
+    }
 }
 
 impl<'a> Element<'a> for FetchResponse<'a> {
@@ -33,11 +51,15 @@ impl<'a> Element<'a> for FetchResponse<'a> {
             session_id: if form.version >= 7 { reader.int32()? } else { 0 },
             responses: reader.array(form)?,
             node_endpoints: Array::default(),
+            held_micros: -1,
+            loads: Array::default(),
         };
         if form.flexible {
             reader.tags(|tag, reader| {
                 match tag {
                     0 if form.version >= 16 => value.node_endpoints = reader.array(form)?,
+                    10000 => value.held_micros = reader.int32()?,
+                    10001 => value.loads = reader.array(form)?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -64,6 +86,15 @@ impl<'a> Element<'a> for FetchResponse<'a> {
             let mut tags = writer.tags();
             if form.version >= 16 && !self.node_endpoints.is_empty() {
                 tags.field(0, |writer| writer.array(&self.node_endpoints, form))?;
+            }
+            if self.held_micros != -1 {
+                tags.field(10000, |writer| {
+                    writer.int32(self.held_micros);
+                    Ok(())
+                })?;
+            }
+            if !self.loads.is_empty() {
+                tags.field(10001, |writer| writer.array(&self.loads, form))?;
             }
         }
         Ok(())
@@ -396,6 +427,33 @@ impl<'a> Element<'a> for NodeEndpoint<'a> {
         writer.string(&self.host, form)?;
         writer.int32(self.port);
         writer.nullable_string(self.rack.as_deref(), form)?;
+        writer.unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Of [`FetchResponse`], in versions 12+.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct PartitionLoad<'a> {
+    /// Versions 12+.
+    pub topic_id: Uuid,
+    /// Versions 12+.
+    pub partition: i32,
+    /// Versions 12+.
+    pub history: Cow<'a, [u8]>,
+}
+
+impl<'a> Element<'a> for PartitionLoad<'a> {
+    fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
+        let value = Self { topic_id: reader.uuid()?, partition: reader.int32()?, history: reader.bytes(form)? };
+        reader.skip_tags()?;
+        Ok(value)
+    }
+
+    fn encode(&self, writer: &mut Writer, form: Form) -> Result<(), WireError> {
+        writer.uuid(self.topic_id);
+        writer.int32(self.partition);
+        writer.bytes(&self.history, form)?;
         writer.unsigned_varint(0);
         Ok(())
     }

@@ -1,0 +1,52 @@
+//! Finds room for new replicas: measures how full the log directories are, and chooses among them.
+
+use std::sync::atomic::Ordering;
+
+use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+
+use super::Replicas;
+use crate::directory::Directory;
+
+/// The usages above which a directory is a worse choice than any below. They are the planner's limits for a move and
+/// for an evacuation.
+const FULL_PERCENTS: [u8; 2] = [80, 90];
+
+impl<F: Files> Replicas<F> {
+    /// Returns how full the emptiest directory is that takes new replicas, if that can be measured.
+    pub fn used_percent(&self) -> Option<u8> {
+        let config = self.view.config();
+        let kept = self.directories.iter().filter(|directory| directory.keeps_partitions);
+        let open = kept.filter(|directory| self.objections(directory, &config) == [false; 3]);
+        open.filter_map(|directory| directory.used_percent()).min()
+    }
+
+    /// Measures how full the volume of a directory is. May block on the disk.
+    pub(crate) fn measure_use(&self, place: usize) {
+        let directory = &self.directories[place];
+        let volume = self.volumes.as_ref().and_then(|measure| measure(&directory.path));
+        let used = volume.and_then(|(total, free)| total.saturating_sub(free).saturating_mul(100).checked_div(total));
+        directory.used_percent.store(used.and_then(|used| i8::try_from(used).ok()).unwrap_or(-1), Ordering::Relaxed);
+    }
+
+    /// Returns the best directory for a new replica. Among those with room it is, as in Kafka, the one with the fewest
+    /// partitions.
+    pub(super) fn roomiest(&self, config: &BrokerConfig) -> usize {
+        let mut logs = vec![0usize; self.directories.len()];
+        for place in self.table.select(|_, partition| Some(partition.directory().place)) {
+            logs[place] += 1;
+        }
+        let rank = |place: &usize| {
+            let directory = &self.directories[*place];
+            let is_above = FULL_PERCENTS.map(|limit| directory.used_percent().is_some_and(|used| limit < used));
+            (self.objections(directory, config), is_above, logs[*place])
+        };
+        (0..logs.len()).filter(|place| self.directories[*place].keeps_partitions).min_by_key(rank).unwrap_or(0)
+    }
+
+    /// Returns whether a directory has failed, is cordoned, and has been emptied.
+    fn objections(&self, directory: &Directory<F>, config: &BrokerConfig) -> [bool; 3] {
+        let is_emptied = config.ottla.emptied.has_directory(self.own, &directory.path);
+        [directory.failure().is_some(), directory.is_cordoned(config), is_emptied]
+    }
+}
