@@ -15,8 +15,8 @@ use clap::{Args, Subcommand};
 use ottla_administration::balancing;
 use ottla_balance::{Goal, Mode, Request, World};
 use ottla_client::Admin;
+use ottla_plan::settings::KeyPattern;
 use ottla_vocabulary::{NodeId, TopicName};
-use regex_lite::Regex;
 
 use self::proposal::Proposal;
 use crate::help::Examples;
@@ -90,8 +90,8 @@ struct Options {
     #[arg(long, global = true, value_name = "GOAL,…", value_delimiter = ',', value_parser = goal)]
     goals: Vec<Goal>,
     /// The topics that stay where they are. The expression must match a whole name.
-    #[arg(long, global = true, value_name = "REGEX", value_parser = pattern)]
-    excluded_topics: Option<Regex>,
+    #[arg(long, global = true, value_name = "REGEX", value_parser = KeyPattern::new)]
+    excluded_topics: Option<KeyPattern>,
     /// The most bytes per second that each broker copies, such as 50MiB [default: Ottla's brokers adapt the rate].
     #[arg(long, global = true, value_name = "RATE", value_parser = values::bytes_per_second)]
     throttle: Option<u64>,
@@ -176,7 +176,7 @@ impl Options {
     fn excluded(&self, world: &World) -> BTreeSet<TopicName> {
         let Some(pattern) = &self.excluded_topics else { return BTreeSet::new() };
         let topics: BTreeSet<&TopicName> = world.partitions.iter().map(|partition| &partition.name.topic).collect();
-        topics.into_iter().filter(|topic| pattern.is_match(topic.as_str())).cloned().collect()
+        topics.into_iter().filter(|topic| pattern.matches(topic.as_str())).cloned().collect()
     }
 }
 
@@ -207,11 +207,6 @@ fn goal(name: &str) -> Result<Goal> {
     let goal = Goal::parse(name)?;
     ensure!(goal.is_supported(), "{goal} is not supported; leave it out");
     Ok(goal)
-}
-
-fn pattern(text: &str) -> Result<Regex> {
-    // Checked by itself first, so that `a)(b` is an error.
-    Ok(Regex::new(text).and_then(|_| Regex::new(&format!("^(?:{text})$")))?)
 }
 
 fn directory(text: &str) -> Result<(NodeId, String)> {

@@ -98,8 +98,7 @@ fn read_fields(spec: &Place<'_>, defaults: &Balancing, is_generated: bool, findi
     let excluded = match spec.field("excludedTopics").text().filter(|text| !text.is_empty()) {
         None => defaults.excluded.clone(),
         Some(text) => KeyPattern::read(text).unwrap_or_else(|error| {
-            let rule = "must be a regular expression without lookaround or backreferences";
-            refuse(findings, format!("spec.excludedTopics: {rule} (got \"{text}\"): {error}"));
+            refuse(findings, format!("spec.excludedTopics: must be a regular expression (got \"{text}\"): {error}"));
             None
         }),
     };

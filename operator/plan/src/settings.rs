@@ -1,56 +1,18 @@
 //! The operator's own settings. They apply to all resources and are fixed at startup.
 
+mod pattern;
 mod variables;
 
 use std::collections::BTreeMap;
 
-use regex_lite::Regex;
-
+pub use self::pattern::KeyPattern;
 pub use self::variables::{InvalidVariable, Variables};
 
 /// The environment variable for [`Settings::watched_namespaces`], for use in messages.
 pub const WATCHED_NAMESPACES: &str = "STRIMZI_ENTITY_OPERATOR_WATCHED_NAMESPACE_ENABLED";
 
-/// Strimzi's default label exclusion patterns, from older and newer releases. They use lookahead, which our regular
-/// expressions lack, and are equivalent to having no pattern.
-const OF_STRIMZI: [&str; 2] =
-    ["^app.kubernetes.io/(?!part-of).*", "(^app.kubernetes.io/(?!part-of).*|^kustomize.toolkit.fluxcd.io.*)"];
-
 /// The environment variable for [`Settings::ignored_users`]. A Kafka resource may override it for its own users.
 pub const IGNORED_USERS: &str = "STRIMZI_IGNORED_USERS_PATTERN";
-
-/// A valid regular expression over label keys or user names.
-#[derive(Clone, Debug)]
-pub struct KeyPattern(Regex);
-
-impl KeyPattern {
-    /// Parses a pattern. Returns `None` for Strimzi's documented defaults.
-    ///
-    /// # Errors
-    /// If the text is not a regular expression.
-    pub fn read(text: &str) -> Result<Option<KeyPattern>, regex_lite::Error> {
-        if OF_STRIMZI.contains(&text) {
-            return Ok(None);
-        }
-        // Check it before wrapping it in a group, where unbalanced parentheses could become valid.
-        Regex::new(text)?;
-        // As in Strimzi, the pattern must match the whole key.
-        Regex::new(&format!("^(?:{text})$")).map(KeyPattern).map(Some)
-    }
-
-    /// Returns whether the pattern matches the whole key.
-    pub fn matches(&self, key: &str) -> bool {
-        self.0.is_match(key)
-    }
-}
-
-impl PartialEq for KeyPattern {
-    fn eq(&self, other: &KeyPattern) -> bool {
-        self.0.as_str() == other.0.as_str()
-    }
-}
-
-impl Eq for KeyPattern {}
 
 /// The operator settings that affect plans.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -134,13 +96,5 @@ mod tests {
     #[test]
     fn the_image_is_the_one_that_a_release_is_built_with() {
         assert_eq!(Settings::default().image, format!("localhost/ottla/broker:{}", env!("CARGO_PKG_VERSION")));
-    }
-
-    #[test]
-    fn patterns_match_whole_keys_and_invalid_ones_are_rejected() {
-        let pattern = KeyPattern::read("team/.*|tier").unwrap().unwrap();
-        assert!(pattern.matches("team/a") && pattern.matches("tier") && !pattern.matches("my-tier"));
-        assert!(OF_STRIMZI.iter().all(|text| matches!(KeyPattern::read(text), Ok(None))));
-        assert!(KeyPattern::read("(").is_err() && KeyPattern::read("a)|(b").is_err());
     }
 }

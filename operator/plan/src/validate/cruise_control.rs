@@ -63,10 +63,8 @@ pub(super) fn read(section: &Place<'_>, findings: &mut Findings) -> Balancing {
     balancing.strategies =
         setting(&config, "default.replica.movement.strategies", strategies, findings).unwrap_or_default();
     balancing.throttle = setting(&config, "default.replication.throttle", positive, findings).map(|rate| rate as u64);
-    let pattern = |text: &str| {
-        let rule = "must be a regular expression without lookaround or backreferences";
-        KeyPattern::read(text).map_err(|_| format!("{rule} (got \"{text}\")"))
-    };
+    let pattern =
+        |text: &str| KeyPattern::read(text).map_err(|_| format!("must be a regular expression (got \"{text}\")"));
     balancing.excluded = setting(&config, "topics.excluded.from.partition.movement", pattern, findings).flatten();
     for (_, place) in config.fields().into_iter().filter(|(key, _)| UNNEEDED.iter().any(|part| key.contains(part))) {
         place.take();
