@@ -151,6 +151,8 @@ async fn read_configs(admin: &mut Admin, warnings: &mut Vec<String>) -> Result<V
             for (key, entry) in admin.config(kind, &name).await?.into_iter().filter(|(_, entry)| entry.origin == origin)
             {
                 match entry.value {
+                    // It names the brokers of this cluster, and would keep those of a new one empty.
+                    Some(_) if key == ottla_config::emptied::KEY => {}
                     Some(value) => drop(config.insert(key, value)),
                     None => warnings.push(format!("the backup lacks the setting {key}, which brokers keep secret")),
                 }

@@ -11,12 +11,13 @@ use ottla_balancing::automatic::{self, Outcome, Purpose};
 use ottla_balancing::{Cluster, Entries, Event, Gauges, Inputs, Memory, Observed, Pass, Update};
 use ottla_client::Admin;
 use ottla_crds::KafkaRebalance;
+use ottla_plan::cruise_control::Emptied;
 use ottla_plan::names::Keys;
 use ottla_plan::{Object, cruise_control, upkeep, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-use crate::balancing::{self, Observation, throttle};
+use crate::balancing::{self, Observation, emptied, throttle};
 
 /// The shortest and the longest delay between the passes of a job. In between, it is a multiple of the time that a pass
 /// takes, so that a large cluster is not kept busy describing itself.
@@ -104,6 +105,8 @@ struct Decided {
     observation: Result<Observation, String>,
     outcome: Option<Outcome>,
     pass: Pass,
+    /// The places that new replicas should avoid, if the brokers have another list.
+    avoided: Option<Emptied>,
 }
 
 impl Balancer {
@@ -140,7 +143,7 @@ impl Balancer {
         let (observed_at, owned, time) = (Instant::now(), cluster.clone(), now());
         // A plan for a large cluster takes up to a second, which the other controllers must not wait for.
         let deciding = tokio::task::spawn_blocking(move || decide(&owned, rebalances, observation, memories, time));
-        let Decided { mut memories, rebalances, observation, outcome, pass } =
+        let Decided { mut memories, rebalances, observation, outcome, pass, avoided } =
             deciding.await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
         let (took, plan_time) = (began.elapsed(), observation.is_ok().then(|| observed_at.elapsed()));
 
@@ -148,10 +151,10 @@ impl Balancer {
         self.count(&memories.jobs.gauges, plan_time, outcome.as_ref());
         let has_job = memories.jobs.has_job();
         self.memories = Some(memories);
-        let refusals = match &observation {
-            Ok(observation) => self.act(cluster, observation, pass.step.as_ref()).await,
-            Err(_) => Vec::new(),
-        };
+        let mut refusals = Vec::from_iter(self.avoid(avoided).await);
+        if let Ok(observation) = &observation {
+            refusals.extend(self.act(cluster, observation, pass.step.as_ref()).await);
+        }
         self.admin.take_if(|_| !has_job);
         let outcome = outcome.unwrap_or_default();
         write_all(store, &rebalances, &pass, &outcome, &refusals).await?;
@@ -188,6 +191,13 @@ impl Balancer {
             tracing::debug!(cluster = cluster.name, %error, "failed to observe the replicas");
             self.outage.get_or_insert_with(|| format!("the brokers do not respond: {error}")).clone()
         })
+    }
+
+    /// Tells the brokers which places new replicas should avoid. Returns an event if that fails; the next pass retries.
+    async fn avoid(&mut self, places: Option<Emptied>) -> Option<Event> {
+        let error = emptied::set(self.admin.as_mut()?, &places?).await.err()?;
+        let note = format!("setting {} failed, and will be retried: {error}", cruise_control::EMPTIED_LOG_DIRS);
+        Some(Event { is_warning: true, reason: "MoveFailed", note })
     }
 
     /// Carries out a step, or removes a throttle that an earlier job has left. Returns the events about refusals. A
@@ -255,10 +265,9 @@ fn decide(
     }
     let outcome = cluster.upkeep.as_ref().zip(observation.as_ref().ok()).map(|(upkeep, Observation { world, .. })| {
         let defaults: &Request = &cluster.default_request(world);
-        automatic::decide(
-            &automatic::Inputs { upkeep, world, defaults, rebalances: &rebalances, rests: memories.jobs.rests(), now },
-            &mut memories.healing,
-        )
+        let (rests, spent_bytes) = (memories.jobs.rests(), memories.jobs.spent_bytes(now));
+        let inputs = automatic::Inputs { upkeep, world, defaults, rebalances: &rebalances, rests, spent_bytes, now };
+        automatic::decide(&inputs, &mut memories.healing)
     });
     // A resource that is about to be deleted starts no more moves.
     let is_kept =
@@ -267,7 +276,11 @@ fn decide(
     let observed = observation.as_ref().map(|seen| Observed { world: &seen.world, signals: seen.signals() });
     let inputs = Inputs { cluster, rebalances: &kept, observed: observed.map_err(String::clone), now };
     let pass = ottla_balancing::plan_pass(&inputs, &mut memories.jobs);
-    Decided { memories, rebalances, observation, outcome, pass }
+    let avoided = observation.as_ref().ok().filter(|_| cluster.upkeep.is_some()).and_then(|seen| {
+        let present = seen.emptied.as_ref()?;
+        Some(ottla_balancing::decide_emptied(cluster, &kept, &seen.world, present)).filter(|wanted| wanted != present)
+    });
+    Decided { memories, rebalances, observation, outcome, pass, avoided }
 }
 
 async fn store_memories<S: Store>(

@@ -21,6 +21,7 @@ mod loads;
 mod observation;
 mod world;
 
+pub(crate) mod emptied;
 mod steps;
 pub mod throttle;
 

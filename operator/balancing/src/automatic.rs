@@ -41,6 +41,8 @@ pub struct Inputs<'a> {
     pub rebalances: &'a [KafkaRebalance],
     /// The state of the latest job, whose partitions may be resting.
     pub rests: &'a Progress,
+    /// The bytes that jobs have [taken](crate::Memory::spent_bytes) from the daily allowance.
+    pub spent_bytes: u64,
     /// The current time.
     pub now: Timestamp,
 }

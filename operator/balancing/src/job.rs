@@ -31,7 +31,17 @@ pub(crate) struct Job {
     has_slept: bool,
     /// The bytes that earlier jobs of the same session had copied.
     pub(crate) inherited_bytes: u64,
+    /// The bytes that they had spent, if the job counts against the daily allowance of automatic rebalances.
+    charged_from: Option<u64>,
     pub(crate) progress: Progress,
+}
+
+impl Job {
+    /// Returns when the job began, and the bytes that it has taken from the daily allowance, if any.
+    pub(crate) fn charge(&self) -> Option<(i64, u64)> {
+        let bytes = self.progress.spent_bytes().saturating_sub(self.charged_from?);
+        (0 < bytes).then_some((self.started_ms, bytes))
+    }
 }
 
 /// What a job has done.
@@ -97,6 +107,7 @@ pub(crate) fn advance(
     job.progress = step.progress.clone();
     if step.status.is_final() {
         jobs.rests = job.progress.next_job();
+        jobs.charges = jobs.recent_charges(inputs.now).chain(job.charge()).collect();
         // The same approval runs again if the job has yielded, or if its final status is never written.
         let Progress { finished_moves: moves, finished_bytes: bytes, wasted_bytes, .. } = job.progress;
         jobs.yielded.insert(job.session.clone(), Totals { moves, bytes, wasted_bytes });
@@ -144,7 +155,16 @@ fn begin(rebalance: &Rebalance<'_>, jobs: &mut Jobs, inputs: &Inputs<'_>) -> Job
     (progress.finished_moves, progress.finished_bytes) = (earlier.moves, earlier.bytes);
     progress.wasted_bytes = earlier.wasted_bytes;
     let name = rebalance.resource.name().to_owned();
-    Job { name, session, started_ms: inputs.now.0, inherited_bytes: earlier.bytes, progress, ..Job::default() }
+    let charged_from = rebalance.spec().and_then(|spec| spec.request.bytes_max).map(|_| progress.spent_bytes());
+    Job {
+        name,
+        session,
+        started_ms: inputs.now.0,
+        inherited_bytes: earlier.bytes,
+        charged_from,
+        progress,
+        ..Job::default()
+    }
 }
 
 /// Returns how many bytes the approval of a rebalance covers. An automatic approval covers every later proposal too.

@@ -9,6 +9,7 @@
 //! - `pass` is one pass over a [`Cluster`], on one page.
 //! - `state` and `spec` read a KafkaRebalance, and `rebalance` decides its next status.
 //! - `job` runs one approved rebalance at a time, and `memory` is what survives a restart of the operator.
+//! - `emptied` keeps new topics off the brokers and volumes that a rebalance has emptied.
 //! - `figures` renders proposals and progress, and `skew` decides when a cluster is reported as uneven.
 //! - [`automatic`] decides which generated KafkaRebalances exist.
 
@@ -19,6 +20,7 @@ mod rebalance;
 mod spec;
 mod state;
 
+mod emptied;
 mod job;
 mod memory;
 
@@ -31,6 +33,7 @@ mod skew;
 mod tests;
 
 pub use cluster::Cluster;
+pub use emptied::decide_emptied;
 pub use figures::{Balance, Entries, Gauges, config_map_names, refer_to_config_map, render_config_map};
 pub use memory::Memory;
 pub use pass::{Event, Inputs, Observed, Pass, Update, plan_pass};

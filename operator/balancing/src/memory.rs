@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use ottla_balance::Progress;
 use ottla_plan::cruise_control::SKEW_KEY;
+use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -13,6 +14,8 @@ use crate::{Entries, Gauges};
 
 /// The entry of the ConfigMap with the jobs.
 const JOBS_KEY: &str = "jobs.json";
+/// The period of the allowance of automatic rebalances.
+const DAY_MS: i64 = 24 * 3_600_000;
 
 /// What a balancer remembers between passes.
 #[derive(Clone, Debug, Default)]
@@ -40,11 +43,17 @@ pub(crate) struct Jobs {
     pub(crate) yielded: BTreeMap<String, Totals>,
     /// The partitions that rest after the last job.
     pub(crate) rests: Progress,
+    /// The [charges](Job::charge) of the ended jobs of the last day.
+    pub(crate) charges: Vec<(i64, u64)>,
 }
 
 impl Jobs {
     pub(crate) fn rests(&self) -> &Progress {
         self.running.as_ref().map_or(&self.rests, |job| &job.progress)
+    }
+
+    pub(crate) fn recent_charges(&self, now: Timestamp) -> impl Iterator<Item = (i64, u64)> {
+        self.charges.iter().copied().filter(move |(started_ms, _)| now.0 - DAY_MS < *started_ms)
     }
 }
 
@@ -67,6 +76,12 @@ impl Memory {
     /// Returns the state of the running job or else of the last one, which says which partitions rest.
     pub fn rests(&self) -> &Progress {
         self.jobs.rests()
+    }
+
+    /// Returns the bytes that the rebalances for racks and uneven load have copied in the last day, or are copying.
+    pub fn spent_bytes(&self, now: Timestamp) -> u64 {
+        let running = self.jobs.running.as_ref().and_then(Job::charge);
+        self.jobs.recent_charges(now).chain(running).map(|(_, bytes)| bytes).sum()
     }
 
     /// Returns whether moves of this balancer may be in flight.

@@ -1,6 +1,7 @@
 //! The life of KafkaRebalances, on a model of an API server and of brokers whose moves finish when the test says so.
 
 mod bad_input;
+mod emptied;
 mod rig;
 
 use ottla_balance::ReplicaState;
@@ -235,6 +236,35 @@ fn excluded_topics_stay_and_a_template_never_runs() {
     assert_eq!(rig.run("r"), "Ready");
     assert_eq!(rig.status("r")["optimizationResult"]["excludedTopics"], json!(["flights"]));
     assert_eq!((rig.status("t"), rig.started), (Value::Null, 0));
+}
+
+#[test]
+fn excluded_topics_may_use_lookaround() {
+    for (pattern, excluded) in [("^(?!keep-).*", json!(["flights"])), ("^(?!fli).*", json!([]))] {
+        let mut rig = Rig::skewed();
+        rig.create("r", json!({"excludedTopics": pattern}));
+        assert_eq!(rig.settle("r"), "ProposalReady");
+        assert_eq!(rig.status("r")["optimizationResult"]["excludedTopics"], excluded);
+    }
+}
+
+#[test]
+fn an_automatic_rebalance_is_charged_what_it_has_copied_for_a_day() {
+    const NAME: &str = "c-auto-rebalancing-imbalance";
+    let mut rig = Rig::skewed();
+    rig.restarts_after_each_pass = true;
+    rig.create(NAME, json!({}));
+    rig.annotate(NAME, "ottla.io/purpose", "imbalance");
+    rig.annotate(NAME, "ottla.io/order", &json!({"bytesMax": 100u64 << 30}).to_string());
+    rig.annotate(NAME, AUTO_APPROVAL, "true");
+    assert_eq!((rig.settle(NAME).as_str(), rig.memory.spent_bytes(rig.now)), ("Rebalancing Moving", 5 << 30));
+    rig.finish_moves();
+    rig.resources.clear();
+    rig.create("mine", json!({}));
+    rig.annotate("mine", AUTO_APPROVAL, "true");
+    assert_eq!((rig.run("mine").as_str(), rig.memory.spent_bytes(rig.now)), ("Ready", 5 << 30));
+    rig.now.0 += 24 * 3_600_000;
+    assert_eq!(rig.memory.spent_bytes(rig.now), 0);
 }
 
 #[test]

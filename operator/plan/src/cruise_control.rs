@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use ottla_balance::{Capacity, Goal, Goals, Limits, Strategy};
+pub use ottla_config::emptied::{Emptied, KEY as EMPTIED_LOG_DIRS};
 use ottla_vocabulary::NodeId;
 
 use crate::finding::{Findings, Reason, Subject};

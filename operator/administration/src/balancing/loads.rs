@@ -1,7 +1,7 @@
 //! Estimates the load of a topic's partitions from what their replicas have measured.
 //!
-//! A new replica, a new leader and a restarted broker know only the last pause or burst. So each average comes with the
-//! time that it covers, and the topic's other partitions stand in for the time that it has missed.
+//! A partition that is new, or has lost its history in a crash, knows only the last pause or burst. So each average comes
+//! with the time that it covers, and the topic's other partitions stand in for the time that it has missed.
 
 use ottla_balance::Load;
 use ottla_client::admin::directories::{self, ReplicaLoad};

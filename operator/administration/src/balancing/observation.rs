@@ -1,11 +1,13 @@
-//! Reads the facts about a cluster. It takes seven requests and one more for each broker, however many partitions there are.
+//! Reads the facts about a cluster. It takes eight requests and one more for each broker, however many partitions there are.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_balance::{Partition, Signals, World};
 use ottla_client::{Admin, ClientError, ErrorCode};
+use ottla_plan::cruise_control::Emptied;
 use ottla_vocabulary::NodeId;
 
+use super::emptied;
 use super::throttle::{self, LISTS, Owner, Present, Throttle};
 use super::world::{IN_SYNC_MIN, Responses};
 
@@ -18,6 +20,8 @@ pub struct Observation {
     pub silent: BTreeMap<NodeId, String>,
     /// Whether some brokers are Apache Kafka's. They measure no load and do not throttle moves by themselves.
     pub has_apache_brokers: bool,
+    /// The brokers and directories that new replicas avoid. Apache Kafka has no such list.
+    pub(crate) emptied: Option<Emptied>,
     pub(super) throttles: Present,
 }
 
@@ -49,7 +53,14 @@ pub async fn observe(admin: &mut Admin) -> Result<Observation, ClientError> {
     let omits_fenced = !admin.is_at_least_kafka_4().await?;
     let responses = Responses { brokers, omits_fenced, topics, moves, settings, directories };
     let (world, has_apache_brokers) = (responses.world(), responses.has_apache_brokers());
-    Ok(Observation { world, silent, has_apache_brokers, throttles: Present { lists: responses.settings, rates } })
+    let emptied = if has_apache_brokers { None } else { Some(emptied::observe(admin).await?) };
+    Ok(Observation {
+        world,
+        silent,
+        has_apache_brokers,
+        emptied,
+        throttles: Present { lists: responses.settings, rates },
+    })
 }
 
 impl Observation {

@@ -23,7 +23,6 @@ const RACKS_DAILY_PERCENT_MAX: u64 = 20;
 const DAILY_BYTES_MIN: u64 = 1 << 30;
 /// A broker may be seen as down for this long before the news of its restart arrives.
 const RESTART_NOTICE_MS: i64 = 60_000;
-const DAY_MS: i64 = 24 * 3_600_000;
 
 /// Returns the demand for each kind of healing, and for the mode `imbalance`.
 pub(super) fn demands(
@@ -32,8 +31,7 @@ pub(super) fn demands(
     memory: &mut Memory,
     outcome: &mut Outcome,
 ) -> Vec<(Purpose, Demand)> {
-    let Inputs { upkeep, world, defaults, now, .. } = inputs;
-    memory.spent.retain(|(at, _)| now.0 - DAY_MS < *at);
+    let Inputs { upkeep, world, defaults, .. } = inputs;
     let assessment = assess(world, defaults.goals, &defaults.limits);
     let mut held: BTreeMap<NodeId, usize> = BTreeMap::new();
     for replica in world.partitions.iter().flat_map(|partition| &partition.replicas) {
@@ -224,7 +222,7 @@ fn racks(inputs: &Inputs<'_>, assessment: &Assessment, memory: &mut Memory) -> D
             // The assessment lists partitions in order. A day's allowance must cover the largest, or it would never move.
             let affected = world.partitions.iter().filter(|one| shared.binary_search(&one.name).is_ok());
             let least = affected.map(|one| one.bytes().saturating_mul(one.replicas.len() as u64)).max().unwrap_or(0);
-            let left = allowance(RACKS_DAILY_PERCENT_MAX, least, inputs, memory);
+            let left = allowance(RACKS_DAILY_PERCENT_MAX, least, inputs);
             // A person who approves a proposal has seen its bytes.
             let bytes_max = (upkeep.healing != Healing::Propose).then_some(left);
             if bytes_max.is_some_and(|left| left < least) && resources::find(Purpose::Racks, inputs).is_none() {
@@ -267,16 +265,18 @@ fn imbalance(inputs: &Inputs<'_>, memory: &mut Memory) -> Demand {
         _ if !upkeep.allows_maintenance(now) => Demand::Void("no maintenance window is open"),
         None => Demand::Quiet,
         Some(mut need) => {
-            need.order.bytes_max = Some(allowance(DAILY_PERCENT_MAX, 0, inputs, memory));
+            need.order.bytes_max = Some(allowance(DAILY_PERCENT_MAX, 0, inputs));
             Demand::Due(need)
         }
     }
 }
 
 /// Returns the bytes that are left of a day's allowance: a part of the cluster's bytes, or `least` if that is more.
-fn allowance(percent: u64, least: u64, inputs: &Inputs<'_>, memory: &Memory) -> u64 {
+fn allowance(percent: u64, least: u64, inputs: &Inputs<'_>) -> u64 {
     let all: u64 = inputs.world.partitions.iter().flat_map(|one| &one.replicas).map(|replica| replica.bytes).sum();
-    let spent: u64 = memory.spent.iter().map(|(_, bytes)| bytes).sum();
+    // A rebalance that has not ended may still use its whole budget.
+    let active = inputs.rebalances.iter().filter(|one| super::purpose(one).is_some() && crate::is_active(one));
+    let spent = active.filter_map(|one| Order::of(one).bytes_max).fold(inputs.spent_bytes, u64::saturating_add);
     (all / 100 * percent).max(DAILY_BYTES_MIN).max(least).saturating_sub(spent)
 }
 

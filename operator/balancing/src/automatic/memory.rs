@@ -33,8 +33,6 @@ pub struct Memory {
     pub(super) rounds: BTreeMap<String, Round>,
     /// When rebalances ended without gain in the last hour, by purpose.
     pub(super) failures: BTreeMap<String, Vec<i64>>,
-    /// The times and byte budgets of the last day's rebalances for racks and uneven load.
-    pub(super) spent: Vec<(i64, u64)>,
     /// `status.autoRebalance`.
     pub(super) status: Value,
     /// The warnings for the Kafka resource.

@@ -208,7 +208,6 @@ fn start(purpose: Purpose, mut need: Need, inputs: &Inputs<'_>, memory: &mut Mem
     }
     memory.unfixable.remove(&key);
     memory.rounds.insert(key, Round { created_ms: now, measure: need.measure, failed_ms: None });
-    memory.spent.extend(need.order.bytes_max.map(|bytes| (now, bytes)));
     if earlier.is_none() {
         outcome.detected.push((purpose, true));
         let next = if need.order.is_proposal { "waits for approval" } else { "starts" };

@@ -23,6 +23,8 @@ struct Cluster {
     world: World,
     rebalances: Vec<KafkaRebalance>,
     memory: Memory,
+    /// The state of jobs, of which only the charges are used.
+    jobs: crate::Memory,
     events: Vec<String>,
     now: Timestamp,
 }
@@ -31,9 +33,9 @@ impl Cluster {
     /// Returns a balanced cluster, in which each broker leads four partitions of 1 GiB with two replicas.
     fn new(brokers: i32) -> Cluster {
         let upkeep = Upkeep { cluster: "c".to_owned(), has_been_ready: true, interval_ms: 30_000, ..Upkeep::default() };
-        let (world, memory) = (World::default(), Memory::default());
+        let (world, memory, jobs) = (World::default(), Memory::default(), crate::Memory::default());
         let mut cluster =
-            Cluster { upkeep, world, rebalances: Vec::new(), memory, events: Vec::new(), now: Timestamp(0) };
+            Cluster { upkeep, world, rebalances: Vec::new(), memory, jobs, events: Vec::new(), now: Timestamp(0) };
         (0..brokers).for_each(|id| cluster.add_broker(id));
         (0..4 * brokers)
             .for_each(|index| cluster.add(&format!("t-{index}"), &[index % brokers, (index + 1) % brokers]));
@@ -85,6 +87,7 @@ impl Cluster {
                     defaults: &defaults,
                     rebalances,
                     rests: &Progress::default(),
+                    spent_bytes: self.jobs.spent_bytes(self.now),
                     now: self.now,
                 },
                 &mut self.memory,
@@ -110,6 +113,7 @@ impl Cluster {
         adjust(self.resource(name), &mut request);
         let plan = ottla_balance::plan(&self.marked(), &request).unwrap();
         self.world.complete(&plan.moves);
+        self.jobs.jobs.charges.extend(request.bytes_max.map(|_| (self.now.0, plan.report.bytes)));
         self.set_state(name, "Ready");
         plan.report.bytes
     }

@@ -24,7 +24,7 @@ pub(super) struct Rig {
     pub(super) is_reachable: bool,
     pub(super) restarts_after_each_pass: bool,
     config_maps: BTreeMap<String, Value>,
-    now: Timestamp,
+    pub(super) now: Timestamp,
 }
 
 /// Plans for a Kafka resource with three brokers that have two volumes each.

@@ -50,6 +50,7 @@ const FORBIDDEN: &[&str] = &[
     "client.quota.callback.static.excluded.principal.name.list",
     "prometheus.metrics.reporter.",
     "cordoned.log.dirs",
+    ottla_config::emptied::KEY,
     ottla_config::ottla::UNBOUND_NODES,
     ottla_config::ottla::RESERVED_PRINCIPALS,
 ];

@@ -44,6 +44,22 @@ fn the_repair_of_racks_has_a_daily_limit() {
 }
 
 #[test]
+fn a_repair_of_racks_that_ends_early_leaves_the_rest_of_its_budget() {
+    const NAME: &str = "c-healing-racks";
+    let mut cluster = Cluster::new(4);
+    for (broker, rack) in cluster.world.brokers.iter_mut().zip(["a", "a", "b", "b"]) {
+        broker.rack = Some(rack.to_owned());
+    }
+    assert_eq!(cluster.wait(31), [NAME]);
+    cluster.upkeep.maintenance = vec![Window::never()];
+    assert_eq!(cluster.wait(1), NONE);
+    cluster.jobs.jobs.charges.push((cluster.now.0, GIB));
+    cluster.upkeep.maintenance.clear();
+    assert_eq!(cluster.wait(1), [NAME]);
+    assert_eq!(cluster.run(NAME), 5 * GIB);
+}
+
+#[test]
 fn the_mode_imbalance_evens_out_the_disks_of_a_broker() {
     let mut cluster = Cluster::new(6);
     cluster.upkeep.modes = [(Mode::Imbalance, None)].into();
