@@ -19,6 +19,10 @@ pub(super) const OFFSETS: &str = "__consumer_offsets";
 
 const GROUP: &str = "readers";
 
+/// The kinds of coordinators in `FindCoordinator`.
+pub(super) const OF_GROUP: i8 = 0;
+pub(super) const OF_TRANSACTION: i8 = 1;
+
 /// The offsets that the group commits. Each is higher than the one before.
 #[derive(Debug, Default)]
 pub struct Commits {
@@ -28,16 +32,6 @@ pub struct Commits {
 }
 
 impl Commits {
-    /// Finds the broker that coordinates the group.
-    fn coordinator(cluster: &mut Cluster, asked: usize) -> Kept<Option<usize>> {
-        let request =
-            FindCoordinatorRequest { coordinator_keys: vec![GROUP.into()].into(), ..FindCoordinatorRequest::default() };
-        let Some(bytes) = cluster.ask(asked, &request, 6, 1000)? else { return Ok(None) };
-        let response: FindCoordinatorResponse<'_> = cluster.read(&bytes, 6)?;
-        let found = response.coordinators.iter().next().filter(|found| found.error_code == 0);
-        Ok(found.and_then(|found| usize::try_from(found.node_id - 1).ok()))
-    }
-
     /// Returns whether a broker knows the latest leader epochs of the offsets topic.
     pub(super) fn knows_latest(cluster: &Cluster, broker: usize) -> bool {
         let (Some(node), Some(newest)) = (cluster.node(broker), cluster.newest_image()) else { return false };
@@ -53,7 +47,7 @@ impl Commits {
     /// # Errors
     /// If a guarantee is violated.
     pub fn begin(cluster: &mut Cluster, asked: usize) -> Kept<bool> {
-        if Commits::coordinator(cluster, asked)?.is_none() {
+        if coordinator(cluster, asked, OF_GROUP, GROUP, 1000)?.is_none() {
             return Ok(false);
         }
         let config =
@@ -71,7 +65,7 @@ impl Commits {
     /// # Errors
     /// If a guarantee is violated.
     pub fn commit(&mut self, cluster: &mut Cluster, asked: usize) -> Kept<bool> {
-        let Some(coordinator) = Commits::coordinator(cluster, asked)? else { return Ok(false) };
+        let Some(coordinator) = coordinator(cluster, asked, OF_GROUP, GROUP, 1000)? else { return Ok(false) };
         self.tried += 1;
         let offset = self.tried;
         let partition = OffsetCommitRequestPartition {
@@ -105,7 +99,7 @@ impl Commits {
     /// # Errors
     /// If the offset is outside the possible range.
     pub fn check(&mut self, cluster: &mut Cluster, asked: usize) -> Kept<bool> {
-        let Some(coordinator) = Commits::coordinator(cluster, asked)? else { return Ok(false) };
+        let Some(coordinator) = coordinator(cluster, asked, OF_GROUP, GROUP, 1000)? else { return Ok(false) };
         let topic = OffsetFetchRequestTopics {
             name: TOPIC.into(),
             partition_indexes: vec![0].into(),
@@ -138,4 +132,19 @@ impl Commits {
         self.reported = offset;
         Ok(true)
     }
+}
+
+/// Asks a broker for the coordinator of a group or a transactional id.
+pub(super) fn coordinator(
+    cluster: &mut Cluster,
+    asked: usize,
+    key_type: i8,
+    key: &str,
+    wait_ms: u64,
+) -> Kept<Option<usize>> {
+    let request = FindCoordinatorRequest { key_type, coordinator_keys: vec![key.into()].into(), ..Default::default() };
+    let Some(bytes) = cluster.ask(asked, &request, 6, wait_ms)? else { return Ok(None) };
+    let response: FindCoordinatorResponse<'_> = cluster.read(&bytes, 6)?;
+    let found = response.coordinators.iter().next().filter(|found| found.error_code == 0);
+    Ok(found.and_then(|found| usize::try_from(found.node_id - 1).ok()))
 }

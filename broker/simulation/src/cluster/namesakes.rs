@@ -9,11 +9,12 @@ use ottla_wire::offset_commit_request::{OffsetCommitRequestPartition, OffsetComm
 use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_wire::txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic};
 use ottla_wire::{
-    AddOffsetsToTxnRequest, CreateTopicsRequest, DeleteTopicsRequest, EndTxnRequest, FindCoordinatorRequest,
-    FindCoordinatorResponse, InitProducerIdRequest, InitProducerIdResponse, Message, OffsetCommitRequest,
-    OffsetFetchRequest, OffsetFetchResponse, TxnOffsetCommitRequest,
+    AddOffsetsToTxnRequest, CreateTopicsRequest, DeleteTopicsRequest, EndTxnRequest, InitProducerIdRequest,
+    InitProducerIdResponse, Message, OffsetCommitRequest, OffsetFetchRequest, OffsetFetchResponse,
+    TxnOffsetCommitRequest,
 };
 
+use super::groups::{OF_GROUP, OF_TRANSACTION, coordinator};
 use super::{Cluster, Layout};
 use crate::broken;
 use crate::model::Kept;
@@ -21,10 +22,6 @@ use crate::random::Random;
 
 /// The name of the topics, of the group and of the transactional id.
 const NAME: &str = "seasons";
-
-/// The kinds of coordinators in `FindCoordinator`.
-const OF_GROUP: i8 = 0;
-const OF_TRANSACTION: i8 = 1;
 
 /// The time that a client waits for a response.
 const WAIT_MS: u64 = 300;
@@ -65,7 +62,7 @@ impl Namesakes {
 
     /// Fetches the group's offset, which must not be that of an earlier topic.
     pub(super) fn check(&mut self, cluster: &mut Cluster, asked: usize) -> Kept {
-        let Some(broker) = coordinator(cluster, asked, OF_GROUP)? else { return Ok(()) };
+        let Some(broker) = coordinator(cluster, asked, OF_GROUP, NAME, WAIT_MS)? else { return Ok(()) };
         let topic = OffsetFetchRequestTopic { name: NAME.into(), partition_indexes: vec![0].into() };
         let request =
             OffsetFetchRequest { group_id: NAME.into(), topics: Some(vec![topic].into()), ..Default::default() };
@@ -104,7 +101,7 @@ impl Namesakes {
     }
 
     fn commit(&mut self, cluster: &mut Cluster, asked: usize) -> Kept {
-        let Some(broker) = coordinator(cluster, asked, OF_GROUP)? else { return Ok(()) };
+        let Some(broker) = coordinator(cluster, asked, OF_GROUP, NAME, WAIT_MS)? else { return Ok(()) };
         let partition = OffsetCommitRequestPartition { committed_offset: self.last_offset + 1, ..Default::default() };
         let topic =
             OffsetCommitRequestTopic { name: NAME.into(), partitions: vec![partition].into(), ..Default::default() };
@@ -120,7 +117,13 @@ impl Namesakes {
 
     /// Runs a transaction with one offset. Its errors are ignored, because they only prevent the commit.
     fn commit_in_transaction(&mut self, cluster: &mut Cluster, asked: usize) -> Kept {
-        let coordinators = coordinator(cluster, asked, OF_GROUP)?.zip(coordinator(cluster, asked, OF_TRANSACTION)?);
+        let coordinators = coordinator(cluster, asked, OF_GROUP, NAME, WAIT_MS)?.zip(coordinator(
+            cluster,
+            asked,
+            OF_TRANSACTION,
+            NAME,
+            WAIT_MS,
+        )?);
         let Some((of_group, of_transaction)) = coordinators else { return Ok(()) };
         let init = InitProducerIdRequest {
             transactional_id: Some(NAME.into()),
@@ -184,12 +187,4 @@ fn ask_about_one_topic<'a>(
     let before = id(cluster);
     let response = cluster.ask(broker, request, version, WAIT_MS)?;
     Ok(response.zip(before.filter(|_| before == id(cluster))))
-}
-
-fn coordinator(cluster: &mut Cluster, asked: usize, key_type: i8) -> Kept<Option<usize>> {
-    let request = FindCoordinatorRequest { key_type, coordinator_keys: vec![NAME.into()].into(), ..Default::default() };
-    let Some(bytes) = cluster.ask(asked, &request, 6, WAIT_MS)? else { return Ok(None) };
-    let response: FindCoordinatorResponse<'_> = cluster.read(&bytes, 6)?;
-    let found = response.coordinators.iter().next().filter(|found| found.error_code == 0);
-    Ok(found.and_then(|found| usize::try_from(found.node_id - 1).ok()))
 }
