@@ -8,16 +8,18 @@ mod others;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
+use std::ops::Range;
 use std::time::Duration;
 
 use ottla_client::admin::groups::Commits;
 use ottla_client::{Admin, ClientError, Edge, ErrorCode, OffsetQuery, Offsets};
-use ottla_mirroring::PartitionName;
 use ottla_mirroring::client::Role;
 use ottla_mirroring::formats::Checkpoint;
 use ottla_mirroring::kind::assigned_groups;
 use ottla_mirroring::runs::TopicIds;
+use ottla_mirroring::sharing::first_retained;
 use ottla_mirroring::translation::{Pages, Syncs, Translation, supersedes, translate};
+use ottla_mirroring::{PartitionName, SKIP_FOREIGN};
 use ottla_vocabulary::{Offset, TopicId};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -33,8 +35,8 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The latest checkpoint of each group and target partition.
 type Checkpoints = BTreeMap<(String, PartitionName), Checkpoint>;
-/// The target partitions with records of another source: where those records end, and the runs topic that says so.
-type Shared = BTreeMap<PartitionName, (Offset, String)>;
+/// The target partitions with records of other writers, and the offsets that may have them.
+type Shared = BTreeMap<PartitionName, Vec<Range<Offset>>>;
 
 /// The last successful reading of the source.
 #[derive(Debug, Default)]
@@ -246,37 +248,45 @@ impl Translator<'_> {
             let topic = self.context.settings.policy.remote_topic(&partition.0);
             let ids = TopicIds { source: *observed.ids.get(&partition.0)?, target: *target_ids.get(&topic)? };
             let found = translate(history, partition, (&topic, ids), *offset)?;
+            let skips_foreign = self.context.settings.skips_foreign(&partition.0);
             let (group, partition, metadata) = (group.clone(), (topic, partition.1), metadata.clone());
-            let of_same_alias =
-                pages.foreign_end(&partition, ids).map(|end| (end, self.context.settings.policy.runs_topic()));
-            shared.extend(others.foreign_end(&partition, ids).max(of_same_alias).map(|end| (partition.clone(), end)));
+            let of_other_sources = others.foreign_end(&partition, ids).max(pages.foreign_end(&partition, ids));
+            let foreign = pages.foreign(&partition, ids).chain(of_other_sources.map(|end| Offset::ZERO..end));
+            let foreign: Vec<_> = foreign.collect();
+            if !skips_foreign && !foreign.is_empty() {
+                shared.insert(partition.clone(), foreign);
+            }
             Some((Checkpoint { group, partition, source: *offset, target: found.target, metadata }, found))
         });
         let translated = translated.collect();
         (translated, shared)
     }
 
-    /// Limits the translations in partitions that still have records of another source to the start of the log.
+    /// Limits the translations to the first record of another writer that their partitions still have.
     async fn hold_back(
         &mut self,
         translated: &mut [(Checkpoint, Translation)],
-        mut shared: Shared,
+        shared: Shared,
     ) -> Result<(), ClientError> {
         let (names, mut starts) = (Vec::from_iter(shared.keys().cloned()), Offsets::new());
         if !names.is_empty() {
             starts = self.target.get().await?.offsets(&names, OffsetQuery::Edge(Edge::Beginning)).await?;
         }
         let start = |partition: &PartitionName| starts.get(partition).copied().unwrap_or(Offset::ZERO);
-        shared.retain(|partition, (end, _)| start(partition) < *end);
-        for (checkpoint, found) in translated.iter_mut().filter(|(one, _)| shared.contains_key(&one.partition)) {
-            checkpoint.target = checkpoint.target.min(start(&checkpoint.partition));
-            *found = Translation { source: checkpoint.source, target: checkpoint.target };
+        let mut held = None;
+        for (checkpoint, found) in translated {
+            let partition = &checkpoint.partition;
+            let limit = shared.get(partition).and_then(|foreign| first_retained(foreign, start(partition)));
+            if let Some(limit) = limit.filter(|limit| *limit < checkpoint.target) {
+                held.get_or_insert_with(|| partition.0.clone());
+                (checkpoint.target, *found) = (limit, Translation { source: checkpoint.source, target: limit });
+            }
         }
-        let failure = shared.first_key_value().map(|((topic, _), (_, runs))| {
+        let failure = held.map(|topic| {
             let failure = Failure::lasting(format!(
-                "cannot translate offsets in topic {topic} of {}, which also has the records of another source; groups \
-                 stay at its start, so that they skip none. Exclude the topic from the checkpoint connector, or delete \
-                 topic {runs} if the other mirror is gone and the groups do not need its records",
+                "cannot translate offsets in topic {topic} of {}, which also has the records of another source or of a \
+                 producer; groups stay before them, so that they skip none. If the groups do not need those records, add \
+                 the source topic to {SKIP_FOREIGN} of the checkpoint connector",
                 self.context.target()
             ));
             if self.context.settings.sync_groups.is_some() { failure } else { failure.logged() }

@@ -2,9 +2,10 @@
 //!
 //! The loop never waits for one broker. It starts requests, at most one to each leader on either side, and handles
 //! whichever ends first. A partition that starts, or has lost track of its writes, goes through `recover` first, on one
-//! of the `lanes`. `save` stores the progress, `survey` watches the ends of the source's logs, and `partition` holds the
-//! reactions to a single partition's results.
+//! of the `lanes`. `save` stores the progress, `gaps` finds the records of other writers, `survey` watches the ends of the
+//! source's logs, and `partition` holds the reactions to a single partition's results.
 
+mod gaps;
 mod lanes;
 mod meters;
 mod partition;

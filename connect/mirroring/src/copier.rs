@@ -12,6 +12,7 @@ use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use crate::batches::{CopyError, Outgoing, Packer, SMALL_BYTES_MAX, records};
 use crate::progress::{Cursor, Progress};
 use crate::runs::{Page, Run};
+use crate::sharing::Gap;
 
 /// The number of unacknowledged batches. A broker recognizes duplicates of a producer's last five batches.
 pub const IN_FLIGHT_MAX: usize = 5;
@@ -52,6 +53,8 @@ pub struct Copier {
 pub struct Snapshot {
     /// The pages, which are written before the cursor.
     pub pages: Vec<Page>,
+    /// The gap in the pages, which is inspected before they are written.
+    pub gap: Option<Gap>,
     /// The cursor, if it has changed.
     pub cursor: Option<Cursor>,
     /// The number of records that the copier has written up to the cursor.
@@ -262,8 +265,8 @@ impl Copier {
         let is_untouched = self.latest.is_none() && is_empty && !self.must_save_start;
         let cursor = (self.latest != Some(cursor) && !is_untouched).then_some(cursor);
         self.latest = cursor.or(self.latest);
-        let pages = self.progress.take_pages();
-        (cursor.is_some() || !pages.is_empty()).then_some(Snapshot { pages, cursor, written: self.written })
+        let (pages, gap) = (self.progress.take_pages(), self.progress.take_gap());
+        (cursor.is_some() || !pages.is_empty()).then_some(Snapshot { pages, gap, cursor, written: self.written })
     }
 
     /// Records that a snapshot of this copier has been saved.

@@ -103,7 +103,7 @@ impl Fields<'_> {
         Some((self.string()?, i32::from_be_bytes(self.array()?)))
     }
 
-    fn offset(&mut self) -> Option<Offset> {
+    pub(crate) fn offset(&mut self) -> Option<Offset> {
         Some(Offset(i64::from_be_bytes(self.array()?)))
     }
 

@@ -29,5 +29,6 @@ pub mod worker;
 
 pub use kind::{Kind, PartitionName};
 pub use settings::{
-    CUT_OVER, Config, Definition, IDENTICAL_OFFSETS, START_FROM_GROUP, SettingError, Settings, unsupported, validate,
+    CUT_OVER, Config, Definition, IDENTICAL_OFFSETS, SKIP_FOREIGN, START_FROM_GROUP, SettingError, Settings,
+    unsupported, validate,
 };

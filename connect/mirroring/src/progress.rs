@@ -3,9 +3,12 @@
 //! A save writes pages first and the cursor second. So the runs before a stored cursor are always stored, and those
 //! after it can be [recovered](crate::recovery) from the two logs.
 
+use std::ops::Range;
+
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence};
 
 use crate::runs::{PAGE_RUNS_MAX, Page, Run, TopicIds};
+use crate::sharing::Gap;
 
 /// The state from which a partition continues after a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,18 +43,25 @@ pub struct Progress {
     open: Page,
     /// Whether the open page has changed since the last snapshot.
     is_open_changed: bool,
+    /// The target offsets from the first to the last that no run has covered, since the last snapshot.
+    gap: Option<Range<Offset>>,
 }
 
 impl Progress {
     /// Continues from a stored cursor.
     pub fn resume(cursor: Cursor) -> Progress {
         let open = Page { ids: cursor.ids, number: cursor.page, runs: vec![cursor.run] };
-        Progress { cursor, closed: Vec::new(), open, is_open_changed: false }
+        Progress { cursor, closed: Vec::new(), open, is_open_changed: false, gap: None }
     }
 
     /// Starts from a new cursor, whose run has yet to be saved.
     pub(crate) fn begin(cursor: Cursor) -> Progress {
         Progress { is_open_changed: true, ..Progress::resume(cursor) }
+    }
+
+    /// Notes that no run covers the target from this offset up to the cursor.
+    pub(crate) fn after_gap(self, start: Offset) -> Progress {
+        Progress { gap: Some(start..self.cursor.target_end).filter(|gap| !gap.is_empty()), ..self }
     }
 
     /// Returns the current cursor.
@@ -86,6 +96,9 @@ impl Progress {
     /// Records that a run is on the target. The source has its last record in `source_epoch`.
     pub(crate) fn advance(&mut self, run: Run, source_epoch: LeaderEpoch) {
         let last = self.open.runs.last_mut().expect("a page has a run");
+        if last.target_end() < run.target {
+            self.gap = Some(self.gap.take().map_or(last.target_end(), |gap| gap.start)..run.target);
+        }
         if !last.absorb(run) {
             let ascends = last.source_end() <= run.source && last.target_end() <= run.target;
             if !ascends || PAGE_RUNS_MAX <= self.open.runs.len() {
@@ -99,6 +112,11 @@ impl Progress {
         self.cursor.run = *self.open.runs.last().expect("a page has a run");
         (self.cursor.position, self.cursor.target_end) = (run.source_end(), run.target_end());
         self.cursor.source_epoch = source_epoch;
+    }
+
+    /// Returns the gap that the runs since the last call have left on the target.
+    pub(crate) fn take_gap(&mut self) -> Option<Gap> {
+        self.gap.take().map(|offsets| Gap { ids: self.cursor.ids, producer: self.cursor.producer, offsets })
     }
 
     /// Returns the pages that have changed since the last call, in the order in which they must be written.

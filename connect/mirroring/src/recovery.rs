@@ -67,20 +67,23 @@ pub fn decide_recovery(stored: Stored, logs: Logs, producer: ProducerId) -> Reco
     // Earlier tasks may have left pages. Starting at an arbitrary number avoids replacing their first page every time.
     let page = logs.target_end.0;
     let cursor = match stored {
-        Stored::Nothing => return Recovery::Ready(begin(logs.initial, page), None),
+        Stored::Nothing => return Recovery::Ready(begin(logs.initial, page).after_gap(Offset::ZERO), None),
+        // Whoever has stored the position vouches for the target's records.
         Stored::Position(position) => return Recovery::Ready(begin(Some(position), page), None),
         Stored::Cursor(cursor) => cursor,
     };
     if !is_same_topic(cursor.ids.source, logs.ids.source) {
+        let covered =
+            if is_same_topic(cursor.ids.target, logs.ids.target) { cursor.run.target_end() } else { Offset::ZERO };
         return Recovery::Ready(
-            begin(None, page),
+            begin(None, page).after_gap(covered),
             Some("the source topic was recreated; mirroring it from its beginning"),
         );
     }
     if !is_same_topic(cursor.ids.target, logs.ids.target) {
         let position = logs.initial.map(|initial| initial.min(cursor.position));
         return Recovery::Ready(
-            begin(position, page),
+            begin(position, page).after_gap(Offset::ZERO),
             Some("the target topic was recreated; mirroring the source again"),
         );
     }

@@ -28,6 +28,8 @@ pub const START_FROM_GROUP: &str = "ottla.initial.offsets.group";
 pub const IDENTICAL_OFFSETS: &str = "ottla.identical.offsets";
 /// The setting that names the source topics whose identical copies are opened for producers.
 pub const CUT_OVER: &str = "ottla.cutover.topics";
+/// The setting that names the source topics in whose copies translated offsets may pass the records of other writers.
+pub const SKIP_FOREIGN: &str = "ottla.skip.foreign.records.topics";
 
 const IDENTITY_POLICY: &str = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 
@@ -87,6 +89,8 @@ pub struct Settings {
     pub keeps_offsets: bool,
     /// See [`CUT_OVER`].
     pub cut_over: Option<Patterns>,
+    /// See [`SKIP_FOREIGN`].
+    pub skip_foreign: Option<Patterns>,
     /// Whether runs and offset syncs are written.
     pub emits_syncs: bool,
     /// Whether the offset syncs are on the target cluster.
@@ -131,6 +135,11 @@ impl Settings {
         self.cut_over.as_ref().is_some_and(|topics| topics.matches(topic))
     }
 
+    /// Returns whether groups may pass the records of other writers in the copy of a source topic.
+    pub fn skips_foreign(&self, topic: &str) -> bool {
+        self.skip_foreign.as_ref().is_some_and(|topics| topics.matches(topic))
+    }
+
     /// Returns the name of MirrorMaker's offset syncs topic.
     pub fn syncs_topic(&self) -> String {
         let other = if self.has_syncs_on_target { &self.policy.source } else { &self.policy.target };
@@ -158,6 +167,9 @@ pub fn validate(kind: Kind, config: &Config) -> Vec<SettingError> {
     if settings.cut_over.is_some() && !(settings.keeps_offsets && kind == Kind::Source) {
         let message = format!("applies only to a source connector with {IDENTICAL_OFFSETS}=true; remove it");
         errors.push(SettingError::new(CUT_OVER, message));
+    }
+    if settings.skip_foreign.is_some() && kind != Kind::Checkpoint {
+        errors.push(SettingError::new(SKIP_FOREIGN, "applies only to a checkpoint connector; move it there"));
     }
     errors.extend(support::all_unsupported(config));
     errors.sort_by(|one, other| one.key.cmp(&other.key));
@@ -229,6 +241,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         start_group: Some(reader.text(START_FROM_GROUP).to_owned()).filter(|group| !group.is_empty()),
         keeps_offsets: reader.boolean(IDENTICAL_OFFSETS),
         cut_over: (!reader.text(CUT_OVER).is_empty()).then(|| reader.patterns(CUT_OVER)),
+        skip_foreign: (!reader.text(SKIP_FOREIGN).is_empty()).then(|| reader.patterns(SKIP_FOREIGN)),
         emits_syncs: reader.boolean("emit.offset-syncs.enabled"),
         has_syncs_on_target: reader.is_target("offset-syncs.topic.location"),
         syncs_replication_factor: reader.replication_factor("offset-syncs.topic.replication.factor"),

@@ -1,15 +1,63 @@
-//! Finds the target partitions that also have the records of another source.
+//! Finds the target partitions that also have the records of other writers: producers, or mirrors of other sources.
 //!
-//! A group has one offset in such a partition. Its offset on one source does not say which records of the other source it
-//! has consumed, so the only translation that skips nothing is the start of the log.
+//! A group has one offset in such a partition. Its offset on one source does not say which of the other records it has
+//! consumed, so the only translation that skips nothing ends at the first of them.
+//!
+//! Other writers leave a [`Gap`] between a mirror's runs. The source task inspects it, and stores the result as [`Foreign`]
+//! in the runs topic, where it outlasts the thinning of pages. [`Extents`] has what other native mirrors say of themselves.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{Offset, ProducerId, TopicId, Uuid};
 
-use crate::formats::Fields;
+use crate::formats::{self, Fields, KeyValue};
 use crate::kind::PartitionName;
 use crate::runs::{Page, TopicIds, is_same_topic};
+
+/// Marks a [`Foreign`] in its key and its value. No page has this slot or this version.
+const FOREIGN: u8 = u8::MAX;
+
+/// Target offsets that include all those which a task's latest runs have left out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Gap {
+    /// The topics that the runs belong to.
+    pub ids: TopicIds,
+    /// The producer id of the mirror's own records.
+    pub producer: ProducerId,
+    /// The offsets.
+    pub offsets: Range<Offset>,
+}
+
+/// Target offsets that may have the records of other writers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Foreign {
+    /// The id of the target topic.
+    pub topic: TopicId,
+    /// The offsets.
+    pub offsets: Range<Offset>,
+}
+
+impl Foreign {
+    /// Encodes a record of the runs topic. A task extends its range under one key, so a partition gains at most one key with
+    /// each start of a task.
+    pub fn encode(&self, partition: &PartitionName) -> KeyValue {
+        let [start, end] = [self.offsets.start, self.offsets.end].map(|offset| offset.0.to_be_bytes());
+        let key = [&formats::partition(partition)[..], &[FOREIGN], &start].concat();
+        (key, [&[FOREIGN][..], &self.topic.0.0, &start, &end].concat())
+    }
+
+    /// Decodes the value of a record. Returns `None` if it is malformed or a page.
+    pub(crate) fn decode(value: &[u8]) -> Option<Foreign> {
+        let mut fields = Fields(value.strip_prefix(&[FOREIGN])?);
+        Some(Foreign { topic: TopicId(Uuid(fields.array()?)), offsets: fields.offset()?..fields.offset()? })
+    }
+}
+
+/// Returns the first offset of some ranges that a log still has.
+pub fn first_retained(ranges: &[Range<Offset>], log_start: Offset) -> Option<Offset> {
+    ranges.iter().filter(|range| log_start < range.end).map(|range| range.start.max(log_start)).min()
+}
 
 /// A summary of another mirror's runs topic: where its records end in each target partition.
 #[derive(Debug, Default)]

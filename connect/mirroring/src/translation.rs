@@ -6,12 +6,14 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use ottla_vocabulary::Offset;
 
 use crate::formats::{Checkpoint, Fields, OffsetSync};
 use crate::kind::PartitionName;
 use crate::runs::{Page, Run, TopicIds, is_same_topic};
+use crate::sharing::Foreign;
 
 /// The number of offset syncs at which a partition's older ones are thinned out. Java keeps half as many.
 const SYNCS_MAX: usize = 128;
@@ -25,9 +27,14 @@ pub struct Translation {
     pub target: Offset,
 }
 
-/// The contents of the runs topic: the pages of each target partition, in the order in which they were written.
+/// The contents of the runs topic.
 #[derive(Debug, Default)]
-pub struct Pages(BTreeMap<PartitionName, Vec<StoredPage>>);
+pub struct Pages {
+    /// The pages of each target partition, in the order in which they were written.
+    pages: BTreeMap<PartitionName, Vec<StoredPage>>,
+    /// The records of other writers in each target partition, by their first offset.
+    foreign: BTreeMap<PartitionName, BTreeMap<Offset, Foreign>>,
+}
 
 /// The contents of the offset syncs topic: for each source partition, the positions after some records, ascending.
 #[derive(Debug, Default)]
@@ -46,9 +53,14 @@ struct StoredPage {
 impl Pages {
     /// Applies a record of the runs topic. Malformed records are ignored.
     pub fn replay(&mut self, key: &[u8], value: &[u8]) {
-        let (Some(partition), Some(page)) = (Fields(key).partition(), Page::decode(value)) else { return };
+        let Some(partition) = Fields(key).partition() else { return };
+        if let Some(foreign) = Foreign::decode(value) {
+            self.foreign.entry(partition).or_default().insert(foreign.offsets.start, foreign);
+            return;
+        }
+        let Some(page) = Page::decode(value) else { return };
         let (slot, first, last) = (page.slot(), page.runs[0], page.runs[page.runs.len() - 1]);
-        let pages = self.0.entry(partition).or_default();
+        let pages = self.pages.entry(partition).or_default();
         pages.retain(|stored| stored.slot != slot);
         pages.push(StoredPage { slot, ids: page.ids, first, last, value: value.into() });
     }
@@ -56,7 +68,7 @@ impl Pages {
     /// Returns a source offset before which everything was mirrored into the target's offsets before `end`, if any is
     /// known. Missing pages make it earlier.
     pub fn mirrored_before(&self, partition: &PartitionName, ids: TopicIds, end: Offset) -> Option<Offset> {
-        let pages = self.0.get(partition)?.iter().rev().filter(|page| page.ids.agree(ids));
+        let pages = self.pages.get(partition)?.iter().rev().filter(|page| page.ids.agree(ids));
         // A lost run may have gone back on the source.
         let mut first_lost = Offset(i64::MAX);
         for run in pages.filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs.into_iter().rev()) {
@@ -68,10 +80,22 @@ impl Pages {
         None
     }
 
+    /// Returns the highest target offset up to `limit` that a page ends at, or else 0.
+    pub fn target_end(&self, partition: &PartitionName, ids: TopicIds, limit: Offset) -> Offset {
+        let pages = self.pages.get(partition).into_iter().flatten().filter(|page| page.ids.agree(ids));
+        pages.map(|page| page.last.target_end()).filter(|end| *end <= limit).max().unwrap_or(Offset::ZERO)
+    }
+
+    /// Returns the target offsets in which source tasks have found the records of other writers.
+    pub fn foreign(&self, partition: &PartitionName, ids: TopicIds) -> impl Iterator<Item = Range<Offset>> {
+        let all = self.foreign.get(partition).into_iter().flat_map(BTreeMap::values);
+        all.filter(move |one| is_same_topic(one.topic, ids.target)).map(|one| one.offsets.clone())
+    }
+
     /// Returns the end of the records that another source with the same alias has written among those of this source. The
     /// records of a source topic that was deleted all precede them.
     pub fn foreign_end(&self, partition: &PartitionName, ids: TopicIds) -> Option<Offset> {
-        let pages = self.0.get(partition)?.iter().filter(|page| is_same_topic(page.ids.target, ids.target));
+        let pages = self.pages.get(partition)?.iter().filter(|page| is_same_topic(page.ids.target, ids.target));
         let start = pages.clone().filter(|page| page.ids.agree(ids)).map(|page| page.first.target).min()?;
         let foreign = pages.filter(|page| !page.ids.agree(ids) && page.first.target < page.last.target_end());
         foreign.map(|page| page.last.target_end()).max().filter(|end| start < *end)
@@ -106,7 +130,7 @@ pub fn translate(
     (target_topic, ids): (&str, TopicIds),
     committed: Offset,
 ) -> Option<Translation> {
-    let all_pages = pages.0.get(&(target_topic.to_owned(), partition.1)).map_or(&[][..], Vec::as_slice);
+    let all_pages = pages.pages.get(&(target_topic.to_owned(), partition.1)).map_or(&[][..], Vec::as_slice);
     let pages = || all_pages.iter().filter(|page| page.ids.agree(ids));
     let mut candidates = Vec::new();
     // If a later page begins at an earlier target offset, the target may have lost what the earlier page describes.

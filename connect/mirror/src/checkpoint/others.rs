@@ -55,13 +55,10 @@ impl Others {
         self.0.lock().as_ref().is_some_and(|all| all.values().all(|one| one.follower.contents.lock().is_some()))
     }
 
-    /// Returns where the records of other sources end in a target partition, and the runs topic that says so.
-    pub(super) fn foreign_end(&self, partition: &PartitionName, ids: TopicIds) -> Option<(Offset, String)> {
-        let end = |(topic, one): (&String, &Followed)| {
-            let end = one.follower.contents.lock().as_ref()?.foreign_end(partition, ids)?;
-            Some((end, topic.clone()))
-        };
-        self.0.lock().as_ref()?.iter().filter_map(end).max()
+    /// Returns where the records of other sources end in a target partition.
+    pub(super) fn foreign_end(&self, partition: &PartitionName, ids: TopicIds) -> Option<Offset> {
+        let end = |one: &Followed| one.follower.contents.lock().as_ref()?.foreign_end(partition, ids);
+        self.0.lock().as_ref()?.values().filter_map(end).max()
     }
 
     fn follow(&self, context: &Context, mut topics: Vec<String>, consumer: &Endpoint) {

@@ -406,7 +406,7 @@ fn adjust(
 }
 
 /// Passes the visible batches of a range to `visit`, until it returns `false`. Returns whether it never did.
-async fn read(
+pub(super) async fn read(
     relay: &mut Relay,
     (route, isolation): (&Route, Isolation),
     (mut offset, end): (Offset, Offset),

@@ -15,6 +15,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
+use super::gaps::Gaps;
 use crate::internal::{InternalTopic, RETRY_PAUSE, Writer};
 use crate::report::{Failure, Report};
 use crate::{Commit, Context, SettingError};
@@ -40,6 +41,7 @@ pub(super) struct Saver {
     context: Context,
     /// `None` if offsets are not translated.
     runs: Option<Writer>,
+    gaps: Gaps,
     refused_until: Instant,
     /// The last page of each partition since the target has refused runs. An idle partition would not write it again.
     postponed: BTreeMap<PartitionName, KeyValue>,
@@ -59,7 +61,14 @@ impl Saver {
     pub(super) fn new(context: &Context, commits: mpsc::Sender<Commit>) -> Result<Saver, SettingError> {
         let runs = Writer::new(InternalTopic::runs(context)?, context.endpoint(Role::Writer)?);
         let runs = context.settings.emits_syncs.then_some(runs);
-        Ok(Saver { context: context.clone(), runs, refused_until: Instant::now(), postponed: BTreeMap::new(), commits })
+        Ok(Saver {
+            context: context.clone(),
+            runs,
+            gaps: Gaps::new(context)?,
+            refused_until: Instant::now(),
+            postponed: BTreeMap::new(),
+            commits,
+        })
     }
 
     /// Returns whether a save is due even without snapshots.
@@ -70,6 +79,11 @@ impl Saver {
     /// Tries until the snapshots are saved. The task sends only a bounded number of records meanwhile.
     pub(super) async fn save(&mut self, unsaved: &[Unsaved]) {
         let report = self.context.report.clone();
+        // A topic that keeps the source's offsets rejects other writers.
+        if self.runs.is_some() && !self.context.settings.keeps_offsets {
+            let gaps = unsaved.iter().filter_map(|one| Some((&one.target, one.snapshot.gap.as_ref()?))).collect();
+            Box::pin(self.gaps.inspect(gaps)).await;
+        }
         while report.outcome("save runs", self.write_pages(unsaved).await).is_none() {
             tokio::time::sleep(RETRY_PAUSE).await;
         }
@@ -85,8 +99,10 @@ impl Saver {
             pages.extend(one.snapshot.pages.iter().map(|page| (&one.target, page.encode(&one.target))));
         }
         if self.refused_until <= Instant::now() {
-            let records: Vec<_> = self.postponed.values().chain(pages.iter().map(|(_, page)| page)).cloned().collect();
+            let mut records: Vec<_> = self.gaps.unwritten().collect();
+            records.extend(self.postponed.values().chain(pages.iter().map(|(_, page)| page)).cloned());
             let Err(error) = runs.write(records).await else {
+                self.gaps.on_written();
                 self.postponed.clear();
                 return Ok(());
             };

@@ -1,6 +1,6 @@
 //! The table of connector settings. Names and defaults are those of MirrorMaker 4.3, except that intervals are shorter.
 
-use super::{CUT_OVER, IDENTICAL_OFFSETS, START_FROM_GROUP};
+use super::{CUT_OVER, IDENTICAL_OFFSETS, SKIP_FOREIGN, START_FROM_GROUP};
 use crate::kind::Kind;
 
 /// One connector setting, as Connect's REST API describes it.
@@ -171,6 +171,13 @@ pub const DEFINITIONS: &[Definition] = &[
         "STRING",
         None,
         "A source group at whose offsets partitions without a stored offset start.",
+    ),
+    define(
+        SKIP_FOREIGN,
+        CHECKPOINT,
+        "LIST",
+        None,
+        "Regular expressions of the topics in which groups may skip the records of other writers.",
     ),
     define("groups", CHECKPOINT, "LIST", Some(".*"), "Regular expressions of the groups whose offsets are translated."),
     define(

@@ -1,0 +1,126 @@
+//! Looks for the records of other writers in the gaps between a task's runs on the target.
+//!
+//! A gap may also hold records that the mirror itself has written twice. They have its producer id, and no group needs them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use ottla_client::relay::Relay;
+use ottla_client::{ClientError, Edge, Isolation};
+use ottla_mirroring::PartitionName;
+use ottla_mirroring::client::Role;
+use ottla_mirroring::formats::KeyValue;
+use ottla_mirroring::sharing::{Foreign, Gap};
+use ottla_mirroring::translation::Pages;
+use ottla_vocabulary::{Offset, ProducerId};
+use tokio::time::Instant;
+
+use super::recover::read;
+use crate::internal::{Follower, RETRY_PAUSE};
+use crate::{Context, SettingError};
+
+/// How long failed reads are repeated. No partition of the task is saved meanwhile.
+const RETRY_MAX: Duration = Duration::from_secs(15);
+
+/// The foreign records that a task has found.
+pub(super) struct Gaps {
+    target: Relay,
+    /// Only read if a partition has records before its first run.
+    pages: Follower<Pages>,
+    found: BTreeMap<PartitionName, Foreign>,
+    /// The entries of `found` that the runs topic lacks.
+    unwritten: BTreeSet<PartitionName>,
+}
+
+impl Gaps {
+    pub(super) fn new(context: &Context) -> Result<Gaps, SettingError> {
+        let (writer, consumer) = (context.endpoint(Role::Writer)?, context.endpoint(Role::TargetConsumer)?);
+        Ok(Gaps {
+            target: Relay::new(&writer.bootstrap, writer.settings),
+            pages: Follower::new(context.settings.policy.runs_topic(), consumer, Pages::replay),
+            found: BTreeMap::new(),
+            unwritten: BTreeSet::new(),
+        })
+    }
+
+    /// Inspects the gaps of one save. A gap that cannot be read counts as foreign.
+    pub(super) async fn inspect(&mut self, gaps: Vec<(&PartitionName, &Gap)>) {
+        let (deadline, mut pages) = (Instant::now() + RETRY_MAX, Pages::default());
+        if gaps.iter().any(|(_, gap)| gap.offsets.start == Offset::ZERO) {
+            // Without the pages, an earlier copy counts as foreign, which only repeats records.
+            pages = self.pages.read_once().await.unwrap_or_default();
+        }
+        for (partition, gap) in gaps {
+            let (topic, end) = (gap.ids.target, gap.offsets.end);
+            // A partition that others keep writing to is read only once. After a loss, its offsets can go back.
+            let offsets = match self.found.get(partition).filter(|known| known.topic == topic) {
+                Some(Foreign { offsets, .. }) => Some(offsets.start.min(gap.offsets.start)..offsets.end.max(end)),
+                None => {
+                    let start = pages.target_end(partition, gap.ids, end).max(gap.offsets.start);
+                    self.search(partition, start..end, gap.producer, deadline).await.map(|first| first..end)
+                }
+            };
+            if let Some(offsets) = offsets {
+                self.found.insert(partition.clone(), Foreign { topic, offsets });
+                self.unwritten.insert(partition.clone());
+            }
+        }
+    }
+
+    /// Returns the records for the runs topic. They must precede the pages that lead past their gaps.
+    pub(super) fn unwritten(&self) -> impl Iterator<Item = KeyValue> {
+        self.unwritten.iter().map(|partition| self.found[partition].encode(partition))
+    }
+
+    /// Notes that [`Gaps::unwritten`] has been written.
+    pub(super) fn on_written(&mut self) {
+        self.unwritten.clear();
+    }
+
+    /// Returns the first of some offsets that may have a record of another producer.
+    async fn search(
+        &mut self,
+        partition: &PartitionName,
+        offsets: Range<Offset>,
+        own: ProducerId,
+        deadline: Instant,
+    ) -> Option<Offset> {
+        while !offsets.is_empty() {
+            match self.search_once(partition, offsets.clone(), own).await {
+                Ok(found) => return found,
+                Err(error) if error.is_retriable() && Instant::now() < deadline => {
+                    tokio::time::sleep(RETRY_PAUSE).await
+                }
+                Err(error) => {
+                    let (topic, partition) = partition;
+                    tracing::warn!(topic, partition, %error, "cannot tell who wrote some records of the target; groups stay before them");
+                    return Some(offsets.start);
+                }
+            }
+        }
+        None
+    }
+
+    async fn search_once(
+        &mut self,
+        partition: &PartitionName,
+        offsets: Range<Offset>,
+        own: ProducerId,
+    ) -> Result<Option<Offset>, ClientError> {
+        self.target.refresh(&[&partition.0]).await?;
+        let (route, isolation) = (self.target.route(partition)?, Isolation::ReadUncommitted);
+        let log_start =
+            self.target.edges([partition], Edge::Beginning, isolation).await.remove(partition).transpose()?;
+        // No foreign record precedes `next`.
+        let mut next = offsets.start.max(log_start.unwrap_or(Offset::ZERO));
+        read(&mut self.target, (&route, isolation), (next, offsets.end), |batch, _| {
+            let header = batch.header();
+            let is_harmless = header.producer_id == own || header.records_count == 0;
+            next = next.max(if is_harmless { header.next_offset() } else { header.base_offset });
+            Ok(is_harmless && next < offsets.end)
+        })
+        .await?;
+        Ok((next < offsets.end).then_some(next))
+    }
+}
