@@ -3,13 +3,16 @@
 //! A log accepts any sequence from a producer that it does not know, because it may have forgotten it (KIP-360). If a
 //! partition becomes writable between two batches in flight, it would append the second and then refuse the first for
 //! good (KAFKA-15591). Kafka 4.5 demands sequence 0 only while a log is empty, which protects only its first producer.
+//!
+//! A new leader has not seen what its predecessor refused, and no field tells an overtaking batch from that of a forgotten
+//! producer. But clients retry in order. So it refuses such a batch once, and the retries begin with the earliest batch.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_records::BatchHeader;
-use ottla_records::crc::crc32c_of_two;
-use ottla_vocabulary::{Duration, Instant, PartitionIndex, ProducerEpoch, ProducerId, Sequence, Uuid};
+use ottla_records::crc::{crc32c, crc32c_of_two};
+use ottla_vocabulary::{Duration, Instant, PartitionIndex, ProducerEpoch, ProducerId, Sequence, TopicPartition, Uuid};
 use ottla_waiting::{Lock, ranks};
 
 /// How long a refusal counts: the default of `delivery.timeout.ms`, after which the producer has given up.
@@ -25,16 +28,35 @@ pub struct OpeningBatch(ProducerId, ProducerEpoch, PartitionIndex, u32);
 /// The opening batches that this broker has refused, and that their producers will send again.
 #[derive(Debug)]
 pub struct RefusedOpenings {
-    refusals: Lock<Refusals>,
+    refusals: Lock<Refusals<Instant>>,
     /// The nanosecond at which the latest refusal expires. From then on, no request takes the lock.
     expiry: AtomicU64,
+    /// The highest sequence that was refused only to have its producer retry.
+    doubted: Lock<Refusals<Sequence>>,
 }
 
-#[derive(Debug, Default)]
-struct Refusals {
-    times: BTreeMap<OpeningBatch, Instant>,
-    /// The keys of `times`, the oldest first.
+#[derive(Debug)]
+struct Refusals<T> {
+    entries: BTreeMap<OpeningBatch, T>,
+    /// The keys of `entries`, the oldest first.
     order: VecDeque<OpeningBatch>,
+}
+
+impl<T> Refusals<T> {
+    fn new() -> Refusals<T> {
+        Refusals { entries: BTreeMap::new(), order: VecDeque::new() }
+    }
+
+    fn insert(&mut self, batch: OpeningBatch, value: T) {
+        if self.entries.insert(batch, value).is_none() {
+            self.order.push_back(batch);
+        }
+        if REFUSALS_MAX < self.order.len()
+            && let Some(oldest) = self.order.pop_front()
+        {
+            self.entries.remove(&oldest);
+        }
+    }
 }
 
 impl OpeningBatch {
@@ -48,28 +70,23 @@ impl OpeningBatch {
 
 impl RefusedOpenings {
     pub(crate) fn new() -> RefusedOpenings {
-        RefusedOpenings { refusals: Lock::new(ranks::TABLE, Refusals::default()), expiry: AtomicU64::new(0) }
+        RefusedOpenings {
+            refusals: Lock::new(ranks::TABLE, Refusals::new()),
+            expiry: AtomicU64::new(0),
+            doubted: Lock::new(ranks::TABLE, Refusals::new()),
+        }
     }
 
     /// Notes a refusal.
     pub fn insert(&self, batch: OpeningBatch, now: Instant) {
         self.expiry.fetch_max((now + REMEMBERED).nanos, Ordering::AcqRel);
-        self.refusals.with(|Refusals { times, order }| {
-            if times.insert(batch, now).is_none() {
-                order.push_back(batch);
-            }
-            if REFUSALS_MAX < order.len()
-                && let Some(oldest) = order.pop_front()
-            {
-                times.remove(&oldest);
-            }
-        });
+        self.refusals.with(|refusals| refusals.insert(batch, now));
     }
 
     /// Forgets the refusal of a batch that has been appended after all.
     pub fn remove(&self, batch: OpeningBatch, now: Instant) {
         if self.has_recent_refusal(now) {
-            self.refusals.with(|refusals| refusals.times.remove(&batch));
+            self.refusals.with(|refusals| refusals.entries.remove(&batch));
         }
     }
 
@@ -77,10 +94,25 @@ impl RefusedOpenings {
     /// because the broker may not have known the topic then.
     pub(crate) fn would_overtake(&self, header: &BatchHeader, index: PartitionIndex, now: Instant) -> bool {
         let of_topic = |checksum| OpeningBatch(header.producer_id, header.producer_epoch, index, checksum);
-        let is_refused = |refusals: &mut Refusals| {
-            refusals.times.range(of_topic(0)..=of_topic(u32::MAX)).any(|(_, at)| now < *at + REMEMBERED)
+        let is_refused = |refusals: &mut Refusals<Instant>| {
+            refusals.entries.range(of_topic(0)..=of_topic(u32::MAX)).any(|(_, at)| now < *at + REMEMBERED)
         };
         header.base_sequence != Sequence(0) && self.has_recent_refusal(now) && self.refusals.with(is_refused)
+    }
+
+    /// Returns whether a new leader must refuse the batch of a producer that its log does not know, and notes that. This
+    /// is the case unless the batch is the producer's first, or follows a refusal of the same or a later batch.
+    pub(crate) fn demands_retry(&self, header: &BatchHeader, partition: &TopicPartition) -> bool {
+        let (sequence, checksum) = (header.base_sequence, crc32c(partition.topic.as_str().as_bytes()));
+        let opening = OpeningBatch(header.producer_id, header.producer_epoch, partition.partition, checksum);
+        0 < sequence.0
+            && self.doubted.with(|doubted| {
+                let is_new = doubted.entries.get(&opening).is_none_or(|highest| highest.0 < sequence.0);
+                if is_new {
+                    doubted.insert(opening, sequence);
+                }
+                is_new
+            })
     }
 
     fn has_recent_refusal(&self, now: Instant) -> bool {

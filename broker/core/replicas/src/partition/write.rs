@@ -211,7 +211,9 @@ impl<F: Files> Partition<F> {
             state.guards.admit(admission, &batch.header, state.log.producers(), role.led_since)?;
             let log_start = state.log.partition_start();
             if let Some(refused) = refused_openings {
-                self.check_opened(&state.log, &batch.header, refused, now)?;
+                // With acks=0 nothing is retried.
+                let may_follow_another = LeaderEpoch(0) < role.led_since && acks != Acks::None;
+                self.check_opened(&state.log, &batch.header, refused, may_follow_another, now)?;
             }
             let skipped = if settings.imports { import::skip_marker(&state.log, &batch.header) } else { None };
             let appended = match skipped.map_or_else(|| state.log.append(batch, role.epoch, origin, now), Ok) {
@@ -252,12 +254,13 @@ impl<F: Files> Partition<F> {
         Ok(appended)
     }
 
-    /// Fails if a batch would overtake the first one of its producer.
+    /// Fails if a batch would overtake the first one of its producer, or may overtake one that went to another leader.
     fn check_opened(
         &self,
         log: &Log<F>,
         header: &BatchHeader,
         refused: &RefusedOpenings,
+        may_follow_another: bool,
         now: Now,
     ) -> Result<(), NotWritten> {
         let (producer, first_sequence) = (header.producer_id, header.base_sequence);
@@ -266,6 +269,14 @@ impl<F: Files> Partition<F> {
             let refusal =
                 ProducerRefusal::OutOfOrderSequence { producer, first_sequence, last_sequence: Sequence::NONE };
             return Err(self.not_appended(&AppendError::Producer(refusal), log.partition_start()));
+        }
+        if is_unknown && may_follow_another && refused.demands_retry(header, &self.name) {
+            let message = format!(
+                "Producer {} is unknown here, and a batch before sequence {} may have gone to an earlier leader. Send it again.",
+                producer.0, first_sequence.0
+            );
+            // Every client retries this code. OUT_OF_ORDER_SEQUENCE_NUMBER is fatal in librdkafka if no batch is missing.
+            return Err(NotWritten { message: Some(message), ..ErrorCode::NotEnoughReplicas.into() });
         }
         Ok(())
     }
