@@ -1,7 +1,6 @@
 //! The check of a cluster outside Kubernetes: one node's file here, and the running cluster in `cluster`.
 
 mod cluster;
-mod formats;
 
 use std::path::Path;
 
@@ -42,9 +41,6 @@ impl Kind {
 /// Prints the findings, and fails if one is an obstacle.
 pub(super) fn run(state: &Path, file: &Path, target: &Target, output: Output) -> Result<()> {
     let (config, mut findings) = inspect_file(&ottla_server::settings::read_resolved(file)?);
-    for directory in config.iter().filter(|config| config.roles.broker).flat_map(|config| &config.log.dirs) {
-        findings.extend(formats::inspect(Path::new(directory)));
-    }
     let has_cluster = target.is_explicit() || target.is_named();
     if has_cluster {
         let (addresses, settings) = target.connection(state, "")?;

@@ -5,7 +5,7 @@ use std::io::{BufReader, Read, Write};
 use std::path::Path;
 
 use indicatif::ProgressBar;
-use ottla_records::{BatchError, BatchHeader, BatchView, ControlRecordType, Decompressor, HEADER_BYTES};
+use ottla_records::{BatchError, BatchView, ControlRecordType, Decompressor};
 use ottla_vocabulary::Offset;
 
 use super::decode::Printer;
@@ -15,6 +15,8 @@ use super::indexes::Indexes;
 const RECORDS_BYTES_MAX: usize = 1 << 30;
 /// Verification of a file stops after this many problems, because more would add no information.
 const PROBLEMS_MAX: usize = 20;
+/// The bytes up to the format version, which all formats have in common. An old message can be shorter than a header.
+const START_BYTES: usize = 17;
 
 /// The result of verifying a file.
 #[derive(Debug, Default)]
@@ -41,7 +43,8 @@ pub(super) fn walk(
     let (mut position, mut next_min) = (0, first_min);
     printer.begin(path)?;
     while position < length && summary.problems.len() < PROBLEMS_MAX {
-        let batch = match read_batch(&mut file, length - position, &mut bytes)?.and_then(|()| BatchView::parse(&bytes))
+        let batch = match read_batch(&mut file, length - position, &mut bytes)?
+            .and_then(|()| BatchView::parse_stored(&bytes))
         {
             Ok(batch) => batch,
             // With `log.preallocate`, zeros follow the last batch.
@@ -86,16 +89,17 @@ pub(super) fn walk(
 /// Reads the next batch into `bytes`. Checks its length against the `left` bytes of the file before allocating.
 fn read_batch(file: &mut impl Read, left: u64, bytes: &mut Vec<u8>) -> std::io::Result<Result<(), BatchError>> {
     bytes.clear();
-    file.by_ref().take(HEADER_BYTES as u64).read_to_end(bytes)?;
-    let need = match BatchHeader::parse(bytes) {
-        Ok(header) => header.batch_bytes(),
-        Err(error) => return Ok(Err(error)),
-    };
-    if left < need as u64 {
-        return Ok(Err(BatchError::Partial { have: left as usize, need }));
+    let mut wanted = START_BYTES;
+    loop {
+        file.by_ref().take((wanted - bytes.len()) as u64).read_to_end(bytes)?;
+        match BatchView::parse_stored(bytes) {
+            Err(BatchError::Partial { need, .. }) if left < need as u64 => {
+                return Ok(Err(BatchError::Partial { have: left as usize, need }));
+            }
+            Err(BatchError::Partial { need, .. }) if wanted < need => wanted = need,
+            parsed => return Ok(parsed.map(drop)),
+        }
     }
-    file.take((need - HEADER_BYTES) as u64).read_to_end(bytes)?;
-    Ok(Ok(()))
 }
 
 /// Checks and prints the records of a batch. Returns their number.

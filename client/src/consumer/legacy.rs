@@ -1,41 +1,28 @@
 //! Converts the message formats 0 and 1, which topics from before Kafka 0.11 may still hold, into record batches.
-//!
-//! A compressed message wraps further messages in its value, and has the offset of the last one. Their own offsets are
-//! absolute in format 0, and relative in format 1.
 
 use ottla_records::{
-    BatchBuilder, BatchError, BatchHeader, BatchOptions, Codec, Compression, Decompressor, PREFIX_BYTES,
+    BatchBuilder, BatchError, BatchHeader, BatchOptions, BatchView, Compression, Decompressor, PREFIX_BYTES,
+    TimestampType, stored_batches,
 };
-use ottla_vocabulary::{Offset, Timestamp};
-use twox_hash::XxHash32;
 
 /// The maximum decompressed size of one message.
 const MESSAGE_BYTES_MAX: usize = 32 << 20;
 /// The uncompressed size after which the remaining messages are left for the next fetch.
 const CONVERTED_BYTES_MAX: usize = 4 << 20;
 
-struct Message<'a> {
-    offset: i64,
-    magic: u8,
-    attributes: u8,
-    timestamp: Timestamp,
-    key: Option<&'a [u8]>,
-    value: Option<&'a [u8]>,
-}
-
 /// Replaces fetched bytes that start with old messages by batches, up to the first that cannot be converted.
 pub(crate) fn upgrade(bytes: &mut Vec<u8>) {
     if !matches!(BatchHeader::parse(bytes), Err(BatchError::Legacy { .. })) {
         return;
     }
-    if frame(&mut bytes.as_slice()).is_none() {
+    if matches!(BatchView::parse_stored(bytes), Err(BatchError::Partial { .. })) {
         // Without its format version, it is recognized as cut off.
         return bytes.truncate(PREFIX_BYTES);
     }
-    let (mut rest, mut batches, mut plain_bytes) = (bytes.as_slice(), Vec::new(), 0);
-    let mut decompressor = Decompressor::new();
+    let mut messages = stored_batches(bytes).map_while(|message| message.ok().filter(BatchView::is_legacy));
+    let (mut batches, mut plain_bytes, mut decompressor) = (Vec::new(), 0, Decompressor::new());
     while plain_bytes < CONVERTED_BYTES_MAX
-        && let Some(builder) = parse(&mut rest).and_then(|message| convert(&message, &mut decompressor))
+        && let Some(builder) = messages.next().and_then(|message| convert(&message, &mut decompressor))
     {
         plain_bytes += builder.bytes();
         let Ok(batch) = builder.finish() else { break };
@@ -46,65 +33,19 @@ pub(crate) fn upgrade(bytes: &mut Vec<u8>) {
     }
 }
 
-fn convert(outer: &Message<'_>, decompressor: &mut Decompressor) -> Option<BatchBuilder> {
-    const CODEC: u8 = 0b111;
-    const APPEND_TIME: u8 = 1 << 3;
-    let (codec, mut inner) = (Codec::from_id(outer.attributes & CODEC)?, Vec::new());
-    if codec == Codec::None {
-        inner.push(Message { ..*outer });
-    } else {
-        let mut value = outer.value?.to_vec();
-        if (outer.magic, codec) == (0, Codec::Lz4) {
-            repair_lz4(&mut value)?;
-        }
-        let mut rest = decompressor.decompress(codec, &value, MESSAGE_BYTES_MAX).ok()?;
-        while !rest.is_empty() {
-            inner.push(parse(&mut rest).filter(|message| message.attributes & CODEC == 0)?);
-        }
-    }
-    let shift = outer.offset.checked_sub(inner.last()?.offset)?;
-    let offset = |message: &Message<'_>| message.offset.checked_add(shift).map(Offset);
+fn convert(message: &BatchView<'_>, decompressor: &mut Decompressor) -> Option<BatchBuilder> {
+    let header = message.header();
+    let has_append_time = header.attributes.timestamp_type() == TimestampType::LogAppendTime;
     let mut builder = BatchBuilder::new(BatchOptions {
-        base_offset: offset(&inner[0])?,
-        compression: Compression::new(codec),
-        append_time: (outer.magic == 1 && outer.attributes & APPEND_TIME != 0).then_some(outer.timestamp),
+        base_offset: header.base_offset,
+        compression: Compression::new(header.attributes.codec().ok()?),
+        append_time: has_append_time.then_some(header.max_timestamp),
         ..BatchOptions::default()
     });
-    for message in &inner {
-        builder.push_at(offset(message)?, message.timestamp, message.key, message.value, &[]).ok()?;
+    for record in message.records(decompressor, MESSAGE_BYTES_MAX).ok()? {
+        builder.push_record(&record.ok()?).ok()?;
     }
     Some(builder)
-}
-
-/// Corrects the checksum of a frame's descriptor, which format 0 computes over the wrong bytes (KIP-57).
-fn repair_lz4(frame: &mut [u8]) -> Option<()> {
-    const HAS_CONTENT_SIZE: u8 = 1 << 3;
-    let end = if frame.get(4)? & HAS_CONTENT_SIZE == 0 { 6 } else { 14 };
-    *frame.get_mut(end)? = (XxHash32::oneshot(0, frame.get(4..end)?) >> 8) as u8;
-    Some(())
-}
-
-/// Reads the next message. Returns `None` if it is incomplete, damaged or of a newer format.
-fn parse<'a>(rest: &mut &'a [u8]) -> Option<Message<'a>> {
-    let (offset, mut body) = frame(rest)?;
-    let is_intact = u32::from_be_bytes(take(&mut body)?) == crc_fast::crc32_iso_hdlc(body);
-    let [magic, attributes] = take(&mut body).filter(|[magic, _]| is_intact && *magic <= 1)?;
-    let timestamp = if magic == 0 { Timestamp::NONE } else { Timestamp(i64::from_be_bytes(take(&mut body)?)) };
-    let mut field = || match usize::try_from(i32::from_be_bytes(take(&mut body)?)) {
-        Ok(length) => body.split_off(..length).map(Some),
-        Err(_) => Some(None),
-    };
-    Some(Message { offset, magic, attributes, timestamp, key: field()?, value: field()? })
-}
-
-/// Reads the offset and the bytes of the next message.
-fn frame<'a>(rest: &mut &'a [u8]) -> Option<(i64, &'a [u8])> {
-    let (offset, length) = (i64::from_be_bytes(take(rest)?), u32::from_be_bytes(take(rest)?));
-    Some((offset, rest.split_off(..length as usize)?))
-}
-
-fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
-    rest.split_off(..N)?.try_into().ok()
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@
 
 use std::io::IoSlice;
 
-use ottla_records::{BatchError, BatchHeader, BatchView, batches};
+use ottla_records::{BatchError, BatchHeader, BatchView, stored_batches};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
 
 use crate::epoch_history::EpochHistory;
@@ -124,7 +124,7 @@ impl<F: Files> Log<F> {
     /// Returns the offset at which an empty log must restart to accept these batches, if that is before its end. A
     /// leader whose log start is in the middle of a batch still sends the whole batch.
     pub fn start_for(&self, bytes: &[u8]) -> Option<Offset> {
-        let first = batches(bytes).next()?.ok()?;
+        let first = stored_batches(bytes).next()?.ok()?;
         let (base, next) = (first.header().base_offset, first.header().next_offset());
         (self.log_start == self.log_end && base < self.log_end && self.log_end < next).then_some(base)
     }
@@ -139,7 +139,7 @@ impl<F: Files> Log<F> {
         self.check_writable()?;
         let mut found = Vec::new();
         let mut expected = self.log_end;
-        for batch in batches(bytes) {
+        for batch in stored_batches(bytes) {
             let batch = match batch {
                 Ok(batch) => batch,
                 Err(BatchError::Partial { .. }) => break,

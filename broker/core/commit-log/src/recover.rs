@@ -61,7 +61,7 @@ impl<F: Files> Log<F> {
     /// Opens the log in an existing folder. Creates the first segment if there is none.
     ///
     /// # Errors
-    /// On an I/O error, or if recovery finds a message in a format from before Kafka 0.11.
+    /// On an I/O error.
     pub fn open(
         files: F,
         folder: PathBuf,
@@ -308,8 +308,6 @@ impl<F: Files> Log<F> {
         let (base, size) = (segment.base(), segment.size());
         let mut valid = point.map_or(0, |point| point.lengths[0]);
         let mut walk = segment.walk(place, valid);
-        let path = segment_path(place.folder, base, LOG);
-        walk.refuse_legacy(valid.into(), &path)?;
         segment.rewind(place, point)?;
         loop {
             let batch = match walk.next() {
@@ -342,7 +340,6 @@ impl<F: Files> Log<F> {
         }
         let (place, segment) = self.segment(index);
         if valid < size {
-            walk.refuse_legacy(valid.into(), &path)?;
             segment.cut_log(place, valid)?;
         }
         segment.finish_indexes(place)?;

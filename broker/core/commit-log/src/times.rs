@@ -143,7 +143,7 @@ pub fn first_in(
     record_bytes_max: i32,
     mut wanted: impl FnMut(&TimestampOffset) -> bool,
 ) -> Result<Option<TimestampOffset>, BatchError> {
-    let view = BatchView::parse(bytes)?;
+    let view = BatchView::parse_stored(bytes)?;
     let wanted = |offset, timestamp| wanted(&TimestampOffset { timestamp, offset });
     let found = view.find_record(&mut Decompressor::new(), record_bytes_max, UNPACKED_BYTES_MAX, wanted)?;
     Ok(found.map(|(offset, timestamp)| TimestampOffset { timestamp, offset }))

@@ -1,16 +1,15 @@
 //! Scans the batch headers of a segment's file without parsing the records, and verifies whole batches.
 //!
 //! A lookup scans a few headers from an index entry; recovery scans a whole file. Either uses one bounded buffer,
-//! regardless of the lengths that the file claims.
-
-use std::path::Path;
+//! regardless of the lengths that the file claims. Only an intact message from before Kafka 0.11 is read whole, because
+//! it has no header that gives its offsets.
 
 use crc_fast::{CrcAlgorithm, Digest};
 use ottla_records::{
     BatchError, BatchHeader, BatchView, ControlRecordType, Decompressor, EndTransactionMarker, HEADER_BYTES,
 };
 
-use crate::files::{FileError, FileFault, FileOperation, LogFile};
+use crate::files::{FileError, LogFile};
 use crate::producer_state::Marker;
 
 /// The buffer size for a few adjacent headers: one page.
@@ -23,6 +22,8 @@ const MARKER_BYTES_MAX: usize = 1 << 10;
 
 /// The CRC of a batch covers the bytes from its attributes on.
 const SUMMED_FROM: u64 = 21;
+/// The CRC of a message from before Kafka 0.11 covers the bytes from its format version on.
+const LEGACY_SUMMED_FROM: u64 = 16;
 
 /// A cursor over the batch headers of a file.
 pub(crate) struct Walk<L> {
@@ -40,6 +41,8 @@ pub(crate) struct Walk<L> {
 pub(crate) struct FoundBatch {
     pub(crate) position: u32,
     pub(crate) header: BatchHeader,
+    /// Set for a message from before Kafka 0.11, whose checksum is already verified.
+    is_legacy: bool,
 }
 
 /// Why a scan stopped early.
@@ -76,14 +79,17 @@ impl<L: LogFile> Walk<L> {
             return Ok(None);
         }
         let refuse = |error| WalkError::Batch { position, error };
-        let header = BatchHeader::parse(self.at(position, HEADER_BYTES)?).map_err(refuse)?;
+        let (header, is_legacy) = match BatchHeader::parse(self.at(position, HEADER_BYTES)?) {
+            Err(BatchError::Legacy { .. }) => (self.legacy_header(position)?, true),
+            parsed => (parsed.map_err(refuse)?, false),
+        };
         let need = header.batch_bytes();
         if need as u64 > left {
             return Err(refuse(BatchError::Partial { have: left as usize, need }));
         }
         self.position += need as u64;
         let position = u32::try_from(position).unwrap_or(u32::MAX); // segments are below 2 GiB
-        Ok(Some(FoundBatch { position, header }))
+        Ok(Some(FoundBatch { position, header, is_legacy }))
     }
 
     /// Like [`Walk::next`], but returns `None` at an invalid batch.
@@ -97,6 +103,9 @@ impl<L: LogFile> Walk<L> {
 
     /// Verifies the checksum of a batch, reading it in chunks.
     pub(crate) fn check_crc(&mut self, batch: &FoundBatch) -> Result<(), WalkError> {
+        if batch.is_legacy {
+            return Ok(());
+        }
         let computed = self.checksum(CrcAlgorithm::Crc32Iscsi, u64::from(batch.position) + SUMMED_FROM, batch.end())?;
         let stored = batch.header.crc;
         if computed == stored {
@@ -106,24 +115,26 @@ impl<L: LogFile> Walk<L> {
         Err(WalkError::Batch { position: batch.position.into(), error })
     }
 
-    /// Fails if an intact message of format 0 or 1 is at a position. Its checksum distinguishes it from a torn write.
-    pub(crate) fn refuse_legacy(&mut self, position: u64, path: &Path) -> Result<(), FileError> {
-        if self.end <= position {
-            return Ok(());
-        }
-        let bytes = self.at(position, HEADER_BYTES)?;
-        let Err(BatchError::Legacy { magic }) = BatchHeader::parse(bytes) else { return Ok(()) };
+    /// Derives the header of a message of format 0 or 1. Its checksum comes first, so that garbage allocates nothing.
+    fn legacy_header(&mut self, position: u64) -> Result<BatchHeader, WalkError> {
+        let refuse = |error| WalkError::Batch { position, error };
+        let start = self.at(position, HEADER_BYTES)?;
+        let need = match BatchView::parse_stored(start) {
+            Err(BatchError::Partial { need, .. }) => need,
+            parsed => return parsed.map(|message| *message.header()).map_err(refuse),
+        };
         // After the offset come the length of the rest, and the CRC-32 of the rest.
-        let [length, stored] = [2, 3].map(|word| u32::from_be_bytes(bytes.as_chunks().0[word]));
-        let end = position + 12 + u64::from(length);
-        if self.end < end || self.checksum(CrcAlgorithm::Crc32IsoHdlc, position + 16, end)? != stored {
-            return Ok(());
+        let (base_offset, stored) =
+            (i64::from_be_bytes(start.as_chunks().0[0]), u32::from_be_bytes(start.as_chunks().0[3]));
+        let end = position + need as u64;
+        if self.end < end {
+            return Err(refuse(BatchError::Partial { have: (self.end - position) as usize, need }));
         }
-        let why = format!(
-            "message formats from before Kafka 0.11 are not supported (got format {magic} at position {position}); \
-             run Apache Kafka on this directory again, and mirror the topic"
-        );
-        Err(FileError::new(FileOperation::Read, path, FileFault::Io(why)))
+        let computed = self.checksum(CrcAlgorithm::Crc32IsoHdlc, position + LEGACY_SUMMED_FROM, end)?;
+        if computed != stored {
+            return Err(refuse(BatchError::Crc { base_offset, stored, computed }));
+        }
+        BatchView::parse_stored(self.at(position, need)?).map(|message| *message.header()).map_err(refuse)
     }
 
     fn checksum(&mut self, algorithm: CrcAlgorithm, mut position: u64, end: u64) -> Result<u32, FileError> {

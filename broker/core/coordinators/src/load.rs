@@ -4,7 +4,7 @@
 //! would give wrong answers. Like Kafka, it skips only unknown record types, which a newer release may have written.
 
 use ottla_commit_log::{FileError, Files, ReadError, ReadLimits};
-use ottla_records::{BatchError, BatchView, ControlRecordType, Decompressor, Headers, batches};
+use ottla_records::{BatchError, BatchView, ControlRecordType, Decompressor, Headers, stored_batches};
 use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{Offset, ProducerId};
 
@@ -91,7 +91,7 @@ pub(crate) fn load<F: Files>(
         };
         let Some(span) = span else { return Ok(loading.loaded) };
         let bytes = span.read()?;
-        for batch in batches(&bytes) {
+        for batch in stored_batches(&bytes) {
             let at = reached.unwrap_or(from);
             let batch = batch.map_err(|error| LoadError::Batch(at, error))?;
             loading.replay(&batch, &mut replay)?;

@@ -10,7 +10,7 @@ use ottla_config::broker::delivery::DeliveryRules;
 use ottla_delivery::DeadLetters;
 use ottla_metadata::image::{Resource, Topic};
 use ottla_peers::{PeerError, accepted};
-use ottla_records::{Decompressor, batches};
+use ottla_records::{Decompressor, stored_batches};
 use ottla_replicas::partition::{Acks, Admission, Isolation};
 use ottla_replicas::produce::{Expansion, ProduceOptions};
 use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicName};
@@ -198,7 +198,7 @@ fn add_copies<F: Files>(queue: &Queue<F>, failed: &[DeadLetters], letters: &mut 
         if let Some(outline) = outline {
             let bytes = outline.into_span(&wanted).read().map_err(|_| ErrorCode::KafkaStorageError)?;
             let mut decompressor = Decompressor::new();
-            for batch in batches(&bytes).map_while(Result::ok) {
+            for batch in stored_batches(&bytes).map_while(Result::ok) {
                 if !letters.add_copies(failed, &batch, &mut decompressor) {
                     break;
                 }

@@ -21,7 +21,7 @@ const LENGTH_MIN: i32 = 14;
 
 // Field positions. The CRC covers the bytes from ATTRIBUTES on.
 pub(crate) const PARTITION_LEADER_EPOCH: usize = 12;
-const MAGIC_AT: usize = 16;
+pub(crate) const MAGIC_AT: usize = 16;
 pub(crate) const CRC: usize = 17;
 pub(crate) const ATTRIBUTES: usize = 21;
 const LAST_OFFSET_DELTA: usize = 23;
@@ -49,7 +49,7 @@ pub enum BatchError {
         /// The claimed length.
         batch_length: i32,
     },
-    /// A message set from before Kafka 0.11 (magic 0 or 1), which Kafka 4 neither writes nor converts.
+    /// A message set from before Kafka 0.11 (magic 0 or 1), which only [`crate::stored_batches`] reads.
     #[error("message format version {magic} is not supported since Kafka 4.0")]
     Legacy {
         /// 0 or 1.
@@ -184,7 +184,7 @@ impl Attributes {
 pub struct BatchHeader {
     /// The offset of the first record. It is preserved when compaction removes that record.
     pub base_offset: Offset,
-    /// The number of bytes after the first [`PREFIX_BYTES`]. Includes the rest of the header, so it is never negative.
+    /// The number of bytes after the first [`PREFIX_BYTES`]. It is never negative.
     pub batch_length: i32,
     /// The epoch of the leader that appended the batch.
     pub partition_leader_epoch: LeaderEpoch,

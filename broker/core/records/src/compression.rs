@@ -200,6 +200,12 @@ impl Decompressor {
         Ok(&self.whole)
     }
 
+    /// Stores records in the buffer of [`Decompressor::decompress`], and lends them.
+    pub(crate) fn hold(&mut self, records: Vec<u8>) -> &[u8] {
+        self.whole = records;
+        &self.whole
+    }
+
     /// Decompresses `bytes` piece by piece. The total output is limited to `bytes_max`.
     pub fn pieces<'d>(&'d mut self, codec: Codec, bytes: &'d [u8], bytes_max: u64) -> Pieces<'d> {
         self.piece.truncate(KEPT_BYTES_MAX);

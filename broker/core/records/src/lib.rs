@@ -2,8 +2,8 @@
 //! them.
 //!
 //! It works on bytes only, and takes every limit as an argument. Batches are stored by `commit-log`, framed in requests
-//! by `wire`, and interpreted by `metadata` and `groups`. The legacy formats, magic 0 and 1, are recognized and
-//! rejected with a specific error, because Kafka 4 neither writes nor converts them.
+//! by `wire`, and interpreted by `metadata` and `groups`. The legacy formats, magic 0 and 1, are read only by
+//! [`stored_batches`] and [`BatchView::parse_stored`]. Everything else rejects them with a specific error.
 //!
 //! Reading order: [`batch`] (the 61-byte header), [`record`] (one record), [`view`] (iteration), [`builder`] and
 //! [`control`] (writing), [`patch`] (the fields that a broker changes), [`validate`] and [`inspect`] (the produce checks),
@@ -35,6 +35,7 @@ pub mod control;
 pub mod crc;
 pub mod import;
 pub mod inspect;
+mod legacy;
 pub mod patch;
 pub mod record;
 pub mod validate;
@@ -52,4 +53,4 @@ pub use record::{Header, Headers, Record, RecordError};
 pub use validate::{
     ProduceRules, RecordRefusal, Refusal, Rejection, ValidBatch, validate_import, validate_inspected, validate_produce,
 };
-pub use view::{BatchView, Batches, Records, batches};
+pub use view::{BatchView, Batches, Records, batches, stored_batches};

@@ -6,9 +6,10 @@
 
 use ottla_vocabulary::{Offset, Timestamp};
 
-use crate::batch::{ATTRIBUTES, BatchError, BatchHeader, HEADER_BYTES};
+use crate::batch::{ATTRIBUTES, BatchError, BatchHeader, HEADER_BYTES, MAGIC, MAGIC_AT};
 use crate::compression::{Codec, Decompressor};
 use crate::crc::crc32c;
+use crate::legacy;
 use crate::record::{Record, read_record, record_timestamp};
 use crate::walk::{Plain, RecordShape, Walk};
 
@@ -22,13 +23,19 @@ pub struct BatchView<'a> {
 /// Iterates over the batches in `bytes`. If the bytes do not end at a batch boundary, the last item is an error:
 /// [`BatchError::Partial`] for a truncated batch. Iteration ends after any error.
 pub fn batches(bytes: &[u8]) -> Batches<'_> {
-    Batches { rest: bytes }
+    Batches { rest: bytes, is_stored: false }
+}
+
+/// Like [`batches`], for the bytes of a topic's log; see [`BatchView::parse_stored`].
+pub fn stored_batches(bytes: &[u8]) -> Batches<'_> {
+    Batches { rest: bytes, is_stored: true }
 }
 
 /// See [`batches`].
 #[derive(Clone, Debug)]
 pub struct Batches<'a> {
     rest: &'a [u8],
+    is_stored: bool,
 }
 
 impl<'a> Iterator for Batches<'a> {
@@ -38,7 +45,7 @@ impl<'a> Iterator for Batches<'a> {
         if self.rest.is_empty() {
             return None;
         }
-        let view = BatchView::parse(self.rest);
+        let view = if self.is_stored { BatchView::parse_stored(self.rest) } else { BatchView::parse(self.rest) };
         self.rest = match &view {
             Ok(batch) => &self.rest[batch.bytes.len()..],
             Err(_) => &[],
@@ -56,6 +63,22 @@ impl<'a> BatchView<'a> {
         Ok(BatchView { header, bytes: bytes.get(..need).ok_or(partial)? })
     }
 
+    /// Like [`BatchView::parse`], but also accepts a message in a format from before Kafka 0.11. Such a message is verified
+    /// and decompressed at once, to derive its header.
+    pub fn parse_stored(bytes: &'a [u8]) -> Result<BatchView<'a>, BatchError> {
+        match BatchView::parse(bytes) {
+            Err(BatchError::Legacy { .. }) => {
+                legacy::header(bytes).map(|header| BatchView { header, bytes: &bytes[..header.batch_bytes()] })
+            }
+            parsed => parsed,
+        }
+    }
+
+    /// Returns whether this is a message in a format from before Kafka 0.11.
+    pub fn is_legacy(&self) -> bool {
+        self.bytes[MAGIC_AT] as i8 != MAGIC
+    }
+
     /// Returns the header.
     pub fn header(&self) -> &BatchHeader {
         &self.header
@@ -67,12 +90,19 @@ impl<'a> BatchView<'a> {
     }
 
     /// Returns the bytes after the header, which may be compressed.
+    ///
+    /// # Panics
+    /// For a [legacy](BatchView::is_legacy) message, which has no such bytes.
     pub fn records_bytes(&self) -> &'a [u8] {
+        assert!(!self.is_legacy(), "a legacy message has no records in the format of a batch");
         &self.bytes[HEADER_BYTES..]
     }
 
     /// Verifies the checksum.
     pub fn check_crc(&self) -> Result<(), BatchError> {
+        if self.is_legacy() {
+            return Ok(()); // it was verified when it was parsed
+        }
         let computed = crc32c(&self.bytes[ATTRIBUTES..]);
         let stored = self.header.crc;
         if computed == stored {
@@ -88,6 +118,10 @@ impl<'a> BatchView<'a> {
         'a: 's,
     {
         let rest = match self.header.attributes.codec()? {
+            _ if self.is_legacy() => {
+                let records = legacy::records(self.bytes, decompressor, bytes_max)?;
+                decompressor.hold(records)
+            }
             Codec::None => self.records_bytes(),
             codec => decompressor.decompress(codec, self.records_bytes(), bytes_max)?,
         };
@@ -113,6 +147,10 @@ impl<'a> BatchView<'a> {
             wanted(offset, timestamp)
         };
         let found = match self.header.attributes.codec()? {
+            _ if self.is_legacy() => {
+                let records = legacy::records(self.bytes, decompressor, bytes_max.try_into().unwrap_or(usize::MAX))?;
+                Walk::new(Plain { bytes: &records }, i32::MAX).find(&self.header, wanted)?
+            }
             Codec::None => Walk::new(Plain { bytes: self.records_bytes() }, i32::MAX).find(&self.header, wanted)?,
             codec => {
                 let pieces = decompressor.pieces(codec, self.records_bytes(), bytes_max);

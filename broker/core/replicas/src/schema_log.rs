@@ -12,7 +12,7 @@ use arc_swap::ArcSwap;
 use ottla_commit_log::Files;
 use ottla_controller::METADATA_DISK;
 use ottla_peers::Peers;
-use ottla_records::{AbortedFilter, BatchError, Decompressor, batches};
+use ottla_records::{AbortedFilter, BatchError, Decompressor, stored_batches};
 use ottla_schema_check::Schemas;
 use ottla_vocabulary::{Duration, Instant, Offset, TopicId};
 use ottla_waiting::{Watched, Work, before, ranks};
@@ -169,7 +169,7 @@ impl<F: Files> Replicas<F> {
 /// Replays the committed records from `next` on, and returns the offset after the last complete batch.
 fn replay(chunk: Chunk, mut next: Offset, schemas: &Schemas) -> Result<Offset, BatchError> {
     let (mut filter, mut decompressor) = (AbortedFilter::new(chunk.aborted), Decompressor::new());
-    for batch in batches(&chunk.bytes) {
+    for batch in stored_batches(&chunk.bytes) {
         let batch = match batch {
             Err(BatchError::Partial { .. }) => break,
             batch => batch?,

@@ -15,7 +15,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use ottla_records::batches;
+use ottla_records::stored_batches;
 use ottla_vocabulary::Offset;
 
 pub use self::indexes::Indexes;
@@ -116,7 +116,7 @@ impl Framing {
         let (mut found, mut found_end) = (Vec::with_capacity(rest.len()), offsets.start);
         let (mut has_start, mut next) = (span.start == 0, Offset::ZERO);
         while !rest.is_empty() {
-            let batch = batches(rest).next()?.ok().filter(|batch| batch.check_crc().is_ok())?;
+            let batch = stored_batches(rest).next()?.ok().filter(|batch| batch.check_crc().is_ok())?;
             let header = batch.header();
             let bytes = rest.split_off(..header.batch_bytes()).filter(|_| next <= header.base_offset)?;
             has_start |= header.base_offset <= offsets.start;

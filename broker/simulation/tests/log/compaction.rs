@@ -21,6 +21,7 @@ use ottla_simulation::compacted::{History, Reading, Written};
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TopicId, Uuid};
 
 use crate::check::contents;
+use crate::legacy::{SEGMENTS, all_offsets};
 use crate::script::{now, partition};
 
 /// `delete.retention.ms`.
@@ -170,5 +171,23 @@ impl Table {
         let aborted = aborted.iter().map(|one| (one.producer.0, one.first_offset.0)).collect();
         let reading = Reading { start: start.0, batches, aborted };
         self.history.check(&reading).unwrap_or_else(|violation| panic!("{what}: {}", violation.0))
+    }
+}
+
+#[test]
+fn messages_from_before_kafka_0_11_are_compacted() {
+    for segment in SEGMENTS {
+        let mut table = Table::new(settings());
+        table.log.append_replicated(segment, now(0)).unwrap();
+        table.write(Writer::Anonymous, &[("2", Some("newer"))]);
+        // The first pass replaces a key inside a compressed message, and the second removes the tombstones.
+        for left in [vec![0, 1, 3, 4, 5, 6, 7, 8], vec![0, 4, 6, 8, 9]] {
+            table.roll();
+            table.settle();
+            table.pass().unwrap().unwrap();
+            assert_eq!(all_offsets(&mut table.log), left);
+            table.millis += RETENTION_MS;
+            table.write(Writer::Anonymous, &[("other", Some("value"))]);
+        }
     }
 }

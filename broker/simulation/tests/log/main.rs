@@ -9,6 +9,7 @@
 mod check;
 mod compaction;
 mod import;
+mod legacy;
 mod model;
 mod offload;
 mod producers;

@@ -12,7 +12,7 @@ use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
 
 use crate::retention::aborted;
 
-const FOLDER: &str = "/flights-0";
+pub(crate) const FOLDER: &str = "/flights-0";
 
 /// Creates the log, or opens it after a clean shutdown.
 fn open(disk: &SimulatedDisk, index_interval_bytes: u32) -> Log<SimulatedDisk> {
@@ -27,7 +27,7 @@ fn path(suffix: &str) -> PathBuf {
 }
 
 /// Appends a batch of one record, whose timestamp is its offset.
-fn append(log: &mut Log<SimulatedDisk>) {
+pub(crate) fn append(log: &mut Log<SimulatedDisk>) {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.push(Timestamp(log.log_end().0), None, Some(b"a flight"), &[]);
     let bytes = builder.finish().unwrap();
@@ -103,26 +103,4 @@ fn idle_periods_neither_rebuild_nor_starve_the_indexes() {
     (0..10).for_each(|_| append_after_rest(&mut log));
     log.close(Now::default()).unwrap();
     assert_eq!(disk.file(&path(OFFSET_INDEX)).length(), Ok(3 * 8), "an entry for every third batch");
-}
-
-#[test]
-fn an_intact_message_of_an_old_format_is_never_truncated() {
-    const FORMAT_1: &[u8] =
-        b"\0\0\0\0\0\0\0\0\0\0\0\x19\x6e\x0b\xe7\xc4\x01\0\0\0\0\0\0\0\x03\xe8\0\0\0\x010\0\0\0\x02LH";
-    for (batches, clean_stop) in [(0, true), (0, false), (1, true), (1, false)] {
-        let disk = SimulatedDisk::new(1);
-        let mut log = open(&disk, 4096);
-        (0..batches).for_each(|_| append(&mut log));
-        let length = || disk.facts(&path(LOG)).unwrap().unwrap().length;
-        let (file, start) = (disk.file(&path(LOG)), length());
-        let checkpointed = Checkpointed { clean_stop, ..Checkpointed::default() };
-        let reopen = || Log::open(disk.clone(), FOLDER.into(), Arc::default(), checkpointed, Now::default()).map(drop);
-        file.write_at(start, &[IoSlice::new(FORMAT_1)]).unwrap();
-        file.sync().unwrap();
-        assert!(reopen().unwrap_err().to_string().contains("before Kafka 0.11"));
-        assert_eq!(length(), start + FORMAT_1.len() as u64);
-        file.write_at(length() - 1, &[IoSlice::new(b"?")]).unwrap();
-        file.sync().unwrap();
-        assert_eq!((reopen(), length()), (Ok(()), start), "a wrong checksum means a torn write");
-    }
 }

@@ -6,6 +6,7 @@ mod cleaner;
 mod cost;
 mod descriptors;
 mod power;
+mod restarts;
 mod room;
 mod sharing;
 mod start;

@@ -8,6 +8,7 @@
 //! - A batch keeps its first and last offset. An empty batch is dropped, with two exceptions: the last batch of a live
 //!   producer holds that producer's sequence and epoch, and the last batch before the uncompacted part lets readers and
 //!   followers reach the log end.
+//! - A message from before Kafka 0.11 stays as it is until it changes, and then becomes a batch.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

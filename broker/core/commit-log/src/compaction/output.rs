@@ -2,7 +2,7 @@
 
 use std::io::IoSlice;
 
-use ottla_records::BatchHeader;
+use ottla_records::BatchView;
 use ottla_vocabulary::{Offset, Timestamp};
 
 use super::CompactionError;
@@ -56,7 +56,7 @@ impl<F: Files> Output<F> {
     }
 
     pub(super) fn append(&mut self, batch: &[u8]) -> Result<(), CompactionError> {
-        let header = BatchHeader::parse(batch).expect("only whole batches are appended");
+        let header = *BatchView::parse_stored(batch).expect("only whole batches are appended").header();
         // Delete horizons and a weaker compression can make batches larger than they were.
         let Ok(size) = i32::try_from(self.size as usize + batch.len()) else {
             return Err(CompactionError::batch(header.base_offset, "the compacted segment would exceed 2 GiB"));

@@ -62,7 +62,7 @@ impl<F: Files> Source<F> {
                 buffer.resize(length, 0);
             }
             let read = self.file.read_at(self.position.into(), &mut buffer[..length])?;
-            match BatchView::parse(&buffer[..read]) {
+            match BatchView::parse_stored(&buffer[..read]) {
                 Ok(_) => return Ok(&buffer[..read]),
                 Err(BatchError::Partial { need, .. }) if length < need && need <= left => length = need,
                 Err(error) => return Err(CompactionError::batch(self.next, error)),
@@ -75,7 +75,7 @@ impl<F: Files> Source<F> {
     /// hide corruption.
     pub(super) fn take<'b>(&mut self, bytes: &mut &'b [u8]) -> Result<Option<BatchView<'b>>, CompactionError> {
         // The next read fetches a partial batch again, and reports a malformed one.
-        let Ok(batch) = BatchView::parse(bytes) else { return Ok(None) };
+        let Ok(batch) = BatchView::parse_stored(bytes) else { return Ok(None) };
         let header = batch.header();
         batch.check_crc().map_err(|error| CompactionError::batch(self.next, error))?;
         if header.base_offset < self.next || header.last_offset_delta < 0 || self.end < header.next_offset() {

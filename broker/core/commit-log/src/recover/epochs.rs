@@ -46,7 +46,7 @@ impl<F: Files> Log<F> {
 
     /// Scans the batches between these offsets for their epochs.
     fn epochs_within(&mut self, start: Offset, end: Offset) -> Result<EpochHistory, FileError> {
-        let mut epochs = EpochHistory::default();
+        let (mut epochs, mut is_first) = (EpochHistory::default(), true);
         for index in self.segment_of(start)..self.segments.len() {
             let (place, segment) = self.segment(index);
             if segment.base() >= end {
@@ -55,6 +55,13 @@ impl<F: Files> Log<F> {
             let mut walk = segment.walk(place, 0);
             while let Some(batch) = walk.next_valid()? {
                 let header = batch.header;
+                // No epoch precedes the messages from before Kafka 0.11. Otherwise every start would scan them all.
+                if header.partition_leader_epoch < LeaderEpoch(0)
+                    && std::mem::take(&mut is_first)
+                    && self.lacks_epoch_before(end)
+                {
+                    return Ok(epochs);
+                }
                 let is_within = start < header.next_offset() && header.base_offset < end;
                 if is_within && header.partition_leader_epoch >= LeaderEpoch(0) {
                     epochs.assign(header.partition_leader_epoch, header.base_offset.max(start));
@@ -62,5 +69,16 @@ impl<F: Files> Log<F> {
             }
         }
         Ok(epochs)
+    }
+
+    /// Returns whether the record before an offset is known to have no leader epoch.
+    fn lacks_epoch_before(&mut self, end: Offset) -> bool {
+        let last = Offset(end.0 - 1);
+        let (place, segment) = self.segment(self.segment_of(last));
+        segment
+            .find(place, last)
+            .ok()
+            .flatten()
+            .is_some_and(|batch| batch.header.partition_leader_epoch < LeaderEpoch(0))
     }
 }

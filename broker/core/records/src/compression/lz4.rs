@@ -47,6 +47,14 @@ pub(super) fn begin(out: &mut Vec<u8>) {
     out.push(descriptor_sum(&descriptor));
 }
 
+/// Corrects the checksum of a frame's descriptor, which message format 0 computes over the wrong bytes (KIP-57). Returns
+/// `None` if the frame is too short.
+pub(crate) fn repair_descriptor(frame: &mut [u8]) -> Option<()> {
+    let end = MAGIC.len() + if frame.get(MAGIC.len())? & CONTENT_SIZE == 0 { 2 } else { 10 };
+    *frame.get_mut(end)? = descriptor_sum(frame.get(MAGIC.len()..end)?);
+    Some(())
+}
+
 /// Appends `bytes` as independent blocks.
 pub(super) fn append(bytes: &[u8], level: i32, out: &mut Vec<u8>) -> io::Result<()> {
     for block in bytes.chunks(BLOCK_BYTES) {

@@ -5,7 +5,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_commit_log::Files;
-use ottla_records::batches;
+use ottla_records::stored_batches;
 use ottla_vocabulary::{Instant, NodeId, Offset};
 
 use super::followers::Account;
@@ -84,7 +84,7 @@ impl<F: Files> Partition<F> {
     /// copied.
     pub(crate) fn charge_fetched(&self, offset: Offset, copied: &Copied<'_>) -> Option<u64> {
         self.with_account(None, |_| ())?;
-        let last = batches(copied.records).map_while(Result::ok).last();
+        let last = stored_batches(copied.records).map_while(Result::ok).last();
         let end = last.map_or(offset, |batch| Offset(batch.header().last_offset().0.saturating_add(1)));
         let offsets = u64::try_from(end.0.saturating_sub(offset.0)).unwrap_or(0);
         let position = u64::try_from(copied.high_watermark.0).unwrap_or(0);

@@ -4,7 +4,7 @@
 
 use ottla_commit_log::offload::{LocalSegment, crc};
 use ottla_commit_log::{Files, Log, ReadLimits};
-use ottla_records::{BatchBuilder, BatchOptions, batches};
+use ottla_records::{BatchBuilder, BatchOptions, stored_batches};
 use ottla_tiering::{Chunk, Index, Lineage, Retention, Run, Segment};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 use ottla_waiting::all;
@@ -103,7 +103,7 @@ impl<F: Files> Tiered<F> {
         };
         let mut chunk =
             Chunk { end: Offset::NONE, bytes: bytes.len() as u32, latest: Timestamp::NONE, crc: crc(&bytes) };
-        for batch in batches(&bytes) {
+        for batch in stored_batches(&bytes) {
             let batch = batch.ok().filter(|batch| batch.check_crc().is_ok() && chunk.end <= batch.header().base_offset);
             let header = *batch.ok_or_else(damaged)?.header();
             (chunk.end, chunk.latest) = (header.next_offset(), chunk.latest.max(header.max_timestamp));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::offload::crc;
 use ottla_commit_log::{AbortedTransaction, Files, LogFile, ReadLimits, Span, SpanOf};
-use ottla_records::{BatchHeader, batches};
+use ottla_records::{BatchHeader, stored_batches};
 use ottla_tiering::{Chunk, Index, Lineage, Piece, Run, Segment};
 use ottla_vocabulary::Offset;
 use ottla_waiting::Work;
@@ -148,7 +148,7 @@ impl<F: Files> Tiered<F> {
     /// Writes a chunk to the partition's disk. If a crash leaves the file's name behind, the next start removes it.
     fn save(&self, name: &str, bytes: &[u8]) -> Result<CachedChunk<F>, Failure> {
         let (mut headers, mut positions) = (Vec::new(), vec![0]);
-        for batch in batches(bytes) {
+        for batch in stored_batches(bytes) {
             let header = *batch.map_err(|_| Failure::Damaged(format!("a batch of chunk {name}")))?.header();
             positions.push(positions[headers.len()] + header.batch_bytes() as u32);
             headers.push(header);
