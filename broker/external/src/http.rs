@@ -94,14 +94,14 @@ pub(crate) struct Call {
     pub(crate) authorization: Option<String>,
     /// The content type and the body.
     pub(crate) body: Option<(&'static str, Bytes)>,
-    /// The status codes by which the service rejects a client's credentials. They are not failures of the service.
+    /// The status codes by which the service rejects a client's credentials or request. They are not failures of the service.
     pub(crate) refusals: &'static [u16],
 }
 
 /// Why a call has no result.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum CallError {
-    /// The service rejected the credentials of a client.
+    /// The service rejected the credentials or the request of a client.
     #[error("the identity provider rejects the credentials with HTTP status {0}")]
     Refused(u16),
     /// The service is down, or misconfigured.

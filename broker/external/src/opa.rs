@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Result;
 use aws_lc_rs::digest::{SHA256, digest};
@@ -14,12 +15,27 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use crate::http::{Call, Connector, Http};
+use crate::http::{Call, CallError, Connector, Http};
+
+/// The name under which errors of a server's policy are reported. They must not count as an outage of the server, during
+/// which calls that wait for their turn give up.
+const POLICY: &str = "opa.authorizer.url.policy";
 
 pub(crate) struct Opa {
     engine: Engine,
     allows_on_error: bool,
     cache: Mutex<Cache>,
+    connector: Connector,
+    /// Whether an error is reported under [`POLICY`].
+    is_policy_failing: AtomicBool,
+}
+
+/// Why there is no decision.
+enum Failure {
+    /// The policy fails for this input. A client may cause that by its choice of names, so the action is always denied.
+    Policy,
+    /// The server is not usable.
+    Server,
 }
 
 enum Engine {
@@ -46,6 +62,11 @@ impl Opa {
             OpaEngine::Remote(url, http) => Engine::Remote(url.clone(), Box::new(connector.client(http)?)),
             #[cfg(feature = "rego")]
             OpaEngine::Embedded { file, rule } => {
+                if config.allows_on_error {
+                    tracing::warn!(
+                        "opa.authorizer.allow.on.error has no effect with a policy file: an error in a policy denies"
+                    );
+                }
                 Engine::Embedded(crate::rego::Rego::start(file, rule, connector, tasks)?)
             }
             #[cfg(not(feature = "rego"))]
@@ -55,7 +76,8 @@ impl Opa {
             ),
         };
         let cache = Mutex::new(Cache::new(config.cache_max, config.cache_expiry));
-        Ok(Arc::new(Opa { engine, allows_on_error: config.allows_on_error, cache }))
+        let (connector, is_policy_failing) = (connector.clone(), AtomicBool::new(false));
+        Ok(Arc::new(Opa { engine, allows_on_error: config.allows_on_error, cache, connector, is_policy_failing }))
     }
 
     fn key(&self, caller: &Caller<'_>, action: &Action) -> Key {
@@ -71,15 +93,33 @@ impl Opa {
         digest(&SHA256, text.as_bytes()).as_ref().try_into().expect("SHA-256 has 32 bytes")
     }
 
-    /// Returns `None` if the policy cannot be evaluated. An undefined result denies.
-    async fn evaluate(&self, input: Value) -> Option<bool> {
+    /// Returns whether the policy allows. An undefined result denies.
+    async fn evaluate(&self, input: Value) -> Result<bool, Failure> {
         match &self.engine {
-            Engine::Remote(url, http) => {
-                let body = Some(("application/json", json!({ "input": input }).to_string().into()));
-                http.call(url, &Call { body, ..Call::default() }, |response| Ok(response["result"] == true)).await.ok()
-            }
+            Engine::Remote(url, http) => self.query(url, http, input).await,
             #[cfg(feature = "rego")]
-            Engine::Embedded(rego) => Arc::clone(rego).evaluate(input).await,
+            Engine::Embedded(rego) => Arc::clone(rego).evaluate(input).await.ok_or(Failure::Policy),
+        }
+    }
+
+    async fn query(&self, url: &ServiceUrl, http: &Http, input: Value) -> Result<bool, Failure> {
+        let body = Some(("application/json", json!({ "input": input }).to_string().into()));
+        // OPA answers with status 500 if the evaluation fails, as it does when two rules give different results.
+        let call = Call { authorization: None, body, refusals: &[500] };
+        match http.call(url, &call, |response| Ok(response["result"] == true)).await {
+            Ok(allows) => {
+                if self.is_policy_failing.swap(false, Ordering::Relaxed) {
+                    self.connector.record(POLICY, None);
+                }
+                Ok(allows)
+            }
+            Err(CallError::Refused(status)) => {
+                let error = format!("{url} cannot evaluate its policy for a request (HTTP status {status})");
+                self.connector.record(POLICY, Some(error));
+                self.is_policy_failing.store(true, Ordering::Relaxed);
+                Err(Failure::Policy)
+            }
+            Err(CallError::Failed(_)) => Err(Failure::Server),
         }
     }
 }
@@ -93,8 +133,11 @@ impl Policy for Opa {
     fn ask<'a>(&'a self, caller: &'a Caller<'a>, action: &'a Action) -> PendingRuling<'a> {
         Box::pin(async move {
             let key = self.key(caller, action);
-            let allows = self.evaluate(input(caller, action)).await;
-            let allows = allows.ok_or(Ruling::of(self.allows_on_error, "OpaUnavailable"))?;
+            let allows = match self.evaluate(input(caller, action)).await {
+                Ok(allows) => allows,
+                Err(Failure::Policy) => return Ok(Ruling::Deny("OpaPolicyError")),
+                Err(Failure::Server) => return Err(Ruling::of(self.allows_on_error, "OpaUnavailable")),
+            };
             self.cache.lock().insert(key, allows, Instant::now());
             Ok(Ruling::of(allows, "OpaPolicy"))
         })

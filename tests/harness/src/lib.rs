@@ -16,6 +16,7 @@ pub mod http;
 pub mod java;
 pub mod kdc;
 pub mod keycloak;
+pub mod opa;
 pub mod ottla_broker;
 pub mod pages;
 pub mod ports;

@@ -5,6 +5,7 @@
 mod users {
     mod authorities;
     mod external;
+    mod opa;
     mod secrets;
 }
 

@@ -6,6 +6,7 @@
 mod java;
 mod keycloak;
 mod oauth;
+mod opa;
 mod policies;
 
 use ottla_config::{BrokerConfig, Properties};

@@ -1,4 +1,4 @@
-//! Tests the rulings of Open Policy Agent and Keycloak, including during an outage.
+//! Tests the rulings of a policy file and of Keycloak, including during an outage.
 
 use ottla_authorization::policy::{Action, Caller, Ruling};
 use ottla_authorization::{Operation, ResourceType};
@@ -29,33 +29,8 @@ pub(crate) async fn reads(services: &Services, user: &str, topic: &str) -> Rulin
     }
 }
 
-fn opa(url: &str) -> String {
+pub(crate) fn opa(url: &str) -> String {
     format!("authorizer.class.name={OPA}\nopa.authorizer.url={url}\n")
-}
-
-#[tokio::test]
-async fn opa_decides_and_an_outage_denies_unless_that_is_waived() {
-    let provider = Provider::start(None);
-    provider.serve("/allow", |request| {
-        let input = &request.json()["input"];
-        let is_alice = input["requestContext"]["principal"] == json!({"principalType": "User", "name": "alice"});
-        let pattern = json!({"resourceType": "TOPIC", "name": "orders", "patternType": "LITERAL", "unknown": false});
-        let is_allowed = input["action"] == json!({"operation": "READ", "resourcePattern": pattern});
-        (200, if is_alice { json!({"result": is_allowed}) } else { json!({}) })
-    });
-    let strict = start(&opa(&provider.url("/allow"))).await.unwrap();
-    let lenient = start(&(opa(&provider.url("/allow")) + "opa.authorizer.allow.on.error=true")).await.unwrap();
-    for services in [&strict, &lenient] {
-        for (user, topic, allows) in [("alice", "orders", true), ("alice", "wages", false), ("bob", "orders", false)] {
-            assert_eq!(reads(services, user, topic).await, Ruling::of(allows, "OpaPolicy"));
-        }
-    }
-    provider.serve("/allow", |_| (500, json!({"result": true})));
-    assert_eq!(reads(&strict, "alice", "orders").await, Ruling::Allow("OpaPolicy"));
-    assert_eq!(reads(&strict, "carol", "orders").await, Ruling::Deny("OpaUnavailable"));
-    assert_eq!(reads(&lenient, "carol", "orders").await, Ruling::Allow("OpaUnavailable"));
-    provider.serve("/allow", |_| (200, json!({"result": true})));
-    assert_eq!(reads(&strict, "carol", "orders").await, Ruling::Allow("OpaPolicy"), "failures are not cached");
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Clusters whose manifests name an identity provider and a policy engine.
+//! Clusters whose manifests name an identity provider that also authorizes.
 
 use ottla_client::{Admin, ClientError, Login, NewTopic, SaslMechanism, Secret, Settings};
 use ottla_harness::certificates::Certificates;
@@ -46,7 +46,7 @@ pub(crate) async fn create(admin: &mut Admin, topic: &str) -> Result<(), ClientE
     admin.create_topic(&NewTopic { name: topic.to_owned(), ..NewTopic::default() }).await
 }
 
-fn is_denied(result: Result<(), ClientError>) -> bool {
+pub(crate) fn is_denied(result: Result<(), ClientError>) -> bool {
     result.is_err_and(|error| error.to_string().contains("uthorization failed"))
 }
 
@@ -93,26 +93,5 @@ async fn keycloak_authenticates_and_authorizes_and_its_outage_is_a_warning() {
     assert!(Driver::nodes(&local).unwrap().values().all(|node| node.is_ready));
     let visible: Vec<String> = alice.topics().await.unwrap().into_iter().map(|topic| topic.name).collect();
     assert!(!visible.contains(&"shop".to_owned()), "{visible:?}");
-    local.end().unwrap();
-}
-
-#[tokio::test]
-async fn open_policy_agent_authorizes_and_the_audit_log_names_it() {
-    let (local, provider) = (Local::new(), Provider::start(None));
-    provider.serve("/allow", |request| {
-        (200, json!({"result": request.json()["input"]["action"]["resourcePattern"]["name"] == "open"}))
-    });
-    let plain = json!({"name": "plain", "port": 9092, "type": "internal", "tls": false});
-    let addresses = start(
-        &local,
-        &json!({"listeners": [plain], "authorization": {"type": "opa", "url": provider.url("/allow")}}),
-        &[],
-    );
-    let mut admin = Admin::connect(&addresses, Settings::default()).await.unwrap();
-    create(&mut admin, "open").await.unwrap();
-    assert!(is_denied(create(&mut admin, "closed").await));
-    let line = "Topic:LITERAL:closed for request = CreateTopics with resourceRefCount = 1 based on rule OpaPolicy";
-    ottla_test_local::local::wait("the denial is logged", || Ok(local.diagnosis().contains(line).then_some(())))
-        .unwrap();
     local.end().unwrap();
 }

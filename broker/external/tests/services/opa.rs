@@ -1,0 +1,125 @@
+//! Tests the rulings of Open Policy Agent. Each check runs on a stand-in or on the node's own evaluator, and in
+//! `cargo xtask long opa` on the real server.
+
+use ottla_authorization::policy::Ruling;
+use ottla_external::Services;
+use ottla_harness::opa::Opa;
+use ottla_harness::pages;
+use ottla_test_provider::Provider;
+use serde_json::json;
+
+use crate::policies::{opa, reads};
+use crate::{eventually, start};
+
+const RULE: &str = "kafka/authz/allow";
+/// Only alice has a defined result. Two rules disagree about the topic `disputed`, which is an error in Rego.
+const POLICY: &str = r#"package kafka.authz
+orders := {"resourceType": "TOPIC", "name": "orders", "patternType": "LITERAL", "unknown": false}
+allow := is_reading_orders if {
+    input.requestContext.principal == {"principalType": "User", "name": "alice"}
+    is_reading_orders := input.action == {"operation": "READ", "resourcePattern": orders}
+}
+allow := true if input.action.resourcePattern.name == "disputed"
+"#;
+const ALLOW_ALL: &str = "package kafka.authz\nallow := true\n";
+
+/// Returns the services of two nodes. The second has `allow.on.error`.
+async fn strict_and_lenient(url: &str) -> [Services; 2] {
+    [start(&opa(url)).await.unwrap(), start(&(opa(url) + "opa.authorizer.allow.on.error=true")).await.unwrap()]
+}
+
+/// Checks the rulings of [`POLICY`].
+async fn check_rulings(nodes: &[Services; 2]) {
+    for services in nodes {
+        // A client can cause this error by its choice of a name, so the error must never allow a request.
+        assert_eq!(reads(services, "alice", "disputed").await, Ruling::Deny("OpaPolicyError"));
+        assert_eq!(services.failures().len(), 1);
+        for (user, topic, allows) in [("alice", "orders", true), ("alice", "wages", false), ("bob", "orders", false)] {
+            assert_eq!(reads(services, user, topic).await, Ruling::of(allows, "OpaPolicy"));
+        }
+        assert!(services.failures().is_empty(), "{services:?}");
+    }
+}
+
+/// Checks the rulings while the server is down, after [`check_rulings`].
+async fn check_outage([strict, lenient]: &[Services; 2]) {
+    assert_eq!(reads(strict, "alice", "orders").await, Ruling::Allow("OpaPolicy"));
+    assert_eq!(reads(lenient, "alice", "wages").await, Ruling::Deny("OpaPolicy"));
+    assert_eq!(reads(strict, "carol", "orders").await, Ruling::Deny("OpaUnavailable"));
+    assert_eq!(reads(lenient, "carol", "orders").await, Ruling::Allow("OpaUnavailable"));
+}
+
+/// Checks that decisions were cached and failures were not, once the server is back and allows everything.
+async fn check_return([strict, _]: &[Services; 2]) {
+    assert_eq!(reads(strict, "alice", "wages").await, Ruling::Deny("OpaPolicy"));
+    assert_eq!(reads(strict, "carol", "orders").await, Ruling::Allow("OpaPolicy"));
+    assert_eq!(reads(strict, "alice", "disputed").await, Ruling::Allow("OpaPolicy"));
+}
+
+/// Checks the policy that the pages show. `load` returns the URL of its rule.
+async fn check_guide(load: impl FnOnce(&str) -> String) {
+    let blocks: Vec<_> = pages::blocks().unwrap().into_iter().filter(|block| block.language == "rego").collect();
+    assert_eq!(blocks.len(), 1, "every policy in the pages needs its cases here");
+    let services = start(&opa(&load(&blocks[0].text))).await.unwrap();
+    for (user, allows) in [("alice", true), ("bob", false)] {
+        assert_eq!(reads(&services, user, "alice-orders").await, Ruling::of(allows, "OpaPolicy"));
+    }
+}
+
+#[tokio::test]
+async fn opa_decides_and_an_outage_denies_unless_that_is_waived() {
+    let provider = Provider::start(None);
+    provider.serve("/allow", |request| {
+        let input = &request.json()["input"];
+        if input["action"]["resourcePattern"]["name"] == "disputed" {
+            return (500, json!({"code": "internal_error", "errors": [{"code": "eval_conflict_error"}]}));
+        }
+        let is_alice = input["requestContext"]["principal"] == json!({"principalType": "User", "name": "alice"});
+        let pattern = json!({"resourceType": "TOPIC", "name": "orders", "patternType": "LITERAL", "unknown": false});
+        let is_allowed = input["action"] == json!({"operation": "READ", "resourcePattern": pattern});
+        (200, if is_alice { json!({"result": is_allowed}) } else { json!({}) })
+    });
+    let nodes = strict_and_lenient(&provider.url("/allow")).await;
+    check_rulings(&nodes).await;
+    provider.serve("/allow", |_| (503, json!({"result": true})));
+    check_outage(&nodes).await;
+    provider.serve("/allow", |_| (200, json!({"result": true})));
+    check_return(&nodes).await;
+}
+
+#[tokio::test]
+async fn a_policy_file_rules_like_a_server() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let load = |policy: &str| {
+        std::fs::write(&file, policy).unwrap();
+        format!("file://{}#{RULE}", file.path().display())
+    };
+    check_rulings(&strict_and_lenient(&load(POLICY)).await).await;
+    check_guide(load).await;
+}
+
+#[tokio::test]
+#[ignore = "part of `cargo xtask long opa`"]
+async fn the_real_server_rules_like_its_stand_in() {
+    let mut server = Opa::new(None).unwrap();
+    let url = server.url(RULE);
+    server.start(POLICY).unwrap();
+    let nodes = strict_and_lenient(&url).await;
+    check_rulings(&nodes).await;
+    let forgetful = start(&(opa(&url) + "opa.authorizer.cache.expire.after.seconds=1")).await.unwrap();
+    assert_eq!(reads(&forgetful, "bob", "orders").await, Ruling::Deny("OpaPolicy"));
+    server.stop();
+    check_outage(&nodes).await;
+    server.start(ALLOW_ALL).unwrap();
+    check_return(&nodes).await;
+    eventually(async || reads(&forgetful, "bob", "orders").await == Ruling::Allow("OpaPolicy")).await;
+
+    // A URL that names a package, or no rule at all, allows nothing.
+    for rule in ["kafka/authz", "kafka/authz/alow"] {
+        for services in &strict_and_lenient(&server.url(rule)).await {
+            assert_eq!(reads(services, "alice", "orders").await, Ruling::Deny("OpaPolicy"));
+        }
+    }
+    check_guide(|policy| server.start(policy).map(|()| url).unwrap()).await;
+    println!("result: rulings, errors in a policy, the cache and an outage are as with the stand-in");
+}
