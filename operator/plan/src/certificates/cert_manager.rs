@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use k8s_openapi::jiff;
 use ottla_pki::{Authority, Carried, Identity, Phase, Role, Secret, Term, Wanted};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
@@ -18,8 +19,11 @@ use crate::object::{Object, ObjectKind};
 use crate::plan::Wait;
 use crate::question::Inquiry;
 use crate::render;
-use crate::status::condition;
+use crate::status::{self, condition};
 use crate::world::World;
+
+/// The time after which an issuance is overdue. Most issuers take seconds, and cert-manager retries a failure after an hour.
+const ISSUANCE_MS_MAX: i64 = 3_600_000;
 
 /// The certificate that a node, or the operator, needs from cert-manager.
 pub(super) struct Request<'a> {
@@ -94,7 +98,7 @@ impl Request<'_> {
         let Request { holder, wanted, term, held } = self;
         let key = ObjectKind::Certificate.named(holder);
         let certificate = inquiry.object(&key);
-        let issuance_failure = certificate.and_then(issuance_failure);
+        let issuance_failure = certificate.and_then(|body| failure(body).or_else(|| delay(body, now)));
         if let Some(why) = inquiry.world.why_unreadable(&key) {
             // Report it once: the reason is the same for all holders.
             if certificates.requests.len() == 1 {
@@ -113,9 +117,7 @@ impl Request<'_> {
         let reasons: Vec<&str> =
             issued.as_ref().err().into_iter().chain(&issuance_failure).map(String::as_str).collect();
         let why = reasons.join("; ");
-        let issuing = certificate.and_then(|body| condition(&body["status"], "Issuing"));
-        let is_issuing = issuing.is_some_and(|issuing| issuing["status"] == "True");
-        let is_awaited = held.is_none() || (is_issuing && issued.is_err());
+        let is_awaited = held.is_none() || (certificate.is_some_and(is_issuing) && issued.is_err());
         if !is_awaited && !why.is_empty() {
             let message = format!(
                 "spec.clusterCa.certManager: {key} is not up to date, so the previous certificate stays: {why}"
@@ -175,11 +177,29 @@ fn read(secret: &Secret, authority: &Authority, wanted: &Wanted, now: Timestamp)
 }
 
 /// Returns why cert-manager does not issue a Certificate. After a failed renewal it is still `Ready`, and `Issuing` is false.
-fn issuance_failure(certificate: &Value) -> Option<String> {
+fn failure(certificate: &Value) -> Option<String> {
     // With cert-manager's feature gate ServerSideApply, `Issuing` is also false after a success.
     let failed = |kind: &str| {
         condition(&certificate["status"], kind)
             .filter(|found| found["status"] == "False" && found["reason"] != "Issued")
     };
-    Some(format!("cert-manager says: {}", failed("Issuing").or(failed("Ready"))?["message"].as_str()?))
+    // During an issuance, `Ready` only says why it was started.
+    let found = failed("Issuing").or(failed("Ready").filter(|_| !is_issuing(certificate)))?;
+    Some(format!("cert-manager says: {}", found["message"].as_str()?))
+}
+
+/// Describes an issuance that is overdue. A Certificate shows no failure while cert-manager is down, or while its request
+/// waits for an issuer or for approval.
+fn delay(certificate: &Value, now: Timestamp) -> Option<String> {
+    let renewal = certificate["status"]["renewalTime"].as_str().and_then(|text| text.parse::<jiff::Timestamp>().ok());
+    let begin = status::since(&certificate["status"], "Issuing").filter(|_| is_issuing(certificate));
+    let due = renewal.map(|time| Timestamp(time.as_millisecond())).into_iter().chain(begin).min()?;
+    (due.0 + ISSUANCE_MS_MAX < now.0).then(|| {
+        let due = status::text_of(due);
+        format!("its issuance has been due since {due}; check that cert-manager runs, and read the status of its CertificateRequest")
+    })
+}
+
+fn is_issuing(certificate: &Value) -> bool {
+    condition(&certificate["status"], "Issuing").is_some_and(|issuing| issuing["status"] == "True")
 }

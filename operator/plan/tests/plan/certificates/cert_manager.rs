@@ -164,6 +164,28 @@ fn an_issuance_is_awaited_and_only_its_failure_gets_a_warning() {
     assert_eq!(said(&mut namespace, "True", "RequestChanged"), [false, true]);
 }
 
+/// An issuer that is missing or not ready leaves a request pending, and cert-manager reports no failure.
+#[test]
+fn an_issuance_gets_a_warning_once_it_is_overdue() {
+    let (mut namespace, mut kafka) = running(&[&Issuer::new()]);
+    let ago = |minutes: i64| ottla_plan::status::text_of(Timestamp(NOW.0 - minutes * 60_000));
+    let pending = |minutes| {
+        let issuing = json!({"type": "Issuing", "status": "True", "lastTransitionTime": ago(minutes)});
+        json!({"conditions": [issuing, {"type": "Ready", "status": "False", "message": "the request has changed"}]})
+    };
+    for (status, is_overdue) in [
+        (json!({"renewalTime": ago(61)}), true),
+        (json!({"renewalTime": ago(59)}), false),
+        (pending(61), true),
+        (pending(59), false),
+    ] {
+        namespace.set_status(ObjectKind::Certificate.named("my-cluster-kafka-0"), status.clone());
+        namespace.reconcile(&mut kafka, &mut []);
+        let said = ["is not up to date", "its issuance has been due since 2025-12-31T22:59:00Z"];
+        assert_eq!(said.map(|text| kafka.status.to_string().contains(text)), [is_overdue; 2], "{status}");
+    }
+}
+
 #[test]
 fn a_running_cluster_moves_to_an_issuer_to_other_issuers_and_back() {
     let (mut namespace, kafka, mut pools) = several();
