@@ -10,6 +10,7 @@ mod hostile;
 mod http;
 mod install;
 mod results;
+mod services;
 mod supply_chain;
 
 use std::fmt::Write as _;
@@ -123,6 +124,10 @@ enum Run {
     Scanners,
     /// Logins and permissions against a real Keycloak, which is fetched from Maven.
     Keycloak,
+    /// Policies, the cache and an outage against a real Open Policy Agent, which is compiled with Go.
+    Opa,
+    /// Certificates of running nodes from cert-manager's own controllers, which are compiled with Go. Needs root.
+    CertManager,
     /// Tiered storage with the clients for Azure and Google Cloud Storage, on Azurite and fake-gcs-server.
     Stores,
     /// Serializers of five languages exchange records through the schema registry while their schemas evolve.
@@ -208,6 +213,8 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             hostile::attack("scanners", "scanners")?
         }
         Run::Keycloak => keycloak()?,
+        Run::Opa => services::opa()?,
+        Run::CertManager => services::cert_manager()?,
         Run::Stores => stores()?,
         Run::Serializers => http::serializers()?,
         Run::PublicSuites(suites) => http::public_suites(suites)?,

@@ -33,8 +33,11 @@ const fn package(name: &'static str, mark: &'static str) -> Package {
     Package { name, mark }
 }
 
+/// Creates and checks certificates.
+pub const OPENSSL: Package = package("openssl", "openssl");
+
 /// For etcd and the API server.
-pub const CONTROL_PLANE: &[Package] = &[package("etcd-server", "etcd"), package("openssl", "openssl")];
+pub const CONTROL_PLANE: &[Package] = &[package("etcd-server", "etcd"), OPENSSL];
 
 /// For compiling runc.
 const RUNC: &[Package] =
@@ -43,7 +46,7 @@ const RUNC: &[Package] =
 /// For Kafka clients and Kafka's own tools: Maven fetches jars, javac compiles test programs, npm and venv install libraries.
 /// OpenSSL creates certificates as users do.
 pub const CLIENTS: &[Package] =
-    &[package("maven", "mvn"), package("default-jdk-headless", "javac"), NPM, VENV, package("openssl", "openssl")];
+    &[package("maven", "mvn"), package("default-jdk-headless", "javac"), NPM, VENV, OPENSSL];
 
 /// For the Python clients and linters.
 pub const VENV: Package = package("python3-venv", "python3 -m ensurepip");

@@ -1,9 +1,13 @@
 //! Certificate authorities in the Secrets of a real API server, where field ownership decides whether a field can be
 //! removed.
 
+mod certificates {
+    mod cert_manager;
+}
+
 use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
-use ottla_test_kubernetes::{Kubectl, api_server};
+use ottla_test_kubernetes::{Kubectl, api_server, foreign_definition};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -76,23 +80,19 @@ fn an_authority_that_the_user_brings_is_named_when_it_is_missing_and_never_made(
     assert!(secret(server, &namespace, "my-cluster-clients-ca").is_none());
 }
 
-/// Defines cert-manager's Certificate, and gives the operator the rights that the chart's `certManager: true` gives.
-fn install_cert_manager(server: &Kubectl, namespace: &str) {
-    let schema = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
-    server.apply(&json!({
-        "apiVersion": "apiextensions.k8s.io/v1",
-        "kind": "CustomResourceDefinition",
-        "metadata": {"name": "certificates.cert-manager.io"},
-        "spec": {
-            "group": "cert-manager.io",
-            "scope": "Namespaced",
-            "names": {"kind": "Certificate", "plural": "certificates"},
-            "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}}],
-        },
-    }));
-    eventually("the kind is served", || {
-        server.try_run(&["get", "--raw", "/apis/cert-manager.io/v1/certificates"], "").is_ok()
-    });
+fn now() -> Timestamp {
+    Timestamp(std::time::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis() as i64)
+}
+
+/// Returns the settings of a CA whose issuer and Secret are both named `company`.
+fn signed_by_company() -> Value {
+    let manager =
+        json!({"issuerRef": {"name": "company"}, "caCert": {"secretName": "company", "certificate": "ca.crt"}});
+    json!({"type": "cert-manager", "generateCertificateAuthority": false, "certManager": manager})
+}
+
+/// Gives the operator the rights that the chart's `certManager: true` gives.
+fn allow_certificates(server: &Kubectl, namespace: &str) {
     server.apply(&json!({
         "apiVersion": "rbac.authorization.k8s.io/v1",
         "kind": "Role",
@@ -103,6 +103,27 @@ fn install_cert_manager(server: &Kubectl, namespace: &str) {
     server.run(&["--namespace", namespace, "create", "rolebinding", "issuing", "--role=issuing", &account]);
 }
 
+/// Checks the life of a cluster's Certificates. `define` installs their CRD, and `issue` has them issued.
+fn check_requests(server: &Kubectl, namespace: &str, define: impl FnOnce(), issue: impl FnOnce(&[Value])) {
+    apply_cluster(server, namespace, "clusterCa", &signed_by_company());
+    let _operator = start(server, namespace)();
+    let status = || server.get(namespace, "kafka", "my-cluster")["status"].to_string();
+    eventually("the missing right is named", || status().contains("set certManager: true in the operator's chart"));
+
+    define();
+    allow_certificates(server, namespace);
+    let requests = || server.list(namespace, "certificates.cert-manager.io", "strimzi.io/cluster");
+    eventually("it waits for cert-manager", || status().contains("waiting for cert-manager to issue"));
+    eventually("the node and the operator have asked", || requests().len() == 2);
+    issue(&requests());
+    eventually("it waits no more", || !status().contains("cert-manager"));
+    assert_eq!(server.get(namespace, "statefulset", "my-cluster-dual-role")["spec"]["replicas"], 1);
+    assert!(secret(server, namespace, "my-cluster-cluster-ca").is_none());
+
+    apply_cluster(server, namespace, "clusterCa", &json!({"type": "strimzi"}));
+    eventually("the Certificates are deleted", || requests().is_empty());
+}
+
 #[test]
 fn certificates_are_requested_from_cert_manager_and_deleted_when_it_signs_no_more() {
     let server = api_server();
@@ -111,39 +132,23 @@ fn certificates_are_requested_from_cert_manager_and_deleted_when_it_signs_no_mor
         let metadata = json!({"name": name, "namespace": namespace});
         server.apply(&json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data}));
     };
-    let now = Timestamp(std::time::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis() as i64);
-    let term = Term::new(365, 30).expect("a term");
+    let (now, term) = (now(), Term::new(365, 30).expect("a term"));
     let issuer = Authority::read(Role::Cluster, &Secret::default(), &Secret::default(), Vec::new()).expect("nothing");
     let issuer = issuer.execute(&Renewal::Create, term, now, PrivateKey::sample).expect("a key");
     store("company", json!({"ca.crt": issuer.truststore()}));
-    let manager =
-        json!({"issuerRef": {"name": "company"}, "caCert": {"secretName": "company", "certificate": "ca.crt"}});
-    let settings = json!({"type": "cert-manager", "generateCertificateAuthority": false, "certManager": manager});
-    apply_cluster(server, &namespace, "clusterCa", &settings);
-    let _operator = start(server, &namespace)();
-    let status = || server.get(&namespace, "kafka", "my-cluster")["status"].to_string();
-    eventually("the missing right is named", || status().contains("set certManager: true in the operator's chart"));
-
-    install_cert_manager(server, &namespace);
-    let requests = || {
-        let list =
-            server.run(&["get", "--raw", &format!("/apis/cert-manager.io/v1/namespaces/{namespace}/certificates")]);
-        serde_json::from_str::<Value>(&list).expect("JSON")["items"].as_array().cloned().unwrap_or_default()
+    let define = || {
+        server.apply(&foreign_definition("cert-manager.io", "Certificate"));
+        eventually("the kind is served", || server.try_run(&["get", "certificates.cert-manager.io"], "").is_ok());
     };
-    eventually("it waits for cert-manager", || status().contains("waiting for cert-manager to issue"));
-    eventually("the node and the operator have asked", || requests().len() == 2);
-    for request in requests() {
-        let (spec, text) = (&request["spec"], |value: &Value| value.as_str().expect("a text").to_owned());
-        let names = spec["dnsNames"].as_array().into_iter().flatten().map(|name| text(name).parse().expect("a name"));
-        let wanted = Wanted { common_name: text(&spec["commonName"]), names: names.collect() };
-        let key = PrivateKey::sample().expect("a key");
-        let issued = issuer.signer(now).expect("it is new").issue(&wanted, key, term, now).expect("it signs");
-        store(&text(&spec["secretName"]), json!({"tls.crt": issued.chain[0].pem(), "tls.key": issued.key.pem()}));
-    }
-    eventually("it waits no more", || !status().contains("cert-manager"));
-    assert_eq!(server.get(&namespace, "statefulset", "my-cluster-dual-role")["spec"]["replicas"], 1);
-    assert!(secret(server, &namespace, "my-cluster-cluster-ca").is_none());
-
-    apply_cluster(server, &namespace, "clusterCa", &json!({"type": "strimzi"}));
-    eventually("the Certificates are deleted", || requests().is_empty());
+    check_requests(server, &namespace, define, |requests| {
+        for request in requests {
+            let (spec, text) = (&request["spec"], |value: &Value| value.as_str().expect("a text").to_owned());
+            let names =
+                spec["dnsNames"].as_array().into_iter().flatten().map(|name| text(name).parse().expect("a name"));
+            let wanted = Wanted { common_name: text(&spec["commonName"]), names: names.collect() };
+            let key = PrivateKey::sample().expect("a key");
+            let issued = issuer.signer(now).expect("it is new").issue(&wanted, key, term, now).expect("it signs");
+            store(&text(&spec["secretName"]), json!({"tls.crt": issued.chain[0].pem(), "tls.key": issued.key.pem()}));
+        }
+    });
 }

@@ -7,7 +7,7 @@
 
 mod access;
 mod layout;
-mod programs;
+pub mod programs;
 
 mod processes;
 mod state;

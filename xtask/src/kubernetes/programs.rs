@@ -1,4 +1,4 @@
-//! The Kubernetes programs that Debian lacks or has in too old a version, and their cache.
+//! The Kubernetes programs that Debian lacks or has in too old a version, two add-ons for long runs, and their cache.
 //!
 //! All can be compiled from their Go modules. Each family has its own go.mod and go.sum in `xtask/modules/`, since their
 //! dependencies disagree. Where micromamba is installed, the largest come from conda-forge instead, in seconds
@@ -25,6 +25,8 @@ pub struct Family {
     module: &'static str,
     /// go.sum as it is committed.
     sums: &'static str,
+    /// main.go as it is committed, if the module has no program that Go can install. Otherwise it is empty.
+    main: &'static str,
     /// Whether C is linked, for runc's seccomp.
     cgo: bool,
     tags: &'static str,
@@ -51,6 +53,7 @@ macro_rules! family {
                 module_version: $version,
                 module: include_str!(concat!("../../modules/", $name, "/go.mod")),
                 sums: include_str!(concat!("../../modules/", $name, "/go.sum")),
+                main: "",
                 cgo: false,
                 tags: "",
                 stamps: "",
@@ -83,6 +86,12 @@ pub const LOCAL_PATH: Family = family!("local-path", "0.0.30", 1.5);
 /// Installs the chart.
 pub const HELM: Family =
     family!("helm", "4.3.1", 2.5, prebuilt: Some(Prebuilt { version: "4.2.0", packages: &["kubernetes-helm"] }));
+
+/// Open Policy Agent, for `cargo xtask long opa`.
+pub const OPA: Family = family!("opa", "1.22.4", 2.0);
+/// cert-manager's controllers, for `cargo xtask long cert-manager`.
+pub const CERT_MANAGER: Family =
+    family!("cert-manager", "1.21.3", 3.0, main: include_str!("../../modules/cert-manager/main.go"));
 
 /// Everything that a cluster with nodes needs, the longest first.
 pub const ALL: [&Family; 6] = [&KUBERNETES, &CONTAINERD, &RUNC, &COREDNS, &LOCAL_PATH, &HELM];
@@ -117,6 +126,13 @@ impl Family {
         Ok(self.directory()?.join("bin").join(name))
     }
 
+    /// Returns the folder with the files of a required module, and downloads them if Go's cache lacks them.
+    pub fn sources(&self, module: &str) -> Result<PathBuf> {
+        let directory = self.directory()?;
+        program::run(go(self, &directory).args(["mod", "download", module]))?;
+        Ok(program::output(go(self, &directory).args(["list", "-m", "-f", "{{.Dir}}", module]))?.trim().into())
+    }
+
     /// Whether the programs in the cache are complete and follow the current recipe.
     fn is_built(&self) -> Result<bool> {
         Ok(fs::read_to_string(self.directory()?.join("recipe")).is_ok_and(|recipe| recipe == self.recipe()))
@@ -127,7 +143,8 @@ impl Family {
         if let Some(prebuilt) = self.prebuilt() {
             return format!("conda-forge {}", prebuilt.packages.join(" "));
         }
-        format!("cgo {} tags [{}] stamps [{}]\n{}\n{}", self.cgo, self.tags, self.stamps, self.module, self.sums)
+        let Family { cgo, tags, stamps, module, sums, main, .. } = self;
+        format!("cgo {cgo} tags [{tags}] stamps [{stamps}]\n{module}\n{sums}{main}")
     }
 }
 
@@ -202,6 +219,9 @@ fn compile(family: &Family, directory: &Path) -> Result<()> {
     fs::create_dir_all(&programs).with_context(|| format!("make {}", programs.display()))?;
     fs::write(directory.join("go.mod"), family.module).context("write go.mod")?;
     fs::write(directory.join("go.sum"), family.sums).context("write go.sum")?;
+    if !family.main.is_empty() {
+        fs::write(directory.join("main.go"), family.main).context("write main.go")?;
+    }
 
     let mut step = progress::step(format!("compile {family}"));
     step.note("fetching modules");
@@ -213,20 +233,32 @@ fn compile(family: &Family, directory: &Path) -> Result<()> {
         }
         step.note(format!("{compiled} packages, {line}"));
     })?;
+    if !family.main.is_empty() {
+        // `cargo xtask lint` leaves this to the build, because vetting needs the compiled dependencies.
+        step.note("go vet");
+        program::run(go(family, directory).args(["vet", "-trimpath", GO_COMPILER_FLAGS, "."]))?;
+    }
     step.done();
     Ok(())
 }
 
 fn go_build(family: &Family, directory: &Path, programs: &Path) -> Command {
-    // A low priority keeps the machine usable during the build.
-    let mut command = Command::new("nice");
+    let mut command = go(family, directory);
     command
-        .args(["-n", "15", "go", "build", "-v", "-mod=readonly", "-trimpath", "-buildvcs=false", "-tags", family.tags])
+        .args(["build", "-v", "-mod=readonly", "-trimpath", "-buildvcs=false", "-tags", family.tags])
         .arg(GO_COMPILER_FLAGS)
         .args(["-ldflags", &format!("-s -w {}", family.stamps)])
         .arg("-o")
         .arg(format!("{}/", programs.display()))
-        .arg("tool")
+        .arg("tool");
+    command
+}
+
+fn go(family: &Family, directory: &Path) -> Command {
+    // A low priority keeps the machine usable during the build.
+    let mut command = Command::new("nice");
+    command
+        .args(["-n", "15", "go"])
         .current_dir(directory)
         .env("CGO_ENABLED", if family.cgo { "1" } else { "0" })
         // The user's workspace file or flags would change what is compiled.
@@ -241,7 +273,7 @@ mod tests {
 
     #[test]
     fn every_module_file_requires_the_version_that_is_shown() {
-        for family in ALL {
+        for family in ALL.into_iter().chain([&OPA, &CERT_MANAGER]) {
             assert!(
                 family.module.split_whitespace().any(|word| word == format!("v{}", family.module_version)),
                 "xtask/modules/{}/go.mod does not require v{}",
