@@ -45,13 +45,15 @@ pub struct Progress {
     is_open_changed: bool,
     /// The target offsets from the first to the last that no run has covered, since the last snapshot.
     gap: Option<Range<Offset>>,
+    /// The producer id before the cursor's, whose last records may be in a gap. It is not stored.
+    former_producer: Option<ProducerId>,
 }
 
 impl Progress {
     /// Continues from a stored cursor.
     pub fn resume(cursor: Cursor) -> Progress {
         let open = Page { ids: cursor.ids, number: cursor.page, runs: vec![cursor.run] };
-        Progress { cursor, closed: Vec::new(), open, is_open_changed: false, gap: None }
+        Progress { cursor, closed: Vec::new(), open, is_open_changed: false, gap: None, former_producer: None }
     }
 
     /// Starts from a new cursor, whose run has yet to be saved.
@@ -62,6 +64,11 @@ impl Progress {
     /// Notes that no run covers the target from this offset up to the cursor.
     pub(crate) fn after_gap(self, start: Offset) -> Progress {
         Progress { gap: Some(start..self.cursor.target_end).filter(|gap| !gap.is_empty()), ..self }
+    }
+
+    /// Notes the producer id that the cursor's has replaced.
+    pub(crate) fn after_producer(self, former: ProducerId) -> Progress {
+        Progress { former_producer: Some(former), ..self }
     }
 
     /// Returns the current cursor.
@@ -78,6 +85,9 @@ impl Progress {
 
     /// Continues with an unused producer id, after the target has rejected the current one.
     pub fn replace_producer(&mut self, producer: ProducerId) {
+        if producer != self.cursor.producer {
+            self.former_producer = Some(self.cursor.producer);
+        }
         (self.cursor.producer, self.cursor.epoch, self.cursor.sequence) = (producer, ProducerEpoch(0), Sequence(0));
     }
 
@@ -116,7 +126,8 @@ impl Progress {
 
     /// Returns the gap that the runs since the last call have left on the target.
     pub(crate) fn take_gap(&mut self) -> Option<Gap> {
-        self.gap.take().map(|offsets| Gap { ids: self.cursor.ids, producer: self.cursor.producer, offsets })
+        let (Cursor { ids, producer, .. }, former_producer) = (self.cursor, self.former_producer);
+        self.gap.take().map(|offsets| Gap { ids, producer, former_producer, offsets })
     }
 
     /// Returns the pages that have changed since the last call, in the order in which they must be written.

@@ -76,14 +76,14 @@ pub fn decide_recovery(stored: Stored, logs: Logs, producer: ProducerId) -> Reco
         let covered =
             if is_same_topic(cursor.ids.target, logs.ids.target) { cursor.run.target_end() } else { Offset::ZERO };
         return Recovery::Ready(
-            begin(None, page).after_gap(covered),
+            begin(None, page).after_gap(covered).after_producer(cursor.producer),
             Some("the source topic was recreated; mirroring it from its beginning"),
         );
     }
     if !is_same_topic(cursor.ids.target, logs.ids.target) {
         let position = logs.initial.map(|initial| initial.min(cursor.position));
         return Recovery::Ready(
-            begin(position, page).after_gap(Offset::ZERO),
+            begin(position, page).after_gap(Offset::ZERO).after_producer(cursor.producer),
             Some("the target topic was recreated; mirroring the source again"),
         );
     }
@@ -140,6 +140,7 @@ pub fn fingerprint(
 /// Continues from a cursor whose tail is unknown, with an unused producer id. The records of the tail are repeated.
 pub fn abandon_tail(cursor: Cursor, target_end: Offset, producer: ProducerId) -> Progress {
     Progress::resume(Cursor { target_end, producer, epoch: ProducerEpoch(0), sequence: Sequence(0), ..cursor })
+        .after_producer(cursor.producer)
 }
 
 /// The records that an earlier task wrote after its cursor.

@@ -25,6 +25,8 @@ pub struct Gap {
     pub ids: TopicIds,
     /// The producer id of the mirror's own records.
     pub producer: ProducerId,
+    /// The producer id that the mirror had before, if the task has replaced it.
+    pub former_producer: Option<ProducerId>,
     /// The offsets.
     pub offsets: Range<Offset>,
 }

@@ -196,7 +196,8 @@ impl Recoverer {
             let start = start.map_err(|error| Failure::of(format_args!("{reading}, or its copy"), &error))?;
             return start.map_err(|obstacle| Failure::lasting(format!("cannot {writing}: {obstacle}")));
         }
-        let mut stored = request.stored;
+        // A group's offset continues an earlier mirror, so the target's records are copies and not foreign.
+        let mut stored = committed.copied().map_or(request.stored, Stored::Position);
         if let Some(record) = witness(stored, logs, source_end)
             && self.is_in_both((source, target), record).await.map_err(|error| Failure::of(&reading, &error))?
         {
