@@ -1,8 +1,8 @@
 //! Converts the message formats 0 and 1, which topics from before Kafka 0.11 may still hold, into record batches.
 
 use ottla_records::{
-    BatchBuilder, BatchError, BatchHeader, BatchOptions, BatchView, Compression, Decompressor, PREFIX_BYTES,
-    TimestampType, stored_batches,
+    BatchBuilder, BatchError, BatchOptions, BatchView, Compression, Decompressor, PREFIX_BYTES, TimestampType, batches,
+    stored_batches,
 };
 
 /// The maximum decompressed size of one message.
@@ -10,26 +10,32 @@ const MESSAGE_BYTES_MAX: usize = 32 << 20;
 /// The uncompressed size after which the remaining messages are left for the next fetch.
 const CONVERTED_BYTES_MAX: usize = 4 << 20;
 
-/// Replaces fetched bytes that start with old messages by batches, up to the first that cannot be converted.
+/// Replaces the old messages in fetched bytes by batches, up to the first that cannot be converted. Compaction leaves
+/// old messages between batches.
 pub(crate) fn upgrade(bytes: &mut Vec<u8>) {
-    if !matches!(BatchHeader::parse(bytes), Err(BatchError::Legacy { .. })) {
+    if !batches(bytes).any(|batch| matches!(batch, Err(BatchError::Legacy { .. }))) {
         return;
     }
     if matches!(BatchView::parse_stored(bytes), Err(BatchError::Partial { .. })) {
         // Without its format version, it is recognized as cut off.
         return bytes.truncate(PREFIX_BYTES);
     }
-    let mut messages = stored_batches(bytes).map_while(|message| message.ok().filter(BatchView::is_legacy));
-    let (mut batches, mut plain_bytes, mut decompressor) = (Vec::new(), 0, Decompressor::new());
-    while plain_bytes < CONVERTED_BYTES_MAX
-        && let Some(builder) = messages.next().and_then(|message| convert(&message, &mut decompressor))
-    {
+    let (mut upgraded, mut plain_bytes, mut decompressor) = (Vec::new(), 0, Decompressor::new());
+    for stored in stored_batches(bytes).map_while(Result::ok) {
+        if !stored.is_legacy() {
+            upgraded.extend_from_slice(stored.bytes());
+            continue;
+        }
+        let Some(builder) = convert(&stored, &mut decompressor) else { break };
         plain_bytes += builder.bytes();
         let Ok(batch) = builder.finish() else { break };
-        batches.extend(batch);
+        upgraded.extend(batch);
+        if CONVERTED_BYTES_MAX <= plain_bytes {
+            break;
+        }
     }
-    if !batches.is_empty() {
-        *bytes = batches;
+    if !upgraded.is_empty() {
+        *bytes = upgraded;
     }
 }
 
@@ -78,7 +84,7 @@ mod tests {
     fn timestamps(mut bytes: Vec<u8>) -> Result<Vec<i64>, BatchError> {
         upgrade(&mut bytes);
         let (mut timestamps, mut decompressor) = (Vec::new(), Decompressor::new());
-        for batch in ottla_records::batches(&bytes) {
+        for batch in batches(&bytes) {
             for record in batch?.records(&mut decompressor, 1000)? {
                 let (record, number) = (record?, timestamps.len() as i64);
                 assert_eq!((record.offset.0, record.key), (number, Some(number.to_string().as_bytes())));
@@ -95,6 +101,17 @@ mod tests {
             [FORMAT_0, FORMAT_1, STAMPED].map(|text| timestamps(BASE64_STANDARD.decode(text).unwrap()).unwrap());
         assert_eq!((old, newer), (vec![-1; 8], Vec::from_iter(1000..1008)));
         assert_eq!(stamped.iter().filter(|time| 1_700_000_000_000 < **time).count(), 8);
+    }
+
+    #[test]
+    fn old_messages_and_batches_may_alternate() {
+        let bytes = BASE64_STANDARD.decode(FORMAT_0).unwrap();
+        for converted in [0..29, 29..56] {
+            let mut batch = bytes[converted.clone()].to_vec();
+            upgrade(&mut batch);
+            let mixed = [&bytes[..converted.start], &batch[..], &bytes[converted.end..]].concat();
+            assert_eq!(timestamps(mixed), Ok(vec![-1; 8]));
+        }
     }
 
     #[test]

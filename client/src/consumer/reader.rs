@@ -358,8 +358,7 @@ impl Reader {
             match read {
                 Ok(()) => {}
                 // A broker truncates its response at the byte limit, but never within the first batch.
-                // An old message after a batch is converted once it is the first of a fetch.
-                Err(BatchError::Partial { .. } | BatchError::Legacy { .. }) if !is_first => return,
+                Err(BatchError::Partial { .. }) if !is_first => return,
                 Err(error) => return self.fail(vec![name], error.into()).await,
             }
             is_first = false;
