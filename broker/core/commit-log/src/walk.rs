@@ -6,8 +6,10 @@
 
 use crc_fast::{CrcAlgorithm, Digest};
 use ottla_records::{
-    BatchError, BatchHeader, BatchView, ControlRecordType, Decompressor, EndTransactionMarker, HEADER_BYTES,
+    Attributes, BatchError, BatchHeader, BatchView, ControlRecordType, Decompressor, EndTransactionMarker,
+    HEADER_BYTES, PREFIX_BYTES,
 };
+use ottla_vocabulary::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 
 use crate::files::{FileError, LogFile};
 use crate::producer_state::Marker;
@@ -41,7 +43,7 @@ pub(crate) struct Walk<L> {
 pub(crate) struct FoundBatch {
     pub(crate) position: u32,
     pub(crate) header: BatchHeader,
-    /// Set for a message from before Kafka 0.11, whose checksum is already verified.
+    /// Set for a message from before Kafka 0.11, which has another kind of checksum.
     is_legacy: bool,
 }
 
@@ -103,10 +105,12 @@ impl<L: LogFile> Walk<L> {
 
     /// Verifies the checksum of a batch, reading it in chunks.
     pub(crate) fn check_crc(&mut self, batch: &FoundBatch) -> Result<(), WalkError> {
-        if batch.is_legacy {
-            return Ok(());
-        }
-        let computed = self.checksum(CrcAlgorithm::Crc32Iscsi, u64::from(batch.position) + SUMMED_FROM, batch.end())?;
+        let (algorithm, summed_from) = if batch.is_legacy {
+            (CrcAlgorithm::Crc32IsoHdlc, LEGACY_SUMMED_FROM)
+        } else {
+            (CrcAlgorithm::Crc32Iscsi, SUMMED_FROM)
+        };
+        let computed = self.checksum(algorithm, u64::from(batch.position) + summed_from, batch.end())?;
         let stored = batch.header.crc;
         if computed == stored {
             return Ok(());
@@ -116,11 +120,16 @@ impl<L: LogFile> Walk<L> {
     }
 
     /// Derives the header of a message of format 0 or 1. Its checksum comes first, so that garbage allocates nothing.
+    /// As with a batch, only [`Walk::check_crc`] fails on damage, so that recovery keeps the synced records after it.
     fn legacy_header(&mut self, position: u64) -> Result<BatchHeader, WalkError> {
         let refuse = |error| WalkError::Batch { position, error };
         let start = self.at(position, HEADER_BYTES)?;
         let need = match BatchView::parse_stored(start) {
             Err(BatchError::Partial { need, .. }) => need,
+            Err(BatchError::Crc { base_offset, stored, .. }) => {
+                let length = u32::from_be_bytes(start.as_chunks().0[2]);
+                return Ok(damaged_header(Offset(base_offset), length as usize, stored));
+            }
             parsed => return parsed.map(|message| *message.header()).map_err(refuse),
         };
         // After the offset come the length of the rest, and the CRC-32 of the rest.
@@ -132,7 +141,7 @@ impl<L: LogFile> Walk<L> {
         }
         let computed = self.checksum(CrcAlgorithm::Crc32IsoHdlc, position + LEGACY_SUMMED_FROM, end)?;
         if computed != stored {
-            return Err(refuse(BatchError::Crc { base_offset, stored, computed }));
+            return Ok(damaged_header(Offset(base_offset), need - PREFIX_BYTES, stored));
         }
         BatchView::parse_stored(self.at(position, need)?).map(|message| *message.header()).map_err(refuse)
     }
@@ -200,4 +209,22 @@ pub(crate) fn marker_of(batch: &BatchView<'_>) -> Option<Marker> {
     };
     let coordinator_epoch = EndTransactionMarker::parse(record.value?)?.coordinator_epoch;
     Some(Marker { aborts, coordinator_epoch })
+}
+
+/// Returns a header for a message of format 0 or 1 whose checksum is wrong. It counts as its last offset alone.
+fn damaged_header(last_offset: Offset, length: usize, crc: u32) -> BatchHeader {
+    BatchHeader {
+        base_offset: last_offset,
+        batch_length: length as i32,
+        partition_leader_epoch: LeaderEpoch::NONE,
+        crc,
+        attributes: Attributes::default(),
+        last_offset_delta: 0,
+        base_timestamp: Timestamp::NONE,
+        max_timestamp: Timestamp::NONE,
+        producer_id: ProducerId::NONE,
+        producer_epoch: ProducerEpoch::NONE,
+        base_sequence: Sequence::NONE,
+        records_count: 1,
+    }
 }
