@@ -18,6 +18,9 @@ use ottla_waiting::{Lock, ranks};
 /// How long a refusal counts: the default of `delivery.timeout.ms`, after which the producer has given up.
 const REMEMBERED: Duration = Duration::from_secs(120);
 
+/// How long after a refused batch the later ones that were in flight with it may still arrive.
+const IN_FLIGHT: Duration = Duration::from_secs(10);
+
 /// The number of refusals that are kept, in a few megabytes. The next batch follows within a round trip.
 const REFUSALS_MAX: usize = 32_768;
 
@@ -31,8 +34,8 @@ pub struct RefusedOpenings {
     refusals: Lock<Refusals<Instant>>,
     /// The nanosecond at which the latest refusal expires. From then on, no request takes the lock.
     expiry: AtomicU64,
-    /// The highest sequence that was refused only to have its producer retry.
-    doubted: Lock<Refusals<Sequence>>,
+    /// The highest sequence that was refused only to have its producer retry, and when.
+    doubted: Lock<Refusals<(Sequence, Instant)>>,
 }
 
 #[derive(Debug)]
@@ -56,6 +59,14 @@ impl<T> Refusals<T> {
         {
             self.entries.remove(&oldest);
         }
+    }
+}
+
+impl Refusals<(Sequence, Instant)> {
+    /// Returns whether another entry evicts no recent one, whose retry would then be refused again.
+    fn has_room(&self, now: Instant) -> bool {
+        let oldest = self.order.front().and_then(|oldest| self.entries.get(oldest));
+        self.order.len() < REFUSALS_MAX || oldest.is_none_or(|(_, at)| *at + REMEMBERED <= now)
     }
 }
 
@@ -102,14 +113,26 @@ impl RefusedOpenings {
 
     /// Returns whether a new leader must refuse the batch of a producer that its log does not know, and notes that. This
     /// is the case unless the batch is the producer's first, or follows a refusal of the same or a later batch.
-    pub(crate) fn demands_retry(&self, header: &BatchHeader, partition: &TopicPartition) -> bool {
+    /// A leader is new for [`REMEMBERED`] after `elected_at`. A refusal that cannot be noted is not made.
+    pub(crate) fn demands_retry(
+        &self,
+        header: &BatchHeader,
+        partition: &TopicPartition,
+        elected_at: Instant,
+        now: Instant,
+    ) -> bool {
+        let new_until = elected_at + REMEMBERED;
         let (sequence, checksum) = (header.base_sequence, crc32c(partition.topic.as_str().as_bytes()));
         let opening = OpeningBatch(header.producer_id, header.producer_epoch, partition.partition, checksum);
         0 < sequence.0
+            && now < new_until + IN_FLIGHT
             && self.doubted.with(|doubted| {
-                let is_new = doubted.entries.get(&opening).is_none_or(|highest| highest.0 < sequence.0);
+                let is_new = match doubted.entries.get(&opening) {
+                    Some((highest, _)) => highest.0 < sequence.0,
+                    None => now < new_until && doubted.has_room(now),
+                };
                 if is_new {
-                    doubted.insert(opening, sequence);
+                    doubted.insert(opening, (sequence, now));
                 }
                 is_new
             })
@@ -126,6 +149,17 @@ mod tests {
     use ottla_vocabulary::Timestamp;
 
     use super::*;
+
+    #[test]
+    fn a_full_table_has_room_only_when_its_oldest_entry_has_expired() {
+        let (mut doubted, now) = (Refusals::<(Sequence, Instant)>::new(), Instant::default());
+        for id in (0..).take(REFUSALS_MAX) {
+            assert!(doubted.has_room(now));
+            doubted.insert(OpeningBatch(ProducerId(id), ProducerEpoch(0), PartitionIndex(0), 0), (Sequence(1), now));
+        }
+        assert!(!doubted.has_room(now));
+        assert!(doubted.has_room(now + REMEMBERED));
+    }
 
     #[test]
     fn a_refusal_ends_when_the_opening_batches_of_all_topics_are_appended() {

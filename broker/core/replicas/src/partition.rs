@@ -161,6 +161,8 @@ pub(crate) struct Role {
     /// The leader epoch since which this node has led without interruption. Records appended before it may have been
     /// truncated.
     pub(crate) led_since: LeaderEpoch,
+    /// When this node learned of the current leader epoch.
+    pub(crate) elected_at: Instant,
     /// The local replica is in the ISR.
     pub(crate) is_in_sync: bool,
 }

@@ -312,6 +312,7 @@ impl Followers {
             in_sync_cap: self.in_sync_cap(),
             adding: self.described.adding.len(),
             led_since: self.led_since,
+            elected_at: self.since,
             is_in_sync: self.described.isr.contains(&self.own),
         }
     }

@@ -9,7 +9,7 @@ use ottla_records::{
     validate_inspected, validate_produce,
 };
 use ottla_schema_check::Check;
-use ottla_vocabulary::{LeaderEpoch, NodeId, Now, Offset, Sequence, Timestamp, TopicPartition};
+use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Now, Offset, Sequence, Timestamp, TopicPartition};
 use ottla_waiting::Disks;
 use ottla_waiting::backlog::Waiting;
 use ottla_wire::ErrorCode;
@@ -213,7 +213,8 @@ impl<F: Files> Partition<F> {
             if let Some(refused) = refused_openings {
                 // With acks=0 nothing is retried.
                 let may_follow_another = LeaderEpoch(0) < role.led_since && acks != Acks::None;
-                self.check_opened(&state.log, &batch.header, refused, may_follow_another, now)?;
+                let elected_at = may_follow_another.then_some(role.elected_at);
+                self.check_opened(&state.log, &batch.header, refused, elected_at, now)?;
             }
             let skipped = if settings.imports { import::skip_marker(&state.log, &batch.header) } else { None };
             let appended = match skipped.map_or_else(|| state.log.append(batch, role.epoch, origin, now), Ok) {
@@ -255,12 +256,13 @@ impl<F: Files> Partition<F> {
     }
 
     /// Fails if a batch would overtake the first one of its producer, or may overtake one that went to another leader.
+    /// The latter is only checked with `elected_at`.
     fn check_opened(
         &self,
         log: &Log<F>,
         header: &BatchHeader,
         refused: &RefusedOpenings,
-        may_follow_another: bool,
+        elected_at: Option<Instant>,
         now: Now,
     ) -> Result<(), NotWritten> {
         let (producer, first_sequence) = (header.producer_id, header.base_sequence);
@@ -270,7 +272,7 @@ impl<F: Files> Partition<F> {
                 ProducerRefusal::OutOfOrderSequence { producer, first_sequence, last_sequence: Sequence::NONE };
             return Err(self.not_appended(&AppendError::Producer(refusal), log.partition_start()));
         }
-        if is_unknown && may_follow_another && refused.demands_retry(header, &self.name) {
+        if is_unknown && elected_at.is_some_and(|at| refused.demands_retry(header, &self.name, at, now.instant)) {
             let message = format!(
                 "Producer {} is unknown here, and a batch before sequence {} may have gone to an earlier leader. Send it again.",
                 producer.0, first_sequence.0
