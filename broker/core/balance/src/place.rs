@@ -141,12 +141,9 @@ fn rooms(brokers: &[Candidate<'_>]) -> Vec<Room> {
     let preferred = brokers.iter().filter(|broker| !broker.is_fenced && !broker.is_emptied);
     let emptiest = preferred.filter_map(|broker| broker.used_percent).min().unwrap_or(0);
     let room = |broker: &Candidate<'_>| match broker.used_percent {
+        Some(used) if used.saturating_sub(emptiest) < EMPTIER_PERCENT_MIN => Room::Enough,
         Some(used) if limits.disk_evacuation_percent < u32::from(used) => Room::Exhausted,
-        Some(used)
-            if limits.disk_full_percent < u32::from(used) && EMPTIER_PERCENT_MIN <= used.saturating_sub(emptiest) =>
-        {
-            Room::Scarce
-        }
+        Some(used) if limits.disk_full_percent < u32::from(used) => Room::Scarce,
         _ => Room::Enough,
     };
     brokers.iter().map(room).collect()

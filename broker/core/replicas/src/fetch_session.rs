@@ -295,7 +295,7 @@ impl<F: Files> Session<F> {
 
     /// Builds the response, with all partitions or only the changed ones, and records it as sent.
     pub(crate) fn answer(&mut self, is_incremental: bool, replicas: &Replicas<F>) -> Vec<PartitionAnswer<F>> {
-        let mut answers = Vec::new();
+        let (mut answers, mut waited) = (Vec::new(), None);
         if !is_incremental {
             self.was_read.extend(self.positions.keys());
         }
@@ -316,7 +316,7 @@ impl<F: Files> Session<F> {
             // After an error everything is sent again. A follower that must truncate ignores the rest of the response.
             position.last_sent = (!has_error && read.diverging.is_none()).then_some(marks);
             if !is_of_follower && 0 < read.length {
-                replicas.moves.reads.record(std::mem::take(&mut position.waited));
+                waited = waited.max(Some(std::mem::take(&mut position.waited)));
             }
             let partition = position.partition.as_ref().and_then(|found| found.as_ref().ok());
             match partition {
@@ -325,6 +325,9 @@ impl<F: Files> Session<F> {
                 None => replicas.other_counts.fetch_failed(),
             }
             answers.push(PartitionAnswer { place: position.asked.place.clone(), read, span });
+        }
+        if let Some(waited) = waited {
+            replicas.moves.reads.record(waited);
         }
         answers
     }

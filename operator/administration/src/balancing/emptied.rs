@@ -4,10 +4,11 @@ use ottla_client::admin::configs::ResourceType;
 use ottla_client::{Admin, ClientError, ConfigChange, Effect};
 use ottla_plan::cruise_control::{EMPTIED_LOG_DIRS, Emptied};
 
-/// Returns the list that is set for all brokers.
-pub(super) async fn observe(admin: &mut Admin) -> Result<Emptied, ClientError> {
-    let value = admin.config(ResourceType::Broker, "").await?.remove(EMPTIED_LOG_DIRS).and_then(|entry| entry.value);
-    Ok(value.as_deref().and_then(Emptied::parse).unwrap_or_default())
+/// Returns the list that is set for all brokers, or `None` if the broker is too old to know the key and hides its value.
+pub(super) async fn observe(admin: &mut Admin) -> Result<Option<Emptied>, ClientError> {
+    let entry = admin.config(ResourceType::Broker, "").await?.remove(EMPTIED_LOG_DIRS);
+    let Some(entry) = entry else { return Ok(Some(Emptied::default())) };
+    Ok(entry.value.map(|value| Emptied::parse(&value).unwrap_or_default()))
 }
 
 /// Replaces the list.

@@ -53,7 +53,7 @@ pub async fn observe(admin: &mut Admin) -> Result<Observation, ClientError> {
     let omits_fenced = !admin.is_at_least_kafka_4().await?;
     let responses = Responses { brokers, omits_fenced, topics, moves, settings, directories };
     let (world, has_apache_brokers) = (responses.world(), responses.has_apache_brokers());
-    let emptied = if has_apache_brokers { None } else { Some(emptied::observe(admin).await?) };
+    let emptied = if has_apache_brokers { None } else { emptied::observe(admin).await? };
     Ok(Observation {
         world,
         silent,

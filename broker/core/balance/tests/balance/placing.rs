@@ -71,6 +71,7 @@ fn a_broker_with_a_full_disk_gets_replicas_only_if_needed() {
     assert_eq!(on_disks(&[99, 10, 85], 2), [(0, 0), (12, 6), (12, 6)], "the fullest is the last choice");
     assert_eq!(on_disks(&[99, 10, 10], 3), [(12, 4); 3], "leading takes no space");
     assert_eq!(on_disks(&[82, 79, 81], 1), [(4, 4); 3], "a slightly emptier disk does not get everything");
+    assert_eq!(on_disks(&[91, 90, 91], 1), [(4, 4); 3], "not even below the last limit");
 
     let full = Candidate { used_percent: Some(99), ..broker(1, Some("a"), false) };
     let mut placer = Placer::new([full, broker(2, Some("b"), false), broker(3, Some("b"), false)]);

@@ -11,6 +11,8 @@ use crate::directory::Directory;
 /// The usages above which a directory is a worse choice than any below. They are the planner's limits for a move and
 /// for an evacuation.
 const FULL_PERCENTS: [u8; 2] = [80, 90];
+/// A full directory is avoided only in favor of one that is emptier by this many points, as the controller does for brokers.
+const EMPTIER_PERCENT_MIN: u8 = 5;
 
 impl<F: Files> Replicas<F> {
     /// Returns how full the emptiest directory is that takes new replicas, if that can be measured.
@@ -36,9 +38,11 @@ impl<F: Files> Replicas<F> {
         for place in self.table.select(|_, partition| Some(partition.directory().place)) {
             logs[place] += 1;
         }
+        let emptiest = self.used_percent().unwrap_or(0);
         let rank = |place: &usize| {
             let directory = &self.directories[*place];
-            let is_above = FULL_PERCENTS.map(|limit| directory.used_percent().is_some_and(|used| limit < used));
+            let used = directory.used_percent().filter(|used| EMPTIER_PERCENT_MIN <= used.saturating_sub(emptiest));
+            let is_above = FULL_PERCENTS.map(|limit| used.is_some_and(|used| limit < used));
             (self.objections(directory, config), is_above, logs[*place])
         };
         (0..logs.len()).filter(|place| self.directories[*place].keeps_partitions).min_by_key(rank).unwrap_or(0)

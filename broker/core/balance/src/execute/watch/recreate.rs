@@ -34,7 +34,8 @@ impl Watched<'_> {
         }
         let recreation = flight.recreation.as_mut()?;
         // Only time in which the job kept asking counts as rejection. The shell may have been away for longer.
-        let pause_ms = Some(self.now_ms - flight.copied_ms).filter(|pause_ms| patience_ms < *pause_ms).unwrap_or(0);
+        // The job's own wait between two requests is no such pause.
+        let pause_ms = Some(self.now_ms - flight.copied_ms).filter(|pause_ms| 2 * patience_ms < *pause_ms).unwrap_or(0);
         let dropped_ms = recreation.dropped_ms.map_or(self.now_ms, |dropped_ms| dropped_ms + pause_ms);
         recreation.dropped_ms = Some(dropped_ms);
         if patience_ms.saturating_mul(CHASE_FACTOR) <= self.now_ms - dropped_ms {
