@@ -136,7 +136,9 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     // 4. Open the log directories, the metadata log and the partitions.
     let threads: Arc<dyn Runtime> = Threads::new(clocks, config.log.dirs.len() + 1)?;
     let network = Arc::new(TcpNetwork::new(in_force.clone(), stores.clone()));
-    let node = open(config.clone(), Arc::clone(&threads), network, descriptors.files).await?;
+    // In the operator's pods only the init container formats, because the operator decides who may found a cluster.
+    let may_format = options.keep.is_none() || std::env::var_os("POD_NAME").is_none();
+    let node = open(config.clone(), Arc::clone(&threads), network, descriptors.files, may_format).await?;
     let audit = AuditLog::default();
     let hooks = Hooks {
         loggers: Box::new(levels.clone()),
@@ -268,11 +270,14 @@ async fn open(
     runtime: Arc<dyn Runtime>,
     network: Arc<dyn Network>,
     files_budget: usize,
+    may_format: bool,
 ) -> Result<Arc<Node<Disk>>> {
     let (disk, seed) = (Disk::new(files_budget), seed()?);
     let (files, formatted, now) = (disk.clone(), config.clone(), runtime.now());
-    let formatting = tokio::task::spawn_blocking(move || format_if_new(&files, &formatted, seed, now));
-    if let Some(cluster_id) = formatting.await.context("format the log directories")?? {
+    let format = move || format_if_new(&files, &formatted, seed, now);
+    if may_format
+        && let Some(cluster_id) = tokio::task::spawn_blocking(format).await.context("format the log directories")??
+    {
         tracing::info!(%cluster_id, "formatted the log directories of a new cluster");
     }
     let (seed, volumes) = (seed.rotate_left(32), Some(Arc::new(volume) as Volumes));

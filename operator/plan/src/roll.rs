@@ -154,7 +154,11 @@ pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs
         let mut waits = roll.waits.clone();
         waits.retain(|wait| !(next.pool.is_controller && controllers::may_cause(cluster, wait, world, inputs.now)));
         let is_available = check_availability(cluster, &next, is_running, &waits, inquiry);
-        match is_available.and_then(|()| new_disks::check_copies(cluster, next.pool, next.node, next.pod, inquiry)) {
+        let check_copies = |()| match next.reasons.contains(&RestartReason::VolumeEmpty) {
+            true => new_disks::check_dispensable(cluster, next.pool, next.node, inquiry),
+            false => new_disks::check_copies(cluster, next.pool, next.node, next.pod, inquiry),
+        };
+        match is_available.and_then(check_copies) {
             Ok(()) => {
                 if new_disks::are_requested(next.pod) {
                     roll.claims = new_disks::delete_claims(next.node, world, |_| true);

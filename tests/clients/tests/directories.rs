@@ -1,9 +1,12 @@
-//! Kafka's own tool moves a replica to another disk of its broker, with a throttle.
+//! The log directories of a real broker: Kafka's own tool moves a replica between them, and an emptied one is not formatted in a pod.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+use std::process::Command;
 use std::time::{Duration, Instant};
 
+use ottla_harness::OttlaBroker;
+use ottla_harness::process::Process;
 use ottla_test_clients::Broker;
 use ottla_test_clients::tool::Tools;
 
@@ -56,4 +59,18 @@ fn a_replica_moves_to_another_disk() {
     assert_eq!(read.trim(), "flights:0:3000");
     let left = run("configs", &["--describe", "--entity-type", "brokers", "--entity-name", "1"]);
     assert!(!left.contains("throttled"), "{left}");
+}
+
+#[test]
+fn in_a_pod_of_the_operator_the_only_node_founds_no_new_cluster_on_an_emptied_disk() {
+    let folder = tempfile::tempdir().unwrap();
+    let data = OttlaBroker::start_configured(folder.path(), &[]).unwrap().data;
+    // The broker may have been killed before it had created the directory.
+    let _absent = std::fs::remove_dir_all(data);
+    let mut command = Command::new(OttlaBroker::binary().unwrap());
+    command.current_dir(&folder).args(["--config", "server.properties"]);
+    command.env("POD_NAME", "only-0").env("OTTLA_KEEP", "recovery.json");
+    let mut broker = Process::start("the broker", &mut command, &folder.path().join("pod.log")).unwrap();
+    let error = broker.wait_for_output("serving", Duration::from_secs(60)).unwrap_err().to_string();
+    assert!(error.contains("`ottla-broker format`"), "{error}");
 }

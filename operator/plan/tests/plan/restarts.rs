@@ -310,10 +310,12 @@ fn a_broken_sidecar_does_not_let_running_brokers_be_restarted_together() {
 }
 
 #[test]
-fn a_node_whose_volume_was_emptied_gets_a_new_pod_and_any_other_crash_is_shown() {
+fn a_node_whose_volume_was_emptied_gets_a_new_pod_if_others_have_its_data_and_any_other_crash_is_shown() {
     let unformatted = "log directory /data is not formatted: `ottla-broker format` does it";
-    for (error, seconds, expected) in [(unformatted, 60, 1), (unformatted, 59, 0), ("no port is free", 60, 0)] {
-        let (mut namespace, mut kafka) = built(&smallest());
+    let cases =
+        [(unformatted, 60, 3, 1), (unformatted, 60, 1, 0), (unformatted, 59, 3, 0), ("no port is free", 60, 3, 0)];
+    for (error, seconds, nodes, expected) in cases {
+        let (mut namespace, mut kafka) = built(&with(&smallest(), "/kafka/replicas", json!(nodes)));
         let exit =
             json!({"message": error, "finishedAt": format!("2030-01-01T00:{:02}:{:02}Z", seconds / 60, seconds % 60)});
         let state = json!({"waiting": {"reason": "CrashLoopBackOff"}});
