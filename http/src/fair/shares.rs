@@ -46,8 +46,9 @@ impl Shares {
     /// Each level adds a quarter of the limit, and a group stops growing when it has as many places as are left. No
     /// caller can therefore use up the extra places of a larger group, whatever it claims.
     pub fn may_exceed(&self, newcomer: Caller, mut holders: impl Iterator<Item = Caller>, limit: usize) -> bool {
-        let has_room =
-            |level: usize| self.total + self.amount(newcomer.0[level]) < limit + limit / LEVELS * (LEVELS - level);
+        let has_room = |level: usize| {
+            self.total + self.amount(newcomer.0[level]) < limit + (limit * (LEVELS - level)).div_ceil(LEVELS)
+        };
         holders.any(|holder| self.is_richer(holder, newcomer) && parting(holder, newcomer).is_some_and(has_room))
     }
 
