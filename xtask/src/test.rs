@@ -169,6 +169,8 @@ fn install_s3() -> Result<()> {
     if ottla_harness::s3::is_obtainable() {
         return ottla_harness::s3::install().map(drop);
     }
-    println!("── SKIPPED: tiered storage on S3. Install micromamba, or set OTTLA_WEED to SeaweedFS's program `weed`.");
+    println!(
+        "── SKIPPED: tiered storage on S3, and the rounds under fire. Install micromamba, or set OTTLA_WEED to SeaweedFS's program `weed`."
+    );
     Ok(())
 }

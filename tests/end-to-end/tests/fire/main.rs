@@ -45,9 +45,10 @@ fn survive(acknowledgement: Acknowledgement, rounds: impl IntoIterator<Item = Ro
         system.await_ready()?;
         traffic.finish(&system)
     };
-    let records = play().inspect_err(|_| eprintln!("{}", system.namespace.diagnosis()))?;
-    system.remove()?;
-    Ok(records)
+    let records = play().inspect_err(|_| eprintln!("{}", system.namespace.diagnosis()));
+    // The disks and the store end with the test, so the pods are removed after a failure too.
+    let removed = system.remove();
+    records.and_then(|records| removed.map(|()| records))
 }
 
 /// Polls until `missing` names nothing. The deadline covers the kubelet's longest wait before it restarts a container.

@@ -70,7 +70,8 @@ impl System {
     }
 
     pub(crate) fn remove(self) -> Result<()> {
-        self.namespace.remove()?;
+        self.namespace.discard()?;
+        await_none(|| Ok((!self.namespace.list("pods,pvc", "")?.is_empty()).then(|| "the pods stay".to_owned())))?;
         Disks::remove_all(&self.namespace)
     }
 
