@@ -11,18 +11,16 @@ use crate::{packages, program, progress};
 
 pub(super) fn opa() -> Result<Finding> {
     packages::ensure(&[packages::OPENSSL])?;
-    let selection = ["ottla-external", "ottla-test-local"].map(|name| ["--package", name]);
-    let selection = [selection.as_flattened(), &["--test", "services", "--test", "users"]].concat();
-    prepare(&OPA, &["ottla-cli"], &selection)?;
-    let mut command = ignored_tests(&selection, "opa::");
+    programs::ensure(&[&OPA])?;
+    let mut command = build(&["ottla-cli", "ottla-external", "ottla-test-local"], &["services", "users"], "opa::")?;
     finding("opa", &OPA, command.env("OTTLA_OPA", OPA.program("opa")?))
 }
 
 pub(super) fn cert_manager() -> Result<Finding> {
     packages::ensure(&[packages::OPENSSL])?;
-    let selection = ["--package", "ottla-test-kubernetes", "--test", "certificates"];
-    prepare(&CERT_MANAGER, &["ottla-server", "ottla-operator"], &selection)?;
-    let mut command = ignored_tests(&selection, "cert_manager::");
+    programs::ensure(&[&CERT_MANAGER])?;
+    let packages = ["ottla-server", "ottla-operator", "ottla-test-kubernetes"];
+    let mut command = build(&packages, &["certificates"], "cert_manager::")?;
     command.env("OTTLA_CERT_MANAGER", CERT_MANAGER.program("cert-manager")?);
     command.env(
         "OTTLA_CERT_MANAGER_CRDS",
@@ -32,20 +30,17 @@ pub(super) fn cert_manager() -> Result<Finding> {
     finding("cert-manager", &CERT_MANAGER, &mut command)
 }
 
-/// Builds a family, the selected tests, and the programs of our `packages` with the features that tests need.
-fn prepare(family: &Family, packages: &[&str], selection: &[&str]) -> Result<()> {
-    programs::ensure(&[family])?;
+/// Builds the programs and some test binaries of `packages`. Returns the command for the ignored tests that match `filter`.
+fn build(packages: &[&str], tests: &[&str], filter: &str) -> Result<Command> {
+    // Both commands select the same packages. With other features, the dependencies would be compiled twice.
+    let packages = packages.iter().flat_map(|name| ["--package", name]);
+    let selection: Vec<&str> = packages.chain(tests.iter().flat_map(|name| ["--test", name])).collect();
     let step = progress::step("build the tests");
-    let mut build = cargo(&["build", "--quiet", "--profile", "test", "--bins"]);
-    program::run(build.args(packages.iter().flat_map(|name| ["--package", name])).args(selection))?;
+    program::run(cargo(&["build", "--quiet", "--profile", "test", "--bins"]).args(&selection))?;
     step.done();
-    Ok(())
-}
-
-fn ignored_tests(selection: &[&str], filter: &str) -> Command {
     let mut command = cargo(&["test", "--no-fail-fast"]);
     command.args(selection).args(["--", filter, "--ignored", "--nocapture"]);
-    command
+    Ok(command)
 }
 
 fn finding(name: &'static str, family: &Family, command: &mut Command) -> Result<Finding> {
