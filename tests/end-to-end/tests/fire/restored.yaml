@@ -8,7 +8,10 @@ apiVersion: kafka.strimzi.io/v1
 kind: Kafka
 metadata:
   name: restored
-  annotations: {ottla.io/key-algorithm: ECDSA, ottla.io/restore-from: store}
+  annotations:
+    ottla.io/key-algorithm: ECDSA
+    ottla.io/restore-from: store
+    ottla.io/restore-topic-config: remote.storage.enable=false
 spec:
   kafka:
     listeners: [{name: plain, port: 9092, type: internal, tls: false}]

@@ -32,7 +32,7 @@ impl Round {
             }
         }
         let change = random.choice(Change::ALL).filter(|_| random.u8(..3) < 2);
-        // Brokers give up on a node after 9 s, on a disk after 10 s, and on a follower after 30 s.
+        // The longest faults outlast every timeout of the brokers; that of a follower is 30 s.
         Round { faults, change, length: Duration::from_secs(random.u64(1..35)) }
     }
 
