@@ -138,7 +138,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let network = Arc::new(TcpNetwork::new(in_force.clone(), stores.clone()));
     // In the operator's pods only the init container formats, because the operator decides who may found a cluster.
     let may_format = options.keep.is_none() || std::env::var_os("POD_NAME").is_none();
-    let node = open(config.clone(), Arc::clone(&threads), network, descriptors.files, may_format).await?;
+    let node = Box::pin(open(config.clone(), Arc::clone(&threads), network, descriptors.files, may_format)).await?;
     let audit = AuditLog::default();
     let hooks = Hooks {
         loggers: Box::new(levels.clone()),
