@@ -242,14 +242,7 @@ impl State {
             ("PATCH", ["kafkatopics" | "kafkausers", name, ..]) => {
                 let topic = self.resources.get_mut(*name)?;
                 let change = match path.len() {
-                    3 => {
-                        let (old, new) = (topic["status"].take(), &body[1]["value"]);
-                        // A field keeps its manager unless the write changes it.
-                        match old["conditions"] == new["conditions"] {
-                            true => json!({"status": new}),
-                            false => json!({"status": new, "metadata": {"managedFields": null}}),
-                        }
-                    }
+                    3 => status_change(&topic["status"].take(), &body[1]["value"]),
                     _ => json!({"metadata": {"finalizers": body["metadata"]["finalizers"]}}),
                 };
                 self.apply(name, &change);
@@ -301,6 +294,14 @@ impl State {
             }
             other => panic!("{other:?} is not asked for here"),
         }
+    }
+}
+
+/// Returns the change that replaces a status. A field keeps its manager unless the write changes it.
+fn status_change(old: &Value, new: &Value) -> Value {
+    match old["conditions"] == new["conditions"] {
+        true => json!({"status": new}),
+        false => json!({"status": new, "metadata": {"managedFields": null}}),
     }
 }
 

@@ -67,10 +67,7 @@ pub(crate) fn handle<F: Files>(
 ) -> Answered<F> {
     let asked = requested_partitions(context, request, budget)?;
     let forgotten = forgotten(context, request, budget)?;
-    let mut fetch = Fetch::of(context, request);
-    if !request.loads_of.is_empty() && fetch.is_follower() && context.allows_as_node(fetch.replica()) {
-        fetch.loads = apis.node.replicas.hand_over_loads(request);
-    }
+    let fetch = Fetch::of(context, request).with_loads(apis, context, request);
     let fields = SessionFields { id: request.session_id, epoch: request.session_epoch };
     let is_follower = fields.is_initial() && fetch.is_follower() && context.allows_as_node(fetch.replica());
     let kind = SessionKind { by_id: BY_ID <= context.version(), is_follower };
@@ -174,6 +171,14 @@ impl Fetch {
             held_since: request.include_held.then_some(context.now.instant),
             loads: Vec::new(),
         }
+    }
+
+    /// Adds the loads that the request asks for, if it comes from a node.
+    fn with_loads<F: Files>(mut self, apis: &Apis<F>, context: &Context<'_>, request: &FetchRequest<'_>) -> Fetch {
+        if !request.loads_of.is_empty() && self.is_follower() && context.allows_as_node(self.replica()) {
+            self.loads = apis.node.replicas.hand_over_loads(request);
+        }
+        self
     }
 
     /// Returns the fetching follower; [`NodeId::NONE`] for a consumer.
