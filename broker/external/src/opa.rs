@@ -26,7 +26,7 @@ pub(crate) struct Opa {
     allows_on_error: bool,
     cache: Mutex<Cache>,
     connector: Connector,
-    /// Whether an error is reported under [`POLICY`].
+    /// True if an error is reported under [`POLICY`].
     is_policy_failing: AtomicBool,
 }
 

@@ -25,9 +25,9 @@ pub struct Candidate<'a> {
     pub rack: Option<&'a str>,
     /// Whether it is down.
     pub is_fenced: bool,
-    /// Whether it has been emptied on purpose, and should stay empty.
+    /// True if it has been emptied on purpose, and should stay empty.
     pub is_emptied: bool,
-    /// How full its emptiest log directory is, if that is known.
+    /// The usage of its emptiest log directory, if that is known.
     pub used_percent: Option<u8>,
     /// The number of replicas that it has.
     pub replicas: usize,
@@ -44,7 +44,7 @@ pub struct Placer<'a> {
     rooms: Vec<Room>,
 }
 
-/// How much disk space a broker has for new replicas, from the most to the least.
+/// The disk space that a broker has for new replicas, from the most to the least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Room {
     Enough,

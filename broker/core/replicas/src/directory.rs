@@ -49,7 +49,7 @@ pub struct Directory<F: Files> {
     pub(crate) recovery: OnceLock<Arc<Team>>,
     /// A log has failed to open since the last retry.
     pub(crate) has_refused: AtomicBool,
-    /// How full its volume was when it was last measured; negative if that is unknown.
+    /// The usage of its volume at the last measurement; negative if that is unknown.
     pub(crate) used_percent: AtomicI8,
 }
 

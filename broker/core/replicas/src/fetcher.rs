@@ -61,7 +61,7 @@ const BACKOFF_MIN: Duration = Duration::from_millis(10);
 /// How long after the end of a pause the next error still doubles it.
 const BACKOFF_MEMORY: Duration = Duration::from_secs(1);
 
-/// How often the leader is asked for the load of each partition. A new leader has missed at most this much of it.
+/// The interval at which the leader is asked for each partition's load. A new leader has missed at most this much of it.
 const LOADS_INTERVAL: Duration = Duration::from_secs(15);
 
 type Key = (TopicId, PartitionIndex);

@@ -18,7 +18,7 @@ use ottla_waiting::{Lock, ranks};
 /// How long a refusal counts: the default of `delivery.timeout.ms`, after which the producer has given up.
 const REMEMBERED: Duration = Duration::from_secs(120);
 
-/// How long after a refused batch the later ones that were in flight with it may still arrive.
+/// The time after a refusal in which batches that were in flight with the refused one may still arrive.
 const IN_FLIGHT: Duration = Duration::from_secs(10);
 
 /// The number of refusals that are kept, in a few megabytes. The next batch follows within a round trip.

@@ -21,7 +21,7 @@ use super::recover::read;
 use crate::internal::{Follower, RETRY_PAUSE};
 use crate::{Context, SettingError};
 
-/// How long a missing topic or offset is read again, since it may be gone for good. No partition is saved meanwhile.
+/// The time for which a missing topic or offset is read again, since it may be gone for good. No partition is saved meanwhile.
 const RETRY_MAX: Duration = Duration::from_secs(15);
 
 /// The foreign records that a task has found.

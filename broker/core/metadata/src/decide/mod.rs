@@ -61,7 +61,7 @@ pub struct Context<'a> {
     pub cluster_id: &'a str,
     /// The finalized kraft.version, which the quorum knows.
     pub kraft_version: i16,
-    /// How full the disks of brokers are, from [`Sessions::used_percents`](crate::Sessions::used_percents).
+    /// The usage of the brokers' disks, from [`Sessions::used_percents`](crate::Sessions::used_percents).
     pub used_percents: &'a BTreeMap<NodeId, u8>,
 }
 
