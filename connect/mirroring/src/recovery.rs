@@ -68,7 +68,7 @@ pub fn decide_recovery(stored: Stored, logs: Logs, producer: ProducerId) -> Reco
     let page = logs.target_end.0;
     let cursor = match stored {
         Stored::Nothing => return Recovery::Ready(begin(logs.initial, page).after_gap(Offset::ZERO), None),
-        // Whoever has stored the position vouches for the target's records.
+        // With a stored position, the target's existing records count as copies of the source.
         Stored::Position(position) => return Recovery::Ready(begin(Some(position), page), None),
         Stored::Cursor(cursor) => cursor,
     };

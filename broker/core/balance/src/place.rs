@@ -48,9 +48,9 @@ pub struct Placer<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Room {
     Enough,
-    /// Moves would not go there.
+    /// The disk is above the planner's limit for moves.
     Scarce,
-    /// Not even an evacuation would go there.
+    /// The disk is also above the higher limit for evacuations.
     Exhausted,
 }
 
