@@ -233,11 +233,6 @@ fn compile(family: &Family, directory: &Path) -> Result<()> {
         }
         step.note(format!("{compiled} packages, {line}"));
     })?;
-    if !family.main.is_empty() {
-        // `cargo xtask lint` leaves this to the build, because vetting needs the compiled dependencies.
-        step.note("go vet");
-        program::run(go(family, directory).args(["vet", "-trimpath", GO_COMPILER_FLAGS, "."]))?;
-    }
     step.done();
     Ok(())
 }

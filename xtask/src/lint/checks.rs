@@ -52,10 +52,8 @@ fn go(root: &Path, files: &[PathBuf]) -> Result<()> {
     let unformatted = program::output(Command::new("gofmt").arg("-l").args(files).current_dir(root))
         .context("check the formatting, which needs Go; apt-get install golang")?;
     ensure!(unformatted.is_empty(), "run `gofmt -w` on:\n{unformatted}");
-    // `go vet` checks types too, and takes whole packages. With these flags it reuses the build of the clients.
-    // The programs in `xtask/modules` are vetted when they are compiled: their dependencies take minutes to build.
-    let packages = files.iter().filter_map(|file| file.parent());
-    for package in packages.filter(|package| !package.starts_with("xtask/modules")).collect::<BTreeSet<_>>() {
+    // `go vet` checks types too, and takes whole packages. With these flags, the clients share its build.
+    for package in files.iter().filter_map(|file| file.parent()).collect::<BTreeSet<_>>() {
         program::run(
             Command::new("go")
                 .args(["vet", "-trimpath", install::GO_COMPILER_FLAGS, "."])
