@@ -13,6 +13,8 @@ use ottla_vocabulary::Offset;
 use ottla_waiting::backlog::Backlog;
 use ottla_waiting::{Watched, ranks};
 
+use crate::refusal_log::RefusalLog;
+
 /// The health of one log directory.
 #[derive(Debug)]
 pub(crate) struct DirectoryHealth {
@@ -24,6 +26,8 @@ pub(crate) struct DirectoryHealth {
     pub(crate) backlog: Arc<Backlog>,
     /// The same for records from leaders, so that a replica that catches up takes no room from producers.
     pub(crate) fetched_backlog: Arc<Backlog>,
+    /// The log of appends that failed.
+    pub(crate) refusals: RefusalLog,
 }
 
 impl DirectoryHealth {
@@ -34,6 +38,7 @@ impl DirectoryHealth {
             failed: Watched::new(ranks::PUBLISHED_STATE, (), Offset::ZERO),
             backlog: Arc::default(),
             fetched_backlog: Arc::default(),
+            refusals: RefusalLog::default(),
         }
     }
 

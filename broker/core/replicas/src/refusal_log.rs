@@ -1,5 +1,5 @@
 //! Logs why batches were rejected, at a bounded rate: a producer can send bad batches faster than the lines can be
-//! written.
+//! written, and a full disk rejects every retry of every partition.
 
 use ottla_vocabulary::{Duration, Instant, TopicPartition};
 use parking_lot::Mutex;
@@ -8,7 +8,7 @@ const PERIOD: Duration = Duration::from_secs(10);
 /// The number of lines per period, enough to show several faulty producers. The metrics count every rejection by topic.
 const LINES_MAX: u32 = 50;
 
-/// The log of rejected batches, shared by all partitions of a node.
+/// The log of rejected batches, shared by all partitions of a node or of a log directory.
 #[derive(Debug, Default)]
 pub(crate) struct RefusalLog(Mutex<Allowance>);
 
@@ -21,9 +21,13 @@ struct Allowance {
 
 impl RefusalLog {
     pub(crate) fn on_refused(&self, partition: &TopicPartition, message: &str, now: Instant) {
+        self.write(now, |omitted_before| tracing::info!(%partition, omitted_before, "refused a batch: {message}"));
+    }
+
+    /// Calls `log` unless the limit is reached, and passes it the number of lines omitted since the last one, if any.
+    pub(crate) fn write(&self, now: Instant, log: impl FnOnce(Option<u64>)) {
         let Some(omitted) = self.0.lock().take(now) else { return };
-        let omitted_before = (0 < omitted).then_some(omitted);
-        tracing::info!(%partition, omitted_before, "refused a batch: {message}");
+        log((0 < omitted).then_some(omitted));
     }
 }
 

@@ -153,7 +153,9 @@ impl<F: Files> Partition<F> {
             }
             Ok(None) => true,
             Err(error) => {
-                tracing::error!(partition = %self.name, "copy the partition from its leader: {error}");
+                self.directory().health.refusals.write(now.instant, |omitted_before| {
+                    tracing::error!(partition = %self.name, omitted_before, "copy the partition from its leader: {error}");
+                });
                 if let AppendError::Storage(error) = &error {
                     self.directory().health.on_refusal(error);
                 }

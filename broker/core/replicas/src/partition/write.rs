@@ -227,7 +227,7 @@ impl<F: Files> Partition<F> {
                     {
                         self.directory().health.fail(failure);
                     }
-                    return Err(self.not_appended(&error, log_start));
+                    return Err(self.not_appended(&error, log_start, now.instant));
                 }
             };
             state.guards.on_appended(&batch.header, admission);
@@ -270,7 +270,7 @@ impl<F: Files> Partition<F> {
         if is_unknown && refused.would_overtake(header, self.index(), now.instant) {
             let refusal =
                 ProducerRefusal::OutOfOrderSequence { producer, first_sequence, last_sequence: Sequence::NONE };
-            return Err(self.not_appended(&AppendError::Producer(refusal), log.partition_start()));
+            return Err(self.not_appended(&AppendError::Producer(refusal), log.partition_start(), now.instant));
         }
         if is_unknown && elected_at.is_some_and(|at| refused.demands_retry(header, &self.name, at, now.instant)) {
             let message = format!(
@@ -312,7 +312,10 @@ impl<F: Files> Partition<F> {
             let before = if before == Offset::NONE { state.log.high_watermark() } else { before };
             let start = state.log.delete_records(before).map_err(|error| match error {
                 DeleteRecordsError::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
-                DeleteRecordsError::Storage(error) => self.refused(&error).code,
+                DeleteRecordsError::Storage(error) => {
+                    tracing::error!(partition = %self.name, "{error}");
+                    self.refused(&error).code
+                }
             })?;
             let _ = self.show(state);
             // Wakes waiting fetches whose offsets are now out of range.
@@ -342,14 +345,18 @@ impl<F: Files> Partition<F> {
     }
 
     fn refused(&self, error: &FileError) -> NotWritten {
-        tracing::error!(partition = %self.name, "{error}");
         self.directory().health.on_refusal(error);
         ErrorCode::KafkaStorageError.into()
     }
 
-    fn not_appended(&self, error: &AppendError, log_start: Offset) -> NotWritten {
+    fn not_appended(&self, error: &AppendError, log_start: Offset, now: Instant) -> NotWritten {
         let code = match error {
-            AppendError::Storage(error) => return self.refused(error),
+            AppendError::Storage(error) => {
+                self.directory().health.refusals.write(now, |omitted_before| {
+                    tracing::error!(partition = %self.name, omitted_before, "{error}");
+                });
+                return self.refused(error);
+            }
             AppendError::Producer(refusal) => match refusal {
                 ProducerRefusal::OutOfOrderSequence { .. } => ErrorCode::OutOfOrderSequenceNumber,
                 ProducerRefusal::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
