@@ -35,8 +35,8 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The latest checkpoint of each group and target partition.
 type Checkpoints = BTreeMap<(String, PartitionName), Checkpoint>;
-/// The target partitions with records of other writers, and the offsets that may have them.
-type Shared = BTreeMap<PartitionName, Vec<Range<Offset>>>;
+/// The target partitions with records of other writers: their topics, and the offsets that may have those records.
+type Shared = BTreeMap<PartitionName, (TopicIds, Vec<Range<Offset>>)>;
 
 /// The last successful reading of the source.
 #[derive(Debug, Default)]
@@ -254,7 +254,7 @@ impl Translator<'_> {
             let foreign = pages.foreign(&partition, ids).chain(of_other_sources.map(|end| Offset::ZERO..end));
             let foreign: Vec<_> = foreign.collect();
             if !skips_foreign && !foreign.is_empty() {
-                shared.insert(partition.clone(), foreign);
+                shared.insert(partition.clone(), (ids, foreign));
             }
             Some((Checkpoint { group, partition, source: *offset, target: found.target, metadata }, found))
         });
@@ -272,12 +272,11 @@ impl Translator<'_> {
         if !names.is_empty() {
             starts = self.target.get().await?.offsets(&names, OffsetQuery::Edge(Edge::Beginning)).await?;
         }
-        let start = |partition: &PartitionName| starts.get(partition).copied().unwrap_or(Offset::ZERO);
+        let limits = self.limits(shared, &starts);
         let mut held = None;
         for (checkpoint, found) in translated {
             let partition = &checkpoint.partition;
-            let limit = shared.get(partition).and_then(|foreign| first_retained(foreign, start(partition)));
-            if let Some(limit) = limit.filter(|limit| *limit < checkpoint.target) {
+            if let Some(limit) = limits.get(partition).copied().filter(|limit| *limit < checkpoint.target) {
                 held.get_or_insert_with(|| partition.0.clone());
                 (checkpoint.target, *found) = (limit, Translation { source: checkpoint.source, target: limit });
             }
@@ -293,6 +292,18 @@ impl Translator<'_> {
         });
         self.context.report.outcome("shared topics", failure.map_or(Ok(()), Err));
         Ok(())
+    }
+
+    /// Returns the offset at which groups stop, for each partition that still has a record of another writer.
+    fn limits(&self, shared: Shared, starts: &Offsets) -> Offsets {
+        let pages = self.followers.pages.contents.lock();
+        let limit = |(partition, (ids, foreign)): (PartitionName, (TopicIds, Vec<Range<Offset>>))| {
+            let start = starts.get(&partition).copied().unwrap_or(Offset::ZERO);
+            let first = first_retained(&foreign, start)?;
+            let uncovered = pages.as_ref().map_or(start, |pages| pages.first_uncovered(&partition, ids, start));
+            Some((partition, first.min(uncovered)))
+        };
+        shared.into_iter().filter_map(limit).collect()
     }
 
     fn on_written(&mut self, checkpoint: &Checkpoint, latency: Duration) {

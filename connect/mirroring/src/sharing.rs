@@ -5,6 +5,9 @@
 //!
 //! Other writers leave a [`Gap`] between a mirror's runs. The source task inspects it, and stores the result as [`Foreign`]
 //! in the runs topic, where it outlasts the thinning of pages. [`Extents`] has what other native mirrors say of themselves.
+//!
+//! The writer of inherited records, such as those of Java's MirrorMaker, is unknown. They count as copies unless the
+//! partition is known to have another writer. Then only the records in stored runs are trusted.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

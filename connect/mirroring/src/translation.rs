@@ -88,17 +88,34 @@ impl Pages {
 
     /// Returns the target offsets in which source tasks have found the records of other writers.
     pub fn foreign(&self, partition: &PartitionName, ids: TopicIds) -> impl Iterator<Item = Range<Offset>> {
+        // A restored topic has a new id, and the records from before its first run.
+        let restored_end = self.of_target(partition, ids).map(|page| page.first.target).min().unwrap_or(Offset::ZERO);
         let all = self.foreign.get(partition).into_iter().flat_map(BTreeMap::values);
-        all.filter(move |one| is_same_topic(one.topic, ids.target)).map(|one| one.offsets.clone())
+        all.filter(move |one| is_same_topic(one.topic, ids.target) || one.offsets.start < restored_end)
+            .map(|one| one.offsets.clone())
+    }
+
+    /// Returns the first target offset from `start` on that no stored run covers.
+    pub fn first_uncovered(&self, partition: &PartitionName, ids: TopicIds, start: Offset) -> Offset {
+        let runs =
+            self.of_target(partition, ids).filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs);
+        let mut covered: Vec<_> = runs.map(|run| run.target..run.target_end()).collect();
+        covered.sort_by_key(|range| range.start);
+        covered.iter().fold(start, |next, range| if range.contains(&next) { range.end } else { next })
     }
 
     /// Returns the end of the records that another source with the same alias has written among those of this source. The
     /// records of a source topic that was deleted all precede them.
     pub fn foreign_end(&self, partition: &PartitionName, ids: TopicIds) -> Option<Offset> {
-        let pages = self.pages.get(partition)?.iter().filter(|page| is_same_topic(page.ids.target, ids.target));
+        let pages = self.of_target(partition, ids);
         let start = pages.clone().filter(|page| page.ids.agree(ids)).map(|page| page.first.target).min()?;
         let foreign = pages.filter(|page| !page.ids.agree(ids) && page.first.target < page.last.target_end());
         foreign.map(|page| page.last.target_end()).max().filter(|end| start < *end)
+    }
+
+    /// Returns the pages of a target partition, whichever source topic they are from.
+    fn of_target(&self, partition: &PartitionName, ids: TopicIds) -> impl Iterator<Item = &StoredPage> + Clone {
+        self.pages.get(partition).into_iter().flatten().filter(move |page| is_same_topic(page.ids.target, ids.target))
     }
 }
 

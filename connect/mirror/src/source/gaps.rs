@@ -85,6 +85,11 @@ impl Gaps {
         self.unwritten.iter().map(|partition| self.found[partition].encode(partition))
     }
 
+    /// Returns a topic whose foreign records the runs topic does not name yet.
+    pub(super) fn unwritten_topic(&self) -> Option<&str> {
+        self.unwritten.first().map(|(topic, _)| topic.as_str())
+    }
+
     /// Notes that [`Gaps::unwritten`] has been written.
     pub(super) fn on_written(&mut self) {
         self.unwritten.clear();

@@ -15,7 +15,7 @@ use ottla_mirroring::identical::{Excerpt, Obstacle, Standing, decide_start};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
 use ottla_mirroring::recovery::{
-    Logs, Recovery, TARGET_LOSS, Tail, abandon_tail, decide_recovery, fingerprint, refill, witness,
+    Logs, Recovery, TARGET_LOSS, Tail, abandon_tail, after_restore, decide_recovery, fingerprint, refill, witness,
 };
 use ottla_mirroring::runs::{Run, TopicIds};
 use ottla_mirroring::translation::Pages;
@@ -197,14 +197,16 @@ impl Recoverer {
             return start.map_err(|obstacle| Failure::lasting(format!("cannot {writing}: {obstacle}")));
         }
         // A group's offset continues an earlier mirror, so the target's records are copies and not foreign.
-        let mut stored = committed.copied().map_or(request.stored, Stored::Position);
-        if let Some(record) = witness(stored, logs, source_end)
+        let stored = committed.copied().map_or(request.stored, Stored::Position);
+        let recovery = if let Some(record) = witness(stored, logs, source_end)
             && self.is_in_both((source, target), record).await.map_err(|error| Failure::of(&reading, &error))?
         {
             tracing::info!(topic, partition, "a topic has a new id and the same records; continuing after them");
-            stored = Stored::Position(Offset(record.source.0 + 1));
-        }
-        let mut progress = match decide_recovery(stored, logs, facts.producer) {
+            Recovery::Ready(after_restore(stored, record, logs, facts.producer), None)
+        } else {
+            decide_recovery(stored, logs, facts.producer)
+        };
+        let mut progress = match recovery {
             Recovery::Ready(progress, None) => progress,
             Recovery::Ready(progress, Some(warning)) => {
                 tracing::warn!(topic, partition, "{warning}");

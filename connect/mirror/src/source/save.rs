@@ -112,7 +112,11 @@ impl Saver {
                 return Err(failure);
             }
             // A user that was set up for MirrorMaker may have no rights to this topic. Its records must flow regardless.
-            tracing::warn!("{}; until then, translated offsets may repeat records", failure.text);
+            let effect = match self.gaps.unwritten_topic() {
+                Some(topic) => format!("pass over the records of another writer in topic {topic}"),
+                None => "may repeat records".to_owned(),
+            };
+            tracing::warn!("{}; until then, translated offsets {effect}", failure.text);
             self.refused_until = Instant::now() + REFUSED_PAUSE;
         }
         self.postponed.extend(pages.into_iter().map(|(partition, page)| (partition.clone(), page)));

@@ -107,6 +107,61 @@ async fn a_group_skips_no_record_that_a_producer_wrote_before_or_between_the_cop
 }
 
 #[tokio::test]
+async fn inherited_records_count_as_copies_until_the_task_finds_another_writer() {
+    let mut pair = Pair::start("sync.group.offsets.enabled=true").await;
+    pair.source.create("orders", 1, &[FOREVER]).await;
+    pair.target.create("a.orders", 1, &[FOREVER]).await;
+    write(&pair.source, "orders", &records(0, 0..2, 10)).await;
+    write(&pair.target, "a.orders", &records(0, 0..5, 10)).await;
+    pair.target.admin.delete_records(&at("a.orders", 1)).await.unwrap();
+    pair.store.set_offset("orders", 0, 1);
+    let _task = pair.task(Kind::Source, pair.connector(Kind::Source).first_task().await);
+    copy(&pair, 14).await;
+    pair.source.admin.set_group_offsets("readers", &at("orders", 7)).await.unwrap();
+    let translator = pair.task(Kind::Checkpoint, pair.connector(Kind::Checkpoint).first_task().await);
+    reach(&mut pair, 10).await;
+
+    write(&pair.target, "a.orders", &records(0, 0..2, 10)).await;
+    copy(&pair, 26).await;
+    reach(&mut pair, 1).await;
+    translator.wait_for_problem(SKIP_FOREIGN).await;
+}
+
+#[tokio::test]
+async fn a_restore_of_either_topic_hides_no_foreign_record() {
+    for is_source in [true, false] {
+        let mut pair = Pair::start("sync.group.offsets.enabled=true").await;
+        pair.source.create("orders", 1, &[FOREVER]).await;
+        pair.target.create("a.orders", 1, &[FOREVER]).await;
+        let (foreign, copied) = (records(0, 20..23, 10), records(0, 0..10, 10));
+        if !is_source {
+            write(&pair.target, "a.orders", &foreign).await;
+        }
+        let keys = pair.connector(Kind::Source).first_task().await;
+        let task = pair.task(Kind::Source, keys.clone());
+        copy(&pair, if is_source { 10 } else { 13 }).await;
+        task.stop().await;
+
+        // A restore gives a topic a new id.
+        let (cluster, topic) = if is_source { (&mut pair.source, "orders") } else { (&mut pair.target, "a.orders") };
+        cluster.admin.delete_topic(topic).await.unwrap();
+        cluster.create(topic, 1, &[FOREVER]).await;
+        write(&pair.target, "a.orders", &foreign).await;
+        write(if is_source { &pair.source } else { &pair.target }, topic, &copied).await;
+        let _task = pair.task(Kind::Source, keys);
+        copy(&pair, 23).await;
+
+        pair.source.admin.set_group_offsets("readers", &at("orders", 15)).await.unwrap();
+        let translator = pair.task(Kind::Checkpoint, pair.connector(Kind::Checkpoint).first_task().await);
+        let first = if is_source { 10 } else { 0 };
+        translator.wait_for_problem(SKIP_FOREIGN).await;
+        reach(&mut pair, first).await;
+        pair.target.admin.delete_records(&at("a.orders", first + 3)).await.unwrap();
+        reach(&mut pair, 18).await;
+    }
+}
+
+#[tokio::test]
 async fn neither_an_earlier_copy_nor_the_runs_of_others_hold_back_a_mirror_with_a_prefix() {
     let mut pair = Pair::start("sync.group.offsets.enabled=true").await;
     pair.source.create("orders", 1, &[FOREVER]).await;
