@@ -9,6 +9,7 @@ mod fire;
 mod hostile;
 mod http;
 mod install;
+mod programs;
 mod results;
 mod services;
 mod supply_chain;
@@ -21,6 +22,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, bail};
 use ottla_harness::java::{self, Jars};
 
+use self::programs::{BRIDGE, BROKER, CLI, CONNECT, OPERATOR};
 use crate::{demo, packages, place, program, progress};
 
 /// The arguments of `cargo xtask long`.
@@ -308,7 +310,7 @@ fn keycloak() -> Result<Finding> {
 
 fn stores() -> Result<Finding> {
     packages::ensure(packages::CLIENTS)?;
-    program::run(&mut cargo(&["test", "--quiet", "--no-run", "--package", "ottla-server"]))?;
+    programs::ensure(&[BROKER])?;
     let mut command =
         cargo(&["test", "--package", "ottla-test-cluster", "--test", "tiered", "--", "clouds::", "--ignored"]);
     let (figures, failure) = listen(&mut command, "stores", "object stores", |line| line.starts_with("test result"))?;
@@ -316,8 +318,7 @@ fn stores() -> Result<Finding> {
 }
 
 fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {
-    // Building the server's tests builds the broker with the features that tests need.
-    program::run(&mut cargo(&["test", "--quiet", "--no-run", "--package", "ottla-server"]))?;
+    programs::ensure(&[BROKER])?;
     let seed = seed.unwrap_or_else(now);
     let mut command = cargo(&["test", "--package", "ottla-test-cluster", "--test", "combined", "--", "--nocapture"]);
     command.env("OTTLA_CLUSTER_MINUTES", minutes.to_string()).env("OTTLA_CLUSTER_SEED", seed.to_string());
@@ -332,7 +333,7 @@ fn cluster(minutes: u64, seed: Option<u64>) -> Result<Finding> {
 
 fn ecosystem() -> Result<Finding> {
     packages::ensure(packages::CLIENTS)?;
-    program::run(&mut cargo(&["test", "--quiet", "--no-run", "--package", "ottla-server"]))?;
+    programs::ensure(&[BROKER])?;
     let mut command = cargo(&["test", "--package", "ottla-test-cluster", "--test", "exactly_once"]);
     command.args(["--test", "streams_smoke", "--", "--ignored", "--nocapture"]);
     let (figures, failure) =
@@ -342,15 +343,7 @@ fn ecosystem() -> Result<Finding> {
 
 fn connect(scenarios: &[String], only: Option<&str>, seed: Option<u64>) -> Result<Finding> {
     packages::ensure(&[packages::CLIENTS, &[packages::POSTGRES]].concat())?;
-    program::run(&mut cargo(&[
-        "test",
-        "--quiet",
-        "--no-run",
-        "--package",
-        "ottla-server",
-        "--package",
-        "ottla-connect",
-    ]))?;
+    programs::ensure(&[BROKER, CONNECT])?;
     java::archive_classes(Jars::Kafka)?;
     let seed = seed.unwrap_or_else(now);
     let mut command = cargo(&["test", "--package", "ottla-test-connect", "--test", "scenarios", "--"]);
@@ -368,8 +361,7 @@ fn connect(scenarios: &[String], only: Option<&str>, seed: Option<u64>) -> Resul
 
 fn monitoring() -> Result<Finding> {
     packages::unpack_prometheus()?;
-    let programs = ["ottla-server", "ottla-operator", "ottla-connect", "ottla-cli"].map(|name| ["--package", name]);
-    program::run(cargo(&["test", "--quiet", "--no-run"]).args(programs.as_flattened()))?;
+    programs::ensure(&[BROKER, OPERATOR, CONNECT, BRIDGE, CLI])?;
     let mut command = cargo(&["test", "--package", "ottla-test-monitoring", "--", "--ignored", "--nocapture"]);
     let (figures, failure) =
         listen(&mut command, "monitoring", "dashboards and alerts", |line| line.contains(" alerts fired"))?;

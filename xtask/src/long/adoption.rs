@@ -5,8 +5,9 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use ottla_harness::java::{self, Jars};
 
+use super::programs::{self, BROKER};
 use super::{Finding, cargo, listen};
-use crate::{packages, program};
+use crate::packages;
 
 /// Prepares both releases of Apache Kafka, and returns the command for the ignored tests whose names contain `filter`.
 ///
@@ -23,7 +24,7 @@ pub fn tests(filter: &str) -> Result<Command> {
 }
 
 pub(super) fn run(only: &str, trips: u32) -> Result<Finding> {
-    program::run(&mut cargo(&["test", "--quiet", "--no-run", "--package", "ottla-server"]))?;
+    programs::ensure(&[BROKER])?;
     let mut command = tests(&format!("long_{only}"))?;
     command.env("OTTLA_ADOPTION_TRIPS", trips.to_string());
     let (figures, failure) =

@@ -6,8 +6,9 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use super::hostile::results;
+use super::programs::{self, BROKER};
 use super::{Finding, cargo, now};
-use crate::{packages, program};
+use crate::packages;
 
 /// The arguments of `public-suites`. docs/public-suites.md says how to prepare the checkouts.
 #[derive(clap::Args)]
@@ -74,7 +75,7 @@ fn with_path(mut command: Command, variable: &str, path: &Path) -> Result<Comman
 
 fn run(name: &'static str, seeds: String, commands: Vec<Command>) -> Result<Finding> {
     packages::ensure(packages::CLIENTS)?;
-    program::run(&mut cargo(&["test", "--quiet", "--no-run", "--package", "ottla-server"]))?;
+    programs::ensure(&[BROKER])?;
     let (mut figures, mut failure) = (Vec::new(), None);
     for (index, mut command) in commands.into_iter().enumerate() {
         let (found, failed) = results(&mut command, &format!("{name}-{}", index + 1))?;
