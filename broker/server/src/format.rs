@@ -180,6 +180,19 @@ mod tests {
     }
 
     #[test]
+    fn formatting_before_each_start_keeps_the_marker_of_a_clean_stop() {
+        let folder = tempfile::tempdir().unwrap();
+        formatted(folder.path(), &["--standalone"]).unwrap();
+        let markers = ["data", "other"].map(|directory| folder.path().join(directory).join(".kafka_cleanshutdown"));
+        for marker in &markers {
+            std::fs::write(marker, r#"{"version":0,"brokerEpoch":7}"#).unwrap();
+        }
+        formatted(folder.path(), &["--standalone", "--ignore-formatted"]).unwrap();
+        formatted(folder.path(), &["--standalone"]).unwrap_err();
+        assert_eq!(markers.map(|marker| marker.exists()), [true, true]);
+    }
+
+    #[test]
     fn voters_are_read_as_kafka_writes_them() {
         let found = voter("3@[::1]:9093:vPeOCWypqUOSepEvx0cbog").unwrap();
         assert_eq!((found.node, found.host.as_str(), found.port), (NodeId(3), "::1", 9093));

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use ottla_commit_log::files::{Durability, replace_whole};
 use ottla_commit_log::layout::{LOCK, META_PROPERTIES};
-use ottla_commit_log::{Files, LogDirectory, MetaProperties};
+use ottla_commit_log::{DirectoryError, Files, LogDirectory, MetaProperties, meta_properties};
 use ottla_config::broker::listeners::Listener;
 use ottla_config::{BrokerConfig, HostPort};
 use ottla_controller::{metadata_partition, own_voter, voters_record};
@@ -61,6 +61,12 @@ pub struct Format {
     pub ignore_formatted: bool,
 }
 
+/// A log directory before formatting.
+enum Found<F: Files> {
+    Formatted(MetaProperties),
+    New(Box<LogDirectory<F>>),
+}
+
 /// Formats all log directories of a node. Returns those that it formatted.
 ///
 /// # Errors
@@ -79,31 +85,28 @@ pub fn format<F: Files>(
     let metadata = metadata_directory(config);
     let mut directories = Vec::new();
     for path in directory_paths(config) {
-        let directory = match LogDirectory::open(files.clone(), &path) {
+        let found = match open_if_new(files, &path) {
             // A container formats before each start. One bad disk must not keep down a broker that could serve its
             // other disks.
             Err(error) if format.ignore_formatted && path != metadata && is_fault_of_disk(&error) => {
                 tracing::error!(directory = %path.display(), "skipped a log directory that cannot be opened: {error}");
                 continue;
             }
-            opened => opened?,
+            found => found?,
         };
-        if let Some(meta) = directory.meta() {
-            if meta.cluster_id != format.cluster_id || meta.node_id != config.node_id {
-                let (cluster, node) = (meta.cluster_id.clone(), meta.node_id);
-                return Err(BootError::Foreign { path, cluster, node });
+        match found {
+            Found::New(directory) => directories.push((path, directory)),
+            Found::Formatted(meta) if meta.cluster_id != format.cluster_id || meta.node_id != config.node_id => {
+                return Err(BootError::Foreign { path, cluster: meta.cluster_id, node: meta.node_id });
             }
-            if !format.ignore_formatted {
+            Found::Formatted(_) if format.ignore_formatted => {}
+            Found::Formatted(_) => {
                 return Err(BootError::Format(format!("log directory {} is already formatted", path.display())));
             }
         }
-        directories.push((path, directory));
     }
     let mut formatted = Vec::new();
     for (path, mut directory) in directories {
-        if directory.meta().is_some() {
-            continue;
-        }
         let is_metadata = path == metadata;
         let id = directory_id(config, format, is_metadata, &entropy)?;
         if is_metadata {
@@ -121,6 +124,17 @@ pub fn format<F: Files>(
         formatted.push(path);
     }
     Ok(formatted)
+}
+
+/// Opens a directory unless it is formatted. Opening removes the clean shutdown marker, so the node would then start as
+/// after a crash, and its replicas would lose their eligibility to lead.
+fn open_if_new<F: Files>(files: &F, path: &Path) -> Result<Found<F>, DirectoryError> {
+    if let Some(meta) = meta_properties::read(files, path)? {
+        return Ok(Found::Formatted(meta));
+    }
+    let directory = LogDirectory::open(files.clone(), path)?;
+    // Another process may have formatted it before this one took the lock.
+    Ok(directory.meta().cloned().map_or_else(|| Found::New(Box::new(directory)), Found::Formatted))
 }
 
 fn directory_id(
