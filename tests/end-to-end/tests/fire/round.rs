@@ -41,6 +41,10 @@ impl Round {
         let began = Instant::now();
         println!("{} round {number}: {self:?}", std::time::UNIX_EPOCH.elapsed()?.as_secs());
         if self.faults.iter().any(|fault| fault.destroys_disk()) {
+            // A rolling restart takes a copy away too, and with a second faulty node none might be left.
+            if 1 < self.faults.iter().filter(|fault| matches!(fault.target(), Some(Target::Node(_)))).count() {
+                system.await_reconciled()?;
+            }
             system.await_redundant()?;
         }
         let find = |target: Option<Target>| target.map(|target| Container::await_running(target, system)).transpose();

@@ -64,9 +64,14 @@ impl System {
     }
 
     pub(crate) fn await_started(&self) -> Result<()> {
-        await_none(|| self.unready_resource())?;
+        self.await_reconciled()?;
         await_names(&self.namespace);
         Ok(())
+    }
+
+    /// Waits until the operator has carried out all changes.
+    pub(crate) fn await_reconciled(&self) -> Result<()> {
+        await_none(|| self.unready_resource())
     }
 
     pub(crate) fn remove(self) -> Result<()> {
