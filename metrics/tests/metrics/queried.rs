@@ -15,9 +15,7 @@ fn queried() -> impl Iterator<Item = Vec<&'static str>> {
 fn every_queried_name_is_served_with_its_labels_or_has_a_reason() {
     let mut wrong = Vec::new();
     for line in queried() {
-        // The bridge's dashboard for the reporter groups by the exporter's label, which the reporter lacks under Strimzi too.
-        let is_served = |label: &&str| line[0] != "reporter" || *label != "clientId";
-        let (name, labels) = (line[1], Vec::from_iter(line[2..].iter().copied().filter(is_served)));
+        let (name, labels) = (line[1], &line[2..]);
         let served = match line[0] {
             "reporter" => all().find(|one| one.reporter_name().as_deref() == Some(name)).map(Metric::reporter_labels),
             _ => all().find(|one| one.name == name).map(|one| one.labels.clone()),
