@@ -19,6 +19,8 @@ spec:
     config.providers.dir.param.allowed.paths: /mnt/databases
     # The sink notices the topic of a new table within this time, instead of five minutes.
     consumer.metadata.max.age.ms: 5000
+    # Instead of a minute. A worker that is killed before it stores Debezium's position takes a second snapshot.
+    offset.flush.interval.ms: 5000
   resources:
     requests:
       memory: 1Gi

@@ -113,6 +113,10 @@ fn disrupt(cluster: &Cluster) -> Result<()> {
         databases::await_orders(cluster, 100).map(|last| step.done_with(&format!("up to order {last}")))
     };
     await_new_orders()?;
+    // Without a stored position, Debezium takes a second snapshot, which lacks the deletions since the first.
+    let step = progress::step("the worker stores its position");
+    databases::await_stored_position(cluster)?;
+    step.done();
     for (what, pod, end) in [
         ("kill the worker", format!("{CONNECT}-connect-0"), End::Kill),
         ("kill a broker", cluster.broker_pod()?, End::Kill),

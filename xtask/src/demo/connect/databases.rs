@@ -55,6 +55,16 @@ pub fn await_orders(cluster: &Cluster, more: u64) -> Result<u64> {
     })
 }
 
+/// Waits until the worker has stored Debezium's position, which Debezium then confirms to `shop`.
+pub fn await_stored_position(cluster: &Cluster) -> Result<()> {
+    let confirmed = || query(cluster, "shop", "select confirmed_flush_lsn from pg_replication_slots");
+    let before = retry(cluster, confirmed)?;
+    retry(cluster, || {
+        ensure!(confirmed()? != before, "the replication slot stays at {before}");
+        Ok(())
+    })
+}
+
 /// Waits until the tables are identical, and prints them side by side, even if they differ. Returns the number of rows.
 pub fn compare(cluster: &Cluster) -> Result<u64> {
     let step = progress::step("the copy catches up");
