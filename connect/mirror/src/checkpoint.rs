@@ -35,7 +35,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The latest checkpoint of each group and target partition.
 type Checkpoints = BTreeMap<(String, PartitionName), Checkpoint>;
-/// The target partitions with records of other writers: their topics, and the offsets that may have those records.
+/// The target partitions with records of other writers: their topic ids, and the offsets that may have those records.
 type Shared = BTreeMap<PartitionName, (TopicIds, Vec<Range<Offset>>)>;
 
 /// The last successful reading of the source.
@@ -262,7 +262,7 @@ impl Translator<'_> {
         (translated, shared)
     }
 
-    /// Limits the translations to the first record of another writer that their partitions still have.
+    /// Limits the translations in partitions that still have another writer's records.
     async fn hold_back(
         &mut self,
         translated: &mut [(Checkpoint, Translation)],

@@ -127,7 +127,7 @@ pub fn witness(stored: Stored, logs: Logs, source_end: Offset) -> Option<Run> {
 pub fn after_restore(stored: Stored, record: Run, logs: Logs, producer: ProducerId) -> Progress {
     let progress = begin_run(Some(record.source_end()), logs.target_end.0, logs, producer);
     match stored {
-        // In a restored target, the mirror's own records have lost their producer id, so a search would find them.
+        // In a restored target, the mirror's own records have lost their producer id, and would count as foreign.
         Stored::Cursor(cursor) if is_same_topic(cursor.ids.target, logs.ids.target) => {
             progress.after_gap(record.target_end()).after_producer(cursor.producer)
         }

@@ -88,20 +88,28 @@ impl Pages {
 
     /// Returns the target offsets in which source tasks have found the records of other writers.
     pub fn foreign(&self, partition: &PartitionName, ids: TopicIds) -> impl Iterator<Item = Range<Offset>> {
-        // A restored topic has a new id, and the records from before its first run.
+        // A restored topic has a new id but keeps its records, so ranges noted under the old id apply before its first run.
         let restored_end = self.of_target(partition, ids).map(|page| page.first.target).min().unwrap_or(Offset::ZERO);
         let all = self.foreign.get(partition).into_iter().flat_map(BTreeMap::values);
-        all.filter(move |one| is_same_topic(one.topic, ids.target) || one.offsets.start < restored_end)
-            .map(|one| one.offsets.clone())
+        all.map(move |Foreign { topic, offsets }| match is_same_topic(*topic, ids.target) {
+            true => offsets.clone(),
+            false => offsets.start..offsets.end.min(restored_end),
+        })
+        .filter(|offsets| !offsets.is_empty())
     }
 
     /// Returns the first target offset from `start` on that no stored run covers.
     pub fn first_uncovered(&self, partition: &PartitionName, ids: TopicIds, start: Offset) -> Offset {
-        let runs =
-            self.of_target(partition, ids).filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs);
-        let mut covered: Vec<_> = runs.map(|run| run.target..run.target_end()).collect();
-        covered.sort_by_key(|range| range.start);
-        covered.iter().fold(start, |next, range| if range.contains(&next) { range.end } else { next })
+        let mut pages: Vec<_> = self.of_target(partition, ids).filter(|page| start < page.last.target_end()).collect();
+        pages.sort_by_key(|page| page.first.target);
+        let mut next = start;
+        for run in pages.into_iter().filter_map(|page| Page::decode(&page.value)).flat_map(|page| page.runs) {
+            if next < run.target {
+                break;
+            }
+            next = next.max(run.target_end());
+        }
+        next
     }
 
     /// Returns the end of the records that another source with the same alias has written among those of this source. The

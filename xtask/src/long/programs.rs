@@ -5,11 +5,11 @@ use anyhow::Result;
 use super::cargo;
 use crate::{program, progress};
 
-/// A program of ours.
+/// One of Ottla's binaries.
 #[derive(Clone, Copy)]
 pub(super) struct Program {
     package: &'static str,
-    /// The variable that names a file which the tests start instead.
+    /// The environment variable that names a prebuilt binary.
     variable: &'static str,
 }
 

@@ -26,7 +26,7 @@ pub(crate) struct DirectoryHealth {
     pub(crate) backlog: Arc<Backlog>,
     /// The same for records from leaders, so that a replica that catches up takes no room from producers.
     pub(crate) fetched_backlog: Arc<Backlog>,
-    /// The log of appends that failed.
+    /// Limits the rate at which failed appends are logged.
     pub(crate) refusals: RefusalLog,
 }
 

@@ -85,7 +85,7 @@ impl Gaps {
         self.unwritten.iter().map(|partition| self.found[partition].encode(partition))
     }
 
-    /// Returns a topic whose foreign records the runs topic does not name yet.
+    /// Returns a topic with foreign records that are not yet stored in the runs topic.
     pub(super) fn unwritten_topic(&self) -> Option<&str> {
         self.unwritten.first().map(|(topic, _)| topic.as_str())
     }

@@ -112,11 +112,9 @@ impl Saver {
                 return Err(failure);
             }
             // A user that was set up for MirrorMaker may have no rights to this topic. Its records must flow regardless.
-            let effect = match self.gaps.unwritten_topic() {
-                Some(topic) => format!("pass over the records of another writer in topic {topic}"),
-                None => "may repeat records".to_owned(),
-            };
-            tracing::warn!("{}; until then, translated offsets {effect}", failure.text);
+            let skips = |topic| format!(", and may skip those of another writer in topic {topic}");
+            let skips = self.gaps.unwritten_topic().map(skips).unwrap_or_default();
+            tracing::warn!("{}; until then, translated offsets may repeat records{skips}", failure.text);
             self.refused_until = Instant::now() + REFUSED_PAUSE;
         }
         self.postponed.extend(pages.into_iter().map(|(partition, page)| (partition.clone(), page)));

@@ -128,7 +128,7 @@ async fn inherited_records_count_as_copies_until_the_task_finds_another_writer()
 }
 
 #[tokio::test]
-async fn a_restore_of_either_topic_hides_no_foreign_record() {
+async fn foreign_records_hold_groups_back_after_a_restore_of_either_topic() {
     for is_source in [true, false] {
         let mut pair = Pair::start("sync.group.offsets.enabled=true").await;
         pair.source.create("orders", 1, &[FOREVER]).await;
