@@ -18,7 +18,7 @@ use serde_json::Value;
 use crate::{place, program, progress};
 
 /// The packages of the images. Selecting all gives their dependencies one set of features, so that those are compiled once.
-const IN_IMAGES: [&str; 6] =
+pub const IN_IMAGES: [&str; 6] =
     ["ottla-server", "ottla-operator", "ottla-connect", "ottla-bridge", "ottla-registry", "ottla-console"];
 
 /// The variable that names cargo's profile for these builds. Without it, they use `release`.
@@ -166,11 +166,11 @@ pub fn release_in(directories: &Directories, package: &str, binary: &str, target
 
 /// Builds several binaries of the images in one call, so that no core is idle while one of them is linked. [`release`]
 /// then finds each up to date.
-pub fn release_together(binaries: &[&str], target: &Target) -> Result<()> {
+pub fn release_together(directories: &Directories, binaries: &[&str], target: &Target) -> Result<()> {
     if std::env::var_os(PROGRAMS).is_some() {
         return Ok(());
     }
-    build(&Directories::current()?, &IN_IMAGES, binaries, target).map(drop)
+    build(directories, &IN_IMAGES, binaries, target).map(drop)
 }
 
 /// Runs cargo, and returns its messages.

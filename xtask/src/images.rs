@@ -264,7 +264,7 @@ pub fn all(target: &Target) -> Result<Vec<Image>> {
 
 fn build_together(recipes: &[&Recipe], target: &Target) -> Result<()> {
     let names: BTreeSet<&str> = recipes.iter().flat_map(|recipe| recipe.programs).map(|(_, binary)| *binary).collect();
-    build::release_together(&Vec::from_iter(names), target)
+    build::release_together(&build::Directories::current()?, &Vec::from_iter(names), target)
 }
 
 fn binaries(recipe: &Recipe, target: &Target) -> Result<Vec<Binary>> {

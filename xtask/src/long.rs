@@ -377,7 +377,7 @@ fn connect_demo() -> Finding {
 }
 
 fn strimzi() -> Result<Finding> {
-    program::run(&mut cargo(&["build", "--profile", "test", "--package", "ottla-cli"]))?;
+    programs::ensure(&[CLI])?;
     let mut command = cargo(&["test", "--package", "ottla-test-end-to-end", "--test", "strimzi"]);
     command.args(["--", "--ignored", "--nocapture"]);
     let (figures, failure) =

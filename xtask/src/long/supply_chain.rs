@@ -78,6 +78,11 @@ pub(super) fn reproducible() -> Result<Finding> {
     }
 
     let target = Target::host()?;
+    let in_images: Vec<&str> =
+        BINARIES.iter().filter(|(package, _)| build::IN_IMAGES.contains(package)).map(|(_, binary)| *binary).collect();
+    for directories in [&here, &clone] {
+        build::release_together(directories, &in_images, &target)?;
+    }
     let (mut figures, mut differences) = (Vec::new(), Vec::new());
     for (package, binary) in BINARIES {
         let first = build::release_in(&here, package, binary, &target)?.path;
