@@ -14,6 +14,9 @@ defaultImageRegistry: localhost
 defaultImageRepository: ottla
 # Defaults to the chart's appVersion.
 defaultImageTag: ""
+# The architecture that the images were built for, such as amd64; all pods then run only on such nodes. If it is empty, the
+# operator and the console may be placed on any node, and the operator's pods follow its own architecture. `any` is for images with several.
+architecture: ""
 
 # The operator's image.
 image:
@@ -127,6 +130,9 @@ logConfigMap: ""
 fullReconciliationIntervalMs: 120000
 # How long one reconciliation may take.
 operationTimeoutMs: 300000
+# How long a new pod must have been ready before the next one is restarted or evicted: longer than DNS caches and load balancers
+# take to find it. The annotation ottla.io/settling-seconds overrides it for one Kafka.
+settlingSeconds: 35
 kubernetesServiceDnsDomain: cluster.local
 # A regular expression for label keys that are not copied from a custom resource to its objects.
 labelsExclusionPattern: ""

@@ -222,7 +222,8 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         println!(
             "Install them, for clusters in the namespace kafka, with\n  kubectl create namespace kafka\n  \
              helm install ottla charts/ottla --namespace ottla --create-namespace --set 'watchNamespaces={{kafka}}' \\\n    \
-             --set defaultImageRegistry={registry},defaultImageRepository={repository},defaultImageTag={tag}"
+             --set defaultImageRegistry={registry},defaultImageRepository={repository},defaultImageTag={tag},architecture={}",
+            host.architecture()
         );
     }
     Ok(())

@@ -10,6 +10,12 @@ name: {{ include "ottla.name" . }}
 strimzi.io/kind: cluster-operator
 {{- end }}
 
+{{/* The user's nodeSelector, and the architecture of the images unless that names one. */}}
+{{- define "ottla.nodeSelector" -}}
+{{- $architecture := .Values.architecture | default "any" }}
+{{- merge (dict) (.Values.nodeSelector | default dict) (ternary (dict) (dict "kubernetes.io/arch" $architecture) (eq $architecture "any")) | toYaml }}
+{{- end }}
+
 {{- define "ottla.labels" -}}
 app: ottla
 component: cluster-operator

@@ -52,7 +52,7 @@ spec:
         - name: {{ . }}
         {{- end }}
       {{- end }}
-      {{- range $field, $value := dict "securityContext" .Values.podSecurityContext "nodeSelector" .Values.nodeSelector "tolerations" .Values.tolerations }}
+      {{- range $field, $value := dict "securityContext" .Values.podSecurityContext "nodeSelector" (include "ottla.nodeSelector" . | fromYaml) "tolerations" .Values.tolerations }}
       {{- with $value }}
       {{ $field }}:
         {{- toYaml . | nindent 8 }}

@@ -49,7 +49,7 @@ spec:
       securityContext:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.nodeSelector }}
+      {{- with include "ottla.nodeSelector" . | fromYaml }}
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -128,6 +128,14 @@ spec:
               value: {{ .Values.generateNetworkPolicy | quote }}
             - name: STRIMZI_POD_DISRUPTION_BUDGET_GENERATION
               value: {{ .Values.generatePodDisruptionBudget | quote }}
+            {{- if not (kindIs "invalid" .Values.settlingSeconds) }}
+            - name: OTTLA_SETTLING_SECONDS
+              value: {{ int64 .Values.settlingSeconds | quote }}
+            {{- end }}
+            {{- with .Values.architecture }}
+            - name: OTTLA_ARCHITECTURE
+              value: {{ . }}
+            {{- end }}
             {{- with .Values.labelsExclusionPattern }}
             - name: STRIMZI_LABELS_EXCLUSION_PATTERN
               value: {{ . | quote }}

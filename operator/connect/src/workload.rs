@@ -190,14 +190,15 @@ impl Workload<'_> {
         }
         volumes.extend(laid.spec.volumes.iter().flatten().cloned());
         mounts.extend(self.templates.container.volume_mounts.clone());
-        PodSpec {
+        let spec = PodSpec {
             init_containers: Some(init_containers).filter(|containers| !containers.is_empty()),
             containers: vec![Container { volume_mounts: Some(mounts), ..container }],
             volumes: Some(volumes),
             // Its token stays mounted: users grant it rights for config providers, and cloud identities build on it.
             service_account_name: Some(self.names.component()),
             ..spec
-        }
+        };
+        ottla_plan::surroundings::adapt(spec, settings)
     }
 
     /// Returns the init container that waits until the operator has copied the rack from the machine to the pod. It uses

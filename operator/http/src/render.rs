@@ -19,7 +19,7 @@ use ottla_connect_plan::{WantedWorker, names};
 use ottla_plan::model::Metadata;
 use ottla_plan::names::{self as shared, Keys};
 use ottla_plan::platform::{Machine, Platform, Socket};
-use ottla_plan::{Object, ObjectKind, Settings, World, fingerprint, parts};
+use ottla_plan::{Object, ObjectKind, Settings, World, parts, surroundings};
 use serde_json::{Value, json};
 
 use crate::configuration::{self, Configuration, POD_IP, PROPERTIES_FILE};
@@ -50,7 +50,8 @@ pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, slo
     let mut spec = json!(workload.pod_spec(container, Extras::default(), settings));
     slot.mount(servers.names(), &mut spec);
     let given = workload.given_metadata();
-    let revision = fingerprint::of_value(&json!([spec, configuration.fingerprint, given]));
+    let parts = [&spec, &json!(configuration.fingerprint), &json!(given)];
+    let revision = surroundings::revision(&parts, &Metadata::default(), &servers.templates.service_account);
     let Metadata { mut labels, mut annotations } = given;
     labels.extend(servers.names().labels());
     annotations.extend(shared::keys([
@@ -78,7 +79,7 @@ pub(crate) fn objects(
     objects.extend(servers.is_bridge().then(|| peers_service(servers)));
     objects.extend(servers.role.callers.clone().map(|callers| policy(servers, callers, settings)));
     objects.extend(settings.disruption_budgets.then(|| workload.disruption_budget()));
-    objects.push(deployment(servers, template, started));
+    objects.push(deployment(servers, template, started, settings));
     objects.iter_mut().for_each(parts::mark);
     objects
 }
@@ -215,7 +216,7 @@ fn policy(servers: &Servers, mut callers: Vec<NetworkPolicyPeer>, settings: &Set
     Object::new(ObjectKind::NetworkPolicy, &NetworkPolicy { metadata, spec: Some(spec) })
 }
 
-fn deployment(servers: &Servers, template: &Value, started: i32) -> Object {
+fn deployment(servers: &Servers, template: &Value, started: i32, settings: &Settings) -> Object {
     // An old server stops only once a new one is ready, so a bad change takes nothing down.
     let rolling =
         RollingUpdateDeployment { max_surge: Some(IntOrString::Int(1)), max_unavailable: Some(IntOrString::Int(0)) };
@@ -225,6 +226,8 @@ fn deployment(servers: &Servers, template: &Value, started: i32) -> Object {
         replicas: Some(started),
         selector: parts::selector(servers.names().selector()),
         strategy: Some(DeploymentStrategy { type_: Some(kind.to_owned()), rolling_update }),
+        // A load balancer must have found the new server before an old one stops.
+        min_ready_seconds: i32::try_from(settings.settling_ms / 1000).ok().filter(|seconds| 0 < *seconds),
         ..DeploymentSpec::default()
     };
     let metadata = servers.workload().metadata(&servers.names().component(), &servers.templates.stateful_set);

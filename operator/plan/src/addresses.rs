@@ -3,13 +3,12 @@
 //! broker has its address.
 //!
 //! An open listener stays open with the last configured addresses, because the object that provides an address may be
-//! recreated. New brokers wait briefly for their addresses, because adding an address later costs a restart.
+//! recreated. New brokers wait a while for their addresses, because adding an address later costs a restart.
 
 mod admission;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::jiff;
 use ottla_config::{Endpoint, Properties};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
@@ -26,9 +25,10 @@ use crate::platform;
 use crate::question::Inquiry;
 use crate::world::{self, World};
 
-/// How long a new broker waits for its address, from the creation of the Service or route. Most load balancers take
-/// less.
+/// How long a new broker waits for its address, from the creation of the Service or route.
 const GRACE_MS: i64 = 60_000;
+/// The same for a load balancer, which some clouds take minutes to create.
+const BALANCER_GRACE_MS: i64 = 300_000;
 /// The polling interval for routes without a host. Routes are not watched.
 const ROUTE_MS: i64 = 10_000;
 /// The port at which routers accept TLS.
@@ -50,8 +50,8 @@ pub(crate) struct Outcome {
 struct Missing {
     pod: String,
     source: ObjectKey,
-    /// The creation time of `source`, or `None` if it does not exist yet.
-    since: Option<Timestamp>,
+    /// The end of the wait for `source`, or `None` if that does not exist yet.
+    deadline: Option<Timestamp>,
 }
 
 /// Finds the addresses of all listeners. A listener with missing addresses stays closed, but its Services and routes
@@ -68,12 +68,13 @@ pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, now: Timestam
             keep_hosts(cluster, &mut listener, inquiry.world);
             admission::check(cluster, &listener, inquiry.world, findings);
             let (is_open, lacking) = find_brokers(cluster, &mut listener, inquiry.world);
-            let is_in_grace = |missing: &Missing| missing.since.is_none_or(|since| now.0 < since.0 + GRACE_MS);
+            let is_in_grace = |missing: &Missing| missing.deadline.is_none_or(|deadline| now < deadline);
             if let Some(first) = lacking.iter().find(|missing| !is_in_grace(missing)) {
                 let reason = if is_open { Reason::ListenerIncomplete } else { Reason::ListenerNotOpened };
                 findings.warn(&Subject::Kafka, reason, complaint(&listener, first, is_open));
             }
-            let awaits_router = lacking.iter().any(|missing| missing.source.kind.is_route() && missing.since.is_some());
+            let awaits_router =
+                lacking.iter().any(|missing| missing.source.kind.is_route() && missing.deadline.is_some());
             outcome.look_at(awaits_router.then_some(Timestamp(now.0 + ROUTE_MS)));
             missing.extend(lacking.into_iter().filter(is_in_grace));
             if !is_open {
@@ -103,7 +104,9 @@ fn complaint(listener: &Listener, missing: &Missing, is_open: bool) -> String {
         false => "is not opened yet".to_owned(),
     };
     let remedy = match listener.kind {
-        ListenerType::LoadBalancer => "nothing in this Kubernetes has given it a load balancer: install one that does",
+        ListenerType::LoadBalancer => {
+            "see its events if its load balancer is late, install a controller for them if there is none"
+        }
         ListenerType::Route => "no router has admitted it: see its status, set configuration.hostTemplate",
         _ => "see its events",
     };
@@ -181,8 +184,10 @@ fn find_brokers(cluster: &Cluster, listener: &mut Listener, world: &World) -> (b
             && before.is_none()
         {
             // A route that Kubernetes refuses never exists, so the wait for it counts from the creation of its Service.
-            let since = world.get(source).or(world.named(ObjectKind::Service, &source.name)).map(created);
-            missing.push(Missing { pod: node.pod.clone(), source: source.clone(), since });
+            let since = world.get(source).or(world.named(ObjectKind::Service, &source.name)).map(world::created);
+            let grace_ms = if listener.kind == ListenerType::LoadBalancer { BALANCER_GRACE_MS } else { GRACE_MS };
+            let deadline = since.map(|since| Timestamp(since.0 + grace_ms));
+            missing.push(Missing { pod: node.pod.clone(), source: source.clone(), deadline });
         }
         addresses.extend(found.ok().or(before).map(|address| (node.pod.clone(), address)));
     }
@@ -310,12 +315,6 @@ fn balancer(service: &Value) -> Option<String> {
     text("hostname").or_else(|| text("ip"))
 }
 
-/// Returns the creation time of an object, or the epoch if it has none.
-fn created(body: &Value) -> Timestamp {
-    let time = body["metadata"]["creationTimestamp"].as_str().and_then(|text| text.parse::<jiff::Timestamp>().ok());
-    Timestamp(time.map_or(0, jiff::Timestamp::as_millisecond))
-}
-
 /// Delays the start of new brokers whose addresses are likely to be assigned soon.
 fn hold_new_nodes(cluster: &mut Cluster, missing: &[Missing], world: &World, outcome: &mut Outcome) {
     let name = cluster.name.clone();
@@ -326,7 +325,7 @@ fn hold_new_nodes(cluster: &mut Cluster, missing: &[Missing], world: &World, out
         let Some((place, missing)) = first.filter(|(place, _)| *place < pool.started) else { continue };
         pool.started = place;
         outcome.waits.push(Wait::Address(missing.pod.clone(), missing.source.clone()));
-        outcome.look_at(missing.since.map(|since| Timestamp(since.0 + GRACE_MS)));
+        outcome.look_at(missing.deadline);
     }
 }
 

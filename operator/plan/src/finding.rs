@@ -42,6 +42,18 @@ pub enum Reason {
     CertificateAuthority,
     /// A broker cannot learn its rack.
     Rack,
+    /// All brokers are in one rack.
+    SingleZone,
+    /// All brokers run on one machine.
+    SingleMachine,
+    /// A majority of the controllers is in one rack.
+    QuorumInOneZone,
+    /// A majority of the controllers runs on one machine.
+    QuorumOnOneMachine,
+    /// A volume is smaller than its claim asks.
+    Resizing,
+    /// The cluster cannot spare as many nodes as `maxUnavailable` says.
+    DisruptionBudget,
     /// New topics have a single replica, although there are several brokers.
     DefaultReplicationFactor,
     /// Records are acknowledged while only one of several brokers has them.
@@ -85,6 +97,12 @@ impl Reason {
             Reason::ChangedOnAdmission => "ChangedOnAdmission",
             Reason::CertificateAuthority => "InvalidConfigurationException",
             Reason::Rack => "RackUnknown",
+            Reason::SingleZone => "SingleZone",
+            Reason::SingleMachine => "SingleMachine",
+            Reason::QuorumInOneZone => "QuorumInOneZone",
+            Reason::QuorumOnOneMachine => "QuorumOnOneMachine",
+            Reason::Resizing => "PvcResizingWarning",
+            Reason::DisruptionBudget => "DisruptionBudget",
             Reason::DefaultReplicationFactor => "KafkaDefaultReplicationFactor",
             Reason::MinInSyncReplicas => "KafkaMinInsyncReplicas",
             Reason::ScaleDown => "ScaleDownPreventionCheck",

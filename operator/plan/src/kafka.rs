@@ -17,6 +17,8 @@ use crate::certificates::{self, Certificates};
 use crate::console;
 use crate::cruise_control;
 use crate::difference;
+use crate::evictions;
+use crate::failure_domains;
 use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
 use crate::guards;
@@ -46,6 +48,7 @@ use crate::relabel;
 use crate::removal;
 use crate::remove_volume;
 use crate::render;
+use crate::resizing;
 use crate::roll;
 use crate::services;
 use crate::settings::Settings;
@@ -91,7 +94,9 @@ pub(crate) fn plan(
     now: Timestamp,
 ) -> Plan {
     if kafka.annotation(names::PAUSE) == Some("true") {
-        return Plan { status: status::paused(kafka, now), ..suspended::plan(kafka, inquiry, settings) };
+        let mut plan = Plan { status: status::paused(kafka, now), ..suspended::plan(kafka, inquiry, settings) };
+        evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now);
+        return plan;
     }
     if let Some(plan) = hibernation::plan(kafka, pools, inquiry, settings, now) {
         return plan;
@@ -133,6 +138,7 @@ pub(crate) fn plan(
         if let Some(healing) = healing {
             healing.add_to(&mut plan, inquiry.world, now);
         }
+        evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now);
         return plan;
     };
     let upkeep = Some(upkeep::conclude(cluster.upkeep.clone(), &mut status, &decided.waits, inquiry.world, now));
@@ -222,6 +228,7 @@ fn decide(
     console::confirm_guard(cluster, world);
     let console = console::decide(cluster, settings, inquiry, now, findings);
     cluster.may_have_console_user = console.may_exist;
+    let evictions = evictions::decide(cluster, settings, inquiry, now, findings);
     let cluster = &*cluster;
     let mut objects = render::objects(cluster, &certificates, world, settings, now);
     objects.extend(console.secret);
@@ -252,6 +259,7 @@ fn decide(
     let of_volumes = (volume_removal.moves, volume_removal.occupied);
     decide_for_pods(&mut plan, cluster, &certificates, of_volumes, inquiry, now, findings);
     replacement.add_to(&mut plan);
+    evictions.add_to(&mut plan);
     plan.waits.extend(absent_voters);
     // Last, so that they hold back no restart.
     plan.actions.extend(quotas.action.into_iter().chain(console.actions).chain(unguarding));
@@ -294,6 +302,7 @@ fn decide_for_pods(
     // A pod that restarts gets all of these changes at its next start.
     let restarted = roll.step.as_ref().map(Action::target);
     let racks = racks::decide(&cluster.name, inquiry, findings);
+    let racks = racks.into_iter().chain(failure_domains::inspect(cluster, inquiry, findings));
     let hosts = hosts::decide(&cluster.name, inquiry, findings);
     // Settings come last: once a broker refuses one, no further action on its pod is tried.
     let of_running = relabel::decide(cluster, world).into_iter().chain(racks).chain(hosts).chain(loaded.actions);
@@ -313,6 +322,7 @@ fn check(kafka: &Kafka, cluster: &Cluster, objects: &[Object], inquiry: &Inquiry
     refuse_foreign(cluster, objects, inquiry, findings);
     judge_configuration(kafka, cluster, findings);
     tiered::check_removal(cluster, inquiry, findings);
+    resizing::inspect(cluster, inquiry.world, findings);
     for fault in inspect(objects) {
         findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, fault);
     }

@@ -7,8 +7,10 @@
 //!
 //! - [`kafka`] is the whole pipeline on one page.
 //! - [`document`], [`validate`] and [`model`] read the resources.
-//! - [`names`], [`parts`], `render` and [`inspect`] build and check the objects.
+//! - [`names`], [`parts`], [`surroundings`], `render` and [`inspect`] build and check the objects.
 //! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
+//! - [`evictions`] holds drains to the checks of a roll, and [`settling`] spaces both.
+//! - `failure_domains` warns of nodes that fail together, and `resizing` follows claims that grow.
 //! - `founding`, `removal`, `add_volume` and `remove_volume` handle the changes whose order matters most.
 //! - [`lost_disks`] replaces volumes that are gone, and [`upkeep`] lists the facts for healing and automatic rebalances.
 //!   `absences` handles nodes that stay down, and `refused_healing` heals a cluster whose resource is refused.
@@ -49,6 +51,8 @@ pub mod cruise_control;
 pub mod difference;
 pub mod document;
 mod effect;
+pub mod evictions;
+mod failure_domains;
 pub mod finding;
 pub mod fingerprint;
 mod founding;
@@ -84,10 +88,13 @@ pub mod relabel;
 mod removal;
 mod remove_volume;
 mod render;
+mod resizing;
 pub mod roll;
 mod services;
 pub mod settings;
+pub mod settling;
 pub mod status;
+pub mod surroundings;
 mod suspended;
 mod tiered;
 pub mod topics;

@@ -89,6 +89,10 @@ pub struct Cluster {
     pub rack: Option<Rack>,
     /// How many nodes may be down at once for maintenance.
     pub nodes_down_max: i32,
+    /// The evictions that the disruption budget allows now.
+    pub evictions: crate::evictions::Evictions,
+    /// The time for which a node must have been ready before another one stops.
+    pub settling_ms: i64,
     /// The probe settings from the Kafka resource.
     pub probes: Probes,
     /// The CA for nodes and the operator.

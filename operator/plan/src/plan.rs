@@ -254,6 +254,8 @@ pub enum Wait {
     InSync(String, String),
     /// The controller's pod needs a restart, but that would lose the quorum, because the given voter is behind.
     Quorum(String, NodeId),
+    /// The first pod needs a restart, but others may not reach the second until the given time.
+    Settling(String, String, Timestamp),
     /// The pod gets new disks once the given condition holds.
     Disks(String, String),
     /// The pod needs a restart, but the brokers cannot be asked whether that is safe.
@@ -277,6 +279,7 @@ impl Wait {
             | Wait::Volume(pod, _)
             | Wait::InSync(pod, _)
             | Wait::Quorum(pod, _)
+            | Wait::Settling(pod, ..)
             | Wait::Disks(pod, _)
             | Wait::Loaded(pod, _)
             | Wait::Brokers(pod, _) => Some(pod),
@@ -302,6 +305,7 @@ impl Wait {
             | Wait::Volume(..)
             | Wait::InSync(..)
             | Wait::Quorum(..)
+            | Wait::Settling(..)
             | Wait::Disks(..)
             | Wait::Loaded(..)
             | Wait::Issued(..)

@@ -41,19 +41,30 @@ pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findin
 pub fn decide_labels(is_ours: impl Fn(&Value) -> bool, inquiry: &Inquiry<'_>) -> (Vec<Action>, Vec<Unknown>) {
     let (mut actions, mut unknown) = (Vec::new(), Vec::new());
     let pods = inquiry.world.of_kind(ObjectKind::Pod);
-    for (name, pod) in pods.filter(|(_, pod)| is_ours(pod) && !world::is_terminating(pod)) {
-        let Some(key) = render::awaited_rack(pod).filter(|key| world::label(pod, key).is_none()) else { continue };
-        let Some(machine) = pod["spec"]["nodeName"].as_str() else { continue };
-        match of_machine(machine, key, inquiry) {
+    for (name, pod) in pods.filter(|(_, pod)| is_ours(pod)) {
+        let Some(key) = render::awaited_rack(pod) else { continue };
+        match decide_label(name, pod, key, inquiry) {
             None => {}
-            Some(Ok(rack)) => {
-                let labels = BTreeMap::from([(key.to_owned(), Some(rack))]);
-                actions.push(Action::Relabel { pod: name.to_owned(), labels, annotations: BTreeMap::new() });
-            }
+            Some(Ok(action)) => actions.push(action),
             Some(Err(why)) => unknown.push(Unknown { pod: name.to_owned(), key: key.to_owned(), why }),
         }
     }
     (actions, unknown)
+}
+
+/// Returns the step that copies a label from its machine to a pod that lacks it, or why its value is unknown.
+pub(crate) fn decide_label(
+    name: &str,
+    pod: &Value,
+    key: &str,
+    inquiry: &Inquiry<'_>,
+) -> Option<Result<Action, String>> {
+    let is_lacking = world::label(pod, key).is_none() && !world::is_terminating(pod);
+    let machine = pod["spec"]["nodeName"].as_str().filter(|_| is_lacking)?;
+    Some(of_machine(machine, key, inquiry)?.map(|rack| {
+        let labels = BTreeMap::from([(key.to_owned(), Some(rack))]);
+        Action::Relabel { pod: name.to_owned(), labels, annotations: BTreeMap::new() }
+    }))
 }
 
 /// Returns a machine's rack, or why it is unknown. Returns `None` while the question is open.

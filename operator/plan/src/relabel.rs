@@ -1,5 +1,5 @@
 //! Updates the user's labels and annotations on running pods. A restart would interrupt clients and erase ephemeral
-//! storage just for a label.
+//! storage just for a label. The few that work only in a new pod are part of its [revision](crate::surroundings::revision).
 //!
 //! Each pod records the keys that it was given. This distinguishes a key that is no longer wanted from one that someone
 //! else added.

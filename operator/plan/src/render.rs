@@ -25,6 +25,7 @@ use ottla_vocabulary::Timestamp;
 pub(crate) use certificate::render as certificate;
 pub(crate) use claim::templates as claim_templates;
 pub(crate) use config_map::without_founding;
+pub(crate) use disruption_budget::render as disruption_budget;
 pub(crate) use host::awaited as awaited_hosts;
 pub(crate) use node::nodes;
 pub use node::{Liveness, NodeState, WantedNode, WantedVolume};

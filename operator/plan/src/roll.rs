@@ -5,6 +5,7 @@
 
 mod controllers;
 mod crashes;
+pub(crate) mod spare;
 
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +13,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::Value;
 
-use crate::access;
 use crate::add_volume;
 use crate::model::{Cluster, Node, Pool};
 use crate::names;
@@ -20,7 +20,8 @@ use crate::new_disks;
 use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::{Action, Wait};
 use crate::progress::needs;
-use crate::question::{Inquiry, Members, ObservedPartition};
+use crate::question::Inquiry;
+use crate::resizing;
 use crate::world::{self, World};
 
 /// Why a pod is restarted; the names are those of Strimzi's events.
@@ -42,6 +43,8 @@ pub enum RestartReason {
     VolumeLost,
     /// Its volume was emptied while the pod lived, and only a new pod formats it.
     VolumeEmpty,
+    /// One of its volumes has grown, and the file system grows only when it is mounted.
+    FileSystemResizeNeeded,
     /// It changes between Strimzi and Ottla.
     Adoption,
 }
@@ -58,6 +61,7 @@ impl RestartReason {
             RestartReason::NewDisks => "NewDisks",
             RestartReason::VolumeLost => "VolumeLost",
             RestartReason::VolumeEmpty => "VolumeEmpty",
+            RestartReason::FileSystemResizeNeeded => "FileSystemResizeNeeded",
             RestartReason::Adoption => "Adoption",
         }
     }
@@ -74,6 +78,7 @@ impl fmt::Display for RestartReason {
             RestartReason::NewDisks => "an annotation asks for new disks",
             RestartReason::VolumeLost => "a volume is lost, so it gets a new one and copies its replicas back",
             RestartReason::VolumeEmpty => "a volume is empty, so it formats it and copies its replicas back",
+            RestartReason::FileSystemResizeNeeded => "a volume's file system grows only when it is mounted again",
             RestartReason::Adoption => "an adoption, or its return, has changed its entry in the StrimziPodSet",
         })
     }
@@ -153,12 +158,13 @@ pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs
         }
         let mut waits = roll.waits.clone();
         waits.retain(|wait| !(next.pool.is_controller && controllers::may_cause(cluster, wait, world, inputs.now)));
-        let is_available = check_availability(cluster, &next, is_running, &waits, inquiry);
+        let is_available = spare::check_availability(cluster, &next, is_running, &waits, inquiry);
         let check_copies = |()| match next.reasons.contains(&RestartReason::VolumeEmpty) {
             true => new_disks::check_dispensable(cluster, next.pool, next.node, inquiry),
             false => new_disks::check_copies(cluster, next.pool, next.node, next.pod, inquiry),
         };
-        match is_available.and_then(check_copies) {
+        let check_settled = |()| spare::check_settled(cluster, &next, world, inputs.now);
+        match is_available.and_then(check_copies).and_then(check_settled) {
             Ok(()) => {
                 if new_disks::are_requested(next.pod) {
                     roll.claims = new_disks::delete_claims(next.node, world, |_| true);
@@ -172,6 +178,12 @@ pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs
                 let (pod, uid) = (next.node.pod.clone(), world::uid(next.pod).to_owned());
                 roll.step = Some(Action::RestartPod { pod, uid, reasons: next.reasons });
                 return roll;
+            }
+            // Another pod must not take its turn: that could be the active controller, or the one that is settling.
+            Err(Some(wait @ Wait::Settling(_, _, end))) => {
+                roll.again_at = Some(end);
+                reason_to_wait = Some(wait);
+                break;
             }
             Err(wait) => reason_to_wait = reason_to_wait.or(wait),
         }
@@ -224,6 +236,8 @@ fn examine_pool<'a>(
         let must_restart = inputs.restarts.contains(&node.pod);
         let mut reasons = restart_reasons(&wanted.body, pod, must_restart, inputs.new_keys.get(&node.pod).copied());
         reasons.extend(crashes::needs_format(pod).then_some(RestartReason::VolumeEmpty));
+        let must_remount = resizing::needs_remount(pod, world, *now);
+        reasons.extend(must_remount.then_some(RestartReason::FileSystemResizeNeeded));
         if reasons.is_empty() || is_changing || !is_next || inputs.occupied.contains(&node.pod) {
             continue;
         }
@@ -231,6 +245,7 @@ fn examine_pool<'a>(
             Some(turn)
                 if world::is_ready(pod)
                     && !must_restart
+                    && !must_remount
                     && !requests_restart(pod)
                     && !new_disks::are_requested(pod) =>
             {
@@ -316,91 +331,6 @@ pub(crate) fn is_stuck(pod: &Value) -> bool {
 pub(crate) fn cannot_start(pod: &Value, now: Timestamp) -> bool {
     let may_be_starting = matches!(why_not_ready(pod).as_str(), "PodInitializing" | "ContainerCreating");
     is_stuck(pod) && !(may_be_starting && now.0 < world::ready_since(pod).0 + RECOVERY_MS)
-}
-
-/// Checks that the cluster can spare a node during its restart. The error is the condition to wait for, unless `waits`
-/// already has it.
-///
-/// A ready pod is restarted only while all other pods are up. A running but unready pod may still be serving. In both
-/// cases a majority of controllers and enough in-sync replicas of each partition must remain. A single-broker cluster
-/// has no second replica to wait for.
-fn check_availability(
-    cluster: &Cluster,
-    next: &Due<'_>,
-    is_running: bool,
-    waits: &[Wait],
-    inquiry: &Inquiry<'_>,
-) -> Result<(), Option<Wait>> {
-    if !world::is_ready(next.pod) && !is_running {
-        return Ok(());
-    }
-    if !is_running && !waits.is_empty() {
-        return Err(None);
-    }
-    check_quorum(cluster, next, is_running, inquiry)?;
-    if !next.pool.is_broker || cluster.broker_count() < 2 {
-        return Ok(());
-    }
-    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
-    let pod = next.node.pod.clone();
-    match inquiry.partitions(access) {
-        None => Err(None),
-        // If no broker answers, no client is being served either.
-        Some(Err(_)) if is_running => Ok(()),
-        Some(Err(why)) => Err(Some(Wait::Brokers(pod, why.to_owned()))),
-        Some(Ok(partitions)) => match partitions.iter().find(|partition| !can_lose(cluster, partition, next.node.id)) {
-            Some(partition) => Err(Some(Wait::InSync(pod, partition.name.clone()))),
-            None => Ok(()),
-        },
-    }
-}
-
-/// Checks that a majority of controllers remains without this one. Even a ready pod may be cut off from the others.
-fn check_quorum(
-    cluster: &Cluster,
-    next: &Due<'_>,
-    is_running: bool,
-    inquiry: &Inquiry<'_>,
-) -> Result<(), Option<Wait>> {
-    if !next.pool.is_controller || cluster.controller_count() < 2 {
-        return Ok(());
-    }
-    let pod = next.node.pod.clone();
-    let members = match controllers::quorum(cluster, inquiry) {
-        None => return Err(None),
-        Some(Err(_)) if is_running => return Ok(()),
-        Some(Err(why)) => return Err(Some(Wait::Brokers(pod, why.to_owned()))),
-        Some(Ok(members)) => members,
-    };
-    members.awaited_before(next.node.id).map_or(Ok(()), |lagging| Err(Some(Wait::Quorum(pod, lagging))))
-}
-
-impl Members {
-    /// Returns a voter that must catch up before a controller may stop.
-    pub(crate) fn awaited_before(&self, controller: NodeId) -> Option<NodeId> {
-        let mut others = self.voters.iter().filter(|(id, _)| **id != controller);
-        let left = others.clone().filter(|(_, voter)| voter.is_caught_up).count();
-        // With two controllers no majority ever remains, so only a lagging voter blocks the restart.
-        others.find(|(_, voter)| !voter.is_caught_up).filter(|_| left <= self.voters.len() / 2).map(|(id, _)| *id)
-    }
-}
-
-impl ObservedPartition {
-    /// Returns whether stopping a broker would not take the partition below `min.insync.replicas`.
-    pub(crate) fn has_enough_without(&self, broker: NodeId) -> bool {
-        !self.in_sync.contains(&broker) || self.in_sync_min < self.in_sync.len()
-    }
-}
-
-/// Returns whether a partition accepts writes while a broker is down. A partition with no more replicas than
-/// `min.insync.replicas` never does, and must not block restarts forever; it allows one while all replicas are in sync.
-/// The replicas that a forced scale-down left on removed nodes never catch up, and do not count.
-fn can_lose(cluster: &Cluster, partition: &ObservedPartition, broker: NodeId) -> bool {
-    let is_removed = |id: &NodeId| {
-        cluster.departing.is_empty() && cluster.pools.iter().flat_map(|pool| &pool.nodes).all(|node| node.id != *id)
-    };
-    partition.has_enough_without(broker)
-        || partition.replicas.iter().all(|id| partition.in_sync.contains(id) || is_removed(id))
 }
 
 /// Returns whether the StatefulSet controller has observed the latest spec, and so creates pods from the latest

@@ -14,6 +14,9 @@ pub const WATCHED_NAMESPACES: &str = "STRIMZI_ENTITY_OPERATOR_WATCHED_NAMESPACE_
 /// The environment variable for [`Settings::ignored_users`]. A Kafka resource may override it for its own users.
 pub const IGNORED_USERS: &str = "STRIMZI_IGNORED_USERS_PATTERN";
 
+/// The environment variable for [`Settings::architecture`].
+pub const ARCHITECTURE: &str = "OTTLA_ARCHITECTURE";
+
 /// The operator settings that affect plans.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
@@ -43,6 +46,12 @@ pub struct Settings {
     pub network_policies: bool,
     /// Whether PodDisruptionBudgets are created.
     pub disruption_budgets: bool,
+    /// The default time for which a node must have been ready before another one stops.
+    pub settling_ms: i64,
+    /// The architecture of the default images, as in the label `kubernetes.io/arch`. `None` if they run on any.
+    pub architecture: Option<String>,
+    /// The operator's own proxy variables, which its pods get too.
+    pub proxies: BTreeMap<String, String>,
     /// Whether `watchedNamespace` may name another namespace than the cluster's own. Without this switch, anyone who
     /// can create a cluster could take over the topics of every namespace that the operator watches.
     pub watched_namespaces: bool,
@@ -80,6 +89,9 @@ impl Default for Settings {
             assigned_users: false,
             network_policies: true,
             disruption_budgets: true,
+            settling_ms: crate::settling::DEFAULT_MS,
+            architecture: None,
+            proxies: BTreeMap::new(),
             watched_namespaces: false,
             namespaces: None,
             labels_exclusion: None,

@@ -85,6 +85,7 @@ pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
     conditions.extend(restarting(report));
     conditions.extend(postponed(report));
     conditions.extend(scaling(report));
+    conditions.extend(report.cluster.and_then(|cluster| cluster.evictions.condition(old)));
     conditions.extend(updating_certificates(report).filter(|_| state.is_ready));
     let of_warnings = warnings(&report.findings.warnings, &Subject::Kafka);
     let phase = phase(report, &state);
@@ -210,14 +211,15 @@ fn restarting(report: &Report<'_>) -> Option<Value> {
     (is_awaited && !is_late).then(|| last.clone())
 }
 
-/// Returns the condition for a restart that waits for replicas, or for the cluster's turn after an operator upgrade.
+/// Returns the condition for a restart that waits for replicas, for another pod to settle, or for the cluster's turn after an operator upgrade.
 fn postponed(report: &Report<'_>) -> Option<Value> {
-    let waits = report
-        .waits
-        .iter()
-        .filter(|wait| matches!(wait, Wait::InSync(..) | Wait::Quorum(..) | Wait::Disks(..) | Wait::Brokers(..)));
-    let (reason, message) = match (waits.map(ToString::to_string).next(), report.restart_at) {
-        (Some(message), _) => ("ReplicasNeeded", message),
+    let wait = report.waits.iter().find_map(|wait| match wait {
+        Wait::InSync(..) | Wait::Quorum(..) | Wait::Disks(..) | Wait::Brokers(..) => Some(("ReplicasNeeded", wait)),
+        Wait::Settling(..) => Some(("Settling", wait)),
+        _ => None,
+    });
+    let (reason, message) = match (wait, report.restart_at) {
+        (Some((reason, wait)), _) => (reason, wait.to_string()),
         (None, Some(time)) => {
             let why = "so that an upgrade of the operator does not restart all clusters at once";
             ("OperatorUpgraded", format!("pods of an older template are restarted at {}, {why}", text_of(time)))
@@ -308,7 +310,7 @@ pub fn with_failures(planned: &Value, old: &Value, failures: &[Failure], now: Ti
         let delayed = if delayed.is_empty() { String::new() } else { format!("; this delays {}", delayed.join(", ")) };
         let message = format!("{}: {reason}{delayed}", failure.object);
         match failure.object.kind {
-            ObjectKind::PersistentVolumeClaim => warnings.push(("PvcResizingWarning", message)),
+            ObjectKind::PersistentVolumeClaim => warnings.push((Reason::Resizing.name(), message)),
             // The pod keeps running unchanged.
             kind if kind.is_optional() || kind == ObjectKind::Pod => warnings.push((REFUSED, message)),
             _ if crate::backup::is_for_backups(&failure.object) => warnings.push((REFUSED, message)),

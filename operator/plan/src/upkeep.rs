@@ -50,7 +50,8 @@ pub struct Upkeep {
     pub draining: BTreeSet<NodeId>,
     /// Those of them that are told to take no new replicas. Old metadata versions cannot express this.
     pub cordoned: BTreeSet<NodeId>,
-    /// Whether the operator is restarting a node. A dead node or a postponed restart is not a roll.
+    /// Whether the operator is restarting a node, or lets one settle before the next. A dead node or a restart that waits
+    /// for replicas is not a roll.
     pub is_rolling: bool,
     /// The broker that the operator is restarting.
     pub restarting: Option<NodeId>,
@@ -232,7 +233,7 @@ pub(crate) fn conclude(
     let restart = status::condition(status, status::RESTARTING);
     let restart = restart.filter(|condition| condition["reason"] != RestartReason::VolumeLost.name());
     let pod = restart.and_then(status::restarted_pod);
-    upkeep.is_rolling = restart.is_some();
+    upkeep.is_rolling = restart.is_some() || waits.iter().any(|wait| matches!(wait, Wait::Settling(..)));
     upkeep.restarting = upkeep.brokers.iter().find(|(_, broker)| Some(broker.pod.as_str()) == pod).map(|(id, _)| *id);
     upkeep.has_been_ready = status["operatorLastSuccessfulVersion"].is_string();
     let before = status.as_object_mut().and_then(|status| status.remove("autoRebalance"));

@@ -201,6 +201,8 @@ fn read(
         templates: template::of_cluster(&template, &listeners::types(&part), findings),
         rack: rack::read(&part.field("rack"), &Subject::Kafka, findings),
         nodes_down_max: template::nodes_down_max(&template),
+        evictions: crate::evictions::Evictions::Fixed,
+        settling_ms: crate::settling::read_ms(kafka, world, settings, findings),
         probes: template::probes(&part, &Subject::Kafka, findings),
         cluster_ca: authority::read(&spec.field("clusterCa"), findings),
         clients_ca: authority::read(&spec.field("clientsCa"), findings),

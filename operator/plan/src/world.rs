@@ -188,8 +188,13 @@ pub fn ready_since(pod: &Value) -> Timestamp {
 
 /// Returns since when a pod has been unready. A pod without a machine reports no readiness.
 pub(crate) fn down_since(pod: &Value) -> Timestamp {
-    let created = pod["metadata"]["creationTimestamp"].as_str().and_then(|text| text.parse::<jiff::Timestamp>().ok());
-    ready_since(pod).max(Timestamp(created.map_or(0, |created| created.as_millisecond())))
+    ready_since(pod).max(created(pod))
+}
+
+/// Returns the creation time of an object, or the epoch if it has none.
+pub(crate) fn created(body: &Value) -> Timestamp {
+    let time = body["metadata"]["creationTimestamp"].as_str().and_then(|text| text.parse::<jiff::Timestamp>().ok());
+    Timestamp(time.map_or(0, jiff::Timestamp::as_millisecond))
 }
 
 fn readiness(pod: &Value) -> Option<&Value> {

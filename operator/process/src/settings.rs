@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use ottla_config::ottla::LogFormat;
-use ottla_plan::settings::Variables;
+use ottla_plan::settings::{ARCHITECTURE, Variables};
 
 use crate::logging::LogSettings;
 
@@ -75,6 +75,10 @@ impl Settings {
             .or_else(|| variables.text("HOSTNAME"))
             .unwrap_or("ottla-operator".into());
         let http_address = variables.text("OTTLA_HTTP_ADDRESS").unwrap_or_else(|| "[::]:8080".to_owned());
+        let mut plan = variables.settings()?;
+        if variables.text(ARCHITECTURE).is_none() {
+            plan.architecture = own_architecture().map(str::to_owned);
+        }
         Ok(Settings {
             scope: variables.namespaces()?.map_or(Scope::All, Scope::Some),
             selector: variables.text("STRIMZI_CUSTOM_RESOURCE_SELECTOR"),
@@ -86,9 +90,18 @@ impl Settings {
                 .with_context(|| format!("OTTLA_HTTP_ADDRESS is {http_address:?} and must be address:port"))?,
             prepares_keys: variables.flag("OTTLA_PREPARE_KEYS", true)?,
             instance,
-            plan: variables.settings()?,
+            plan,
             log: log(&variables)?,
         })
+    }
+}
+
+/// Returns this program's architecture by Kubernetes' name. The default images come from the same build.
+fn own_architecture() -> Option<&'static str> {
+    match std::env::consts::ARCH {
+        "x86_64" => Some("amd64"),
+        "aarch64" => Some("arm64"),
+        _ => None,
     }
 }
 
@@ -191,6 +204,26 @@ mod tests {
         ] {
             let error = settings(&[(name, value)]).expect_err(name).to_string();
             assert!(error.contains(name) && error.contains(value) && error.contains(complaint), "{error}");
+        }
+    }
+
+    #[test]
+    fn pods_get_the_architecture_the_proxies_and_the_settling_time_of_the_operator() {
+        let plan = |variables: &[(&str, &str)]| settings(variables).map(|settings| settings.plan);
+        let defaults = plan(&[]).unwrap();
+        assert_eq!((defaults.architecture.as_deref(), defaults.settling_ms), (own_architecture(), 35_000));
+        let given =
+            plan(&[(ARCHITECTURE, "any"), ("OTTLA_SETTLING_SECONDS", "0"), ("https_proxy", "proxy:3128")]).unwrap();
+        assert_eq!((given.architecture, given.settling_ms), (None, 0));
+        assert_eq!(given.proxies, [("https_proxy".to_owned(), "proxy:3128".to_owned())].into());
+        for (name, value, rule) in [
+            (ARCHITECTURE, "x86_64", "amd64, arm64, ppc64le, s390x, riscv64 or any"),
+            ("OTTLA_SETTLING_SECONDS", "35s", "a number of seconds from 0 to 3600"),
+        ] {
+            assert_eq!(
+                plan(&[(name, value)]).unwrap_err().to_string(),
+                format!("{name} is {value:?} and must be {rule}")
+            );
         }
     }
 }

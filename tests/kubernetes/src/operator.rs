@@ -131,6 +131,7 @@ impl Operator {
         let file = std::fs::File::create(&log).expect("the folder for temporary files can be written");
         command.env("KUBECONFIG", kubeconfig).env("STRIMZI_OPERATOR_NAME", name);
         command.env("OTTLA_HTTP_ADDRESS", "127.0.0.1:0").env("OTTLA_PREPARE_KEYS", "false");
+        command.env("OTTLA_SETTLING_SECONDS", "0");
         command.envs(environment.iter().copied());
         command.stdin(Stdio::null()).stderr(file.try_clone().expect("a file can be shared")).stdout(file);
         let operator = Operator { child: command.spawn().expect("the operator starts"), log };

@@ -7,7 +7,7 @@ const OF_PROCESSES: &str = "without effect, because the nodes are processes";
 /// The placeholder for a hidden value.
 const ANY: &str = "…";
 
-/// Returns a status with its addresses, ids and times hidden, and without the warning that only local clusters have.
+/// Returns a status with its addresses, ids and times hidden, and without the conditions that only one driver has.
 #[must_use]
 pub fn comparable(status: &Value) -> Value {
     let mut status = status.clone();
@@ -16,6 +16,7 @@ pub fn comparable(status: &Value) -> Value {
     }
     if let Some(conditions) = status["conditions"].as_array_mut() {
         conditions.retain(|condition| !condition["message"].as_str().unwrap_or_default().contains(OF_PROCESSES));
+        conditions.retain(|condition| condition["type"] != "EvictionsBlocked" && !is_of_placement(condition));
         conditions.iter_mut().for_each(|condition| hide(condition, "lastTransitionTime"));
     }
     if let Some(automatic) = status.get_mut("autoRebalance") {
@@ -30,6 +31,13 @@ pub fn comparable(status: &Value) -> Value {
         fields.retain(|_, value| !value.is_null());
     }
     status
+}
+
+/// Returns whether a condition depends on the machines that the scheduler has chosen.
+fn is_of_placement(condition: &Value) -> bool {
+    ["SingleZone", "SingleMachine", "QuorumInOneZone", "QuorumOnOneMachine"]
+        .iter()
+        .any(|reason| condition["reason"] == *reason)
 }
 
 fn hide(object: &mut Value, field: &str) {

@@ -96,7 +96,7 @@ pub(crate) fn build_job(
         ttl_seconds_after_finished: Some(BUILD_KEPT_SECONDS),
         template: PodTemplateSpec {
             metadata: Some(ObjectMeta { labels, annotations, ..ObjectMeta::default() }),
-            spec: Some(pod),
+            spec: Some(ottla_plan::surroundings::adapt(pod, settings)),
         },
         ..JobSpec::default()
     };

@@ -4,7 +4,7 @@ use k8s_openapi::api::core::v1::{Container, PodSpec, Volume};
 use ottla_plan::model::Metadata;
 use ottla_plan::names as shared;
 use ottla_plan::parts::{container_port, mount};
-use ottla_plan::{fingerprint, relabel};
+use ottla_plan::{fingerprint, relabel, surroundings};
 use serde_json::{Value, json};
 
 use super::{Wanted, environment, plugins};
@@ -21,13 +21,13 @@ pub(crate) fn template(wanted: &Wanted<'_>) -> Value {
     let (spec, configuration) = (json!(spec(wanted)), &wanted.configuration.fingerprint);
     let given = workers.workload().given_metadata();
     let memory = relabel::memory(&given).map(|memory| (shared::GIVEN.to_owned(), memory));
+    let revision = surroundings::revision(&[&spec, &json!(configuration)], &given, &workers.templates.service_account);
     let Metadata { mut labels, mut annotations } = given;
     labels.extend(workers.names().labels());
     annotations.extend(memory);
     annotations.extend(shared::keys([
         (shared::CONFIGURATION_HASH, configuration),
-        // Labels and annotations change without a restart.
-        (shared::REVISION, &fingerprint::of_value(&json!([spec, configuration]))),
+        (shared::REVISION, &revision),
         (names::WORKER_RUNTIME, workers.runtime.name()),
         (names::WORKER_GROUP, &format!("{} {}", workers.group_id, workers.topics.all().join(" "))),
         (names::WORKER_BROKERS, &wanted.configuration.brokers),

@@ -5,10 +5,11 @@ use serde_json::Value;
 
 use super::Adoption;
 use super::members::{Member, ORIGINAL, is_ottla};
+use crate::finding::Findings;
 use crate::plan::{Action, Wait};
 use crate::question::ObservedPartition;
 use crate::roll::{self, RestartReason};
-use crate::{access, names, world};
+use crate::{access, names, settling, world};
 
 /// The next step, or the reason to wait.
 pub(super) struct Step {
@@ -92,10 +93,13 @@ impl Adoption<'_> {
             let is_whole = partition.replicas.iter().all(|id| partition.in_sync.contains(id));
             is_whole || (ours.is_some() && partition.has_enough_without(member.id))
         };
-        match partitions.iter().find(|partition| !is_safe(partition)) {
-            Some(partition) => Err(Wait::InSync(pod, partition.name.clone()).to_string()),
-            None => Ok(()),
+        if let Some(partition) = partitions.iter().find(|partition| !is_safe(partition)) {
+            return Err(Wait::InSync(pod, partition.name.clone()).to_string());
         }
+        let settling_ms = settling::read_ms(self.kafka, self.inquiry.world, self.settings, &mut Findings::default());
+        let others = self.members.iter().filter(|other| other.id != member.id && !is_failing);
+        let ends = others.filter_map(|other| Some((settling::ends_at(other.pod?, settling_ms, self.now)?, other.name)));
+        ends.max().map_or(Ok(()), |(end, other)| Err(Wait::Settling(pod, other.to_owned(), end).to_string()))
     }
 }
 

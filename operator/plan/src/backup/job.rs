@@ -17,6 +17,7 @@ use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
 use crate::parts;
 use crate::settings::Settings;
+use crate::surroundings;
 
 /// The entry of the user's Secret.
 pub(super) const STORE_KEY: &str = "store.properties";
@@ -58,7 +59,7 @@ pub(super) fn render(cluster: &Cluster, request: &Request, settings: &Settings) 
     labels.extend(selector(cluster));
     let annotations = Some(templates.pod.annotations).filter(|all| !all.is_empty());
     let of_pod = ObjectMeta { labels: Some(labels), annotations, ..ObjectMeta::default() };
-    let template = PodTemplateSpec { metadata: Some(of_pod), spec: Some(pod) };
+    let template = PodTemplateSpec { metadata: Some(of_pod), spec: Some(surroundings::adapt(pod, settings)) };
     let spec = JobSpec { backoff_limit: Some(RETRIES_MAX), template, ..JobSpec::default() };
     let mut object = Object::new(ObjectKind::Job, &Job { metadata, spec: Some(spec), status: None });
     parts::mark(&mut object);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::{Action, Plan, Scope, Wait};
 use crate::hibernation::Scaling;
-use crate::names;
+use crate::{names, status};
 
 impl fmt::Display for Wait {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -16,7 +16,7 @@ impl fmt::Display for Wait {
             Wait::Gone(key) => write!(f, "waiting for the deletion of {key}, which will be created anew"),
             Wait::PodCreated(pod) => write!(f, "waiting for Kubernetes to create pod {pod}"),
             Wait::Address(pod, source) => {
-                write!(f, "pod {pod} is created once {source} has an address for clients, or after a minute without")
+                write!(f, "pod {pod} is created once {source} has an address for clients, or has long had none")
             }
             Wait::PodGone(pod) => write!(f, "waiting for pod {pod} to stop"),
             Wait::PodReady(pod, why) if why.is_empty() => write!(f, "waiting for pod {pod} to become ready"),
@@ -29,6 +29,11 @@ impl fmt::Display for Wait {
             Wait::Quorum(pod, behind) => {
                 write!(f, "pod {pod} is restarted once controller {behind} has the latest metadata")
             }
+            Wait::Settling(pod, other, end) => write!(
+                f,
+                "pod {pod} is restarted at {}, when DNS caches and load balancers have had time to find pod {other}",
+                status::text_of(*end)
+            ),
             Wait::Disks(pod, what) => write!(f, "pod {pod} gets new disks once {what}"),
             Wait::Loaded(pod, None) => write!(f, "waiting for pod {pod} to load its new certificates"),
             Wait::Loaded(pod, Some(why)) => write!(f, "waiting for pod {pod} to report its certificates: {why}"),

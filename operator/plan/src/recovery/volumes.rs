@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::names;
 use crate::parts;
 use crate::settings::Settings;
+use crate::surroundings;
 use crate::world;
 
 /// Label of the temporary claims and pods of a recovery: the name of the cluster.
@@ -127,6 +128,7 @@ impl Candidate<'_> {
             active_deadline_seconds: Some(READER_SECONDS_MAX),
             automount_service_account_token: Some(false),
             termination_grace_period_seconds: Some(1),
+            node_selector: settings.architecture.as_ref().map(|name| names::keys([(surroundings::ARCHITECTURE, name)])),
             ..PodSpec::default()
         };
         let mut spec = json!(parts::pod_spec(&laid, settings));

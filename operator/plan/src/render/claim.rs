@@ -15,8 +15,8 @@ use crate::founding;
 use crate::model::{Cluster, Node, Pool, Volume, VolumeSource};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
-use crate::quantity;
 use crate::reconfigure;
+use crate::resizing;
 use crate::world::{self, World};
 
 /// Renders the claim templates of a pool.
@@ -53,8 +53,7 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Obj
             let VolumeSource::Claim { size, attributes_class, delete_claim, .. } = &volume.source else { continue };
             let name = names::claim(&names::volume(volume.id), &node.pod);
             let Some(present) = world.named(ObjectKind::PersistentVolumeClaim, &name) else { continue };
-            // A claim cannot shrink. Asking for less would make the API server reject the whole patch.
-            let size = world::claimed(present).map_or(size.as_str(), |present| quantity::larger(size, present));
+            let size = resizing::request(size, present);
             let (mut labels, mut annotations) =
                 (all_labels(cluster, pool), all_annotations(cluster, pool, node, *delete_claim));
             if pool.is_controller && volume.id == pool.storage.metadata_volume() {

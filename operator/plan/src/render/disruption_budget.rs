@@ -1,10 +1,11 @@
-//! The PodDisruptionBudget, which covers all pools of a cluster.
+//! The PodDisruptionBudget, which covers all pools of a cluster. [`crate::evictions`] decides what it allows.
 
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::metadata;
+use crate::evictions::{self, Evictions};
 use crate::model::Cluster;
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
@@ -12,17 +13,32 @@ use crate::object::{Object, ObjectKind};
 /// Renders the budget. It uses `minAvailable`, because `maxUnavailable` requires every pod to have a controller with a
 /// scale subresource, and pods have none while their StatefulSet is being replaced.
 ///
-/// Emptied brokers that are no controllers are left out. A lower minimum would allow one eviction too many when they return.
-pub(super) fn render(cluster: &Cluster) -> Object {
-    let brokers = cluster.pools.iter().filter(|pool| !pool.is_controller).flat_map(|pool| &pool.nodes[..pool.wanted]);
-    let emptied: Vec<String> =
-        brokers.map(|node| &node.pod).filter(|pod| cluster.upkeep.is_emptied(pod)).cloned().collect();
-    let nodes = i32::try_from(cluster.node_count().saturating_sub(emptied.len())).unwrap_or(i32::MAX);
-    let others = (!emptied.is_empty()).then(|| {
-        let (key, operator) = (names::POD_NAME.to_owned(), "NotIn".to_owned());
-        vec![LabelSelectorRequirement { key, operator, values: Some(emptied) }]
-    });
-    let least = nodes.saturating_sub(cluster.nodes_down_max).max(0);
+/// Pods that it does not cover are left out by name. A lower minimum would allow one eviction too many when they return.
+pub(crate) fn render(cluster: &Cluster) -> Object {
+    let mut uncovered = evictions::uncovered(cluster);
+    let mut requirements = Vec::new();
+    let require = |key: &str, operator: &str, values| LabelSelectorRequirement {
+        key: key.to_owned(),
+        operator: operator.to_owned(),
+        values,
+    };
+    let down_max = match &cluster.evictions {
+        Evictions::Fixed => cluster.nodes_down_max,
+        Evictions::Open(count) => {
+            requirements.push(require(names::CAUGHT_UP, "Exists", None));
+            *count
+        }
+        Evictions::Opening => 0,
+        Evictions::Closed(obstacle) => {
+            uncovered.extend(obstacle.dispensable.clone());
+            0
+        }
+    };
+    let nodes = i32::try_from(cluster.node_count().saturating_sub(uncovered.len())).unwrap_or(i32::MAX);
+    if !uncovered.is_empty() {
+        requirements.insert(0, require(names::POD_NAME, "NotIn", Some(uncovered)));
+    }
+    let least = nodes.saturating_sub(down_max).max(0);
     let budget = PodDisruptionBudget {
         metadata: metadata(
             cluster,
@@ -34,7 +50,7 @@ pub(super) fn render(cluster: &Cluster) -> Object {
             min_available: Some(IntOrString::Int(least)),
             selector: Some(LabelSelector {
                 match_labels: Some(names::selector(&cluster.name)),
-                match_expressions: others,
+                match_expressions: Some(requirements).filter(|requirements| !requirements.is_empty()),
             }),
             ..PodDisruptionBudgetSpec::default()
         }),

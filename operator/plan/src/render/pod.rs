@@ -23,6 +23,7 @@ use crate::platform::{CERTIFICATES_PATH, DATA_PATH};
 use crate::recovery::record;
 use crate::relabel;
 use crate::settings::Settings;
+use crate::surroundings;
 
 /// The time that a node has to stop: ten seconds to hand over its partitions, and the rest to write its dirty pages to a
 /// slow disk. A kill would make it register as one that may have lost records. A pod whose disk hangs takes all of it.
@@ -30,6 +31,8 @@ const TERMINATION_SECONDS: i64 = 60;
 
 /// Where the pool's configuration is mounted.
 const CONFIG_PATH: &str = "/etc/ottla";
+/// The directory in which Kubernetes mounts the token of a pod's ServiceAccount, and its own CA.
+const ACCOUNT_PATH: &str = "/var/run/secrets/kubernetes.io/serviceaccount/";
 /// The volume of the certificates.
 const CERTIFICATES_VOLUME: &str = "node-certificates";
 /// The environment variable with the option for formatting disks.
@@ -88,13 +91,18 @@ fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
         containers: vec![container(cluster, pool, settings)],
         volumes: Some(volumes),
         service_account_name: Some(names::component(&cluster.name)),
-        // Nodes never call the API server.
-        automount_service_account_token: Some(false),
+        // Nodes need the token only if Kubernetes is their OAuth provider.
+        automount_service_account_token: Some(reads_account(cluster, pool)),
         termination_grace_period_seconds: laid.termination_grace_period_seconds.or(Some(TERMINATION_SECONDS)),
         ..parts::pod_spec(laid, settings)
     };
     rack::place(cluster, pool, &mut spec);
-    spec
+    surroundings::adapt(spec, settings)
+}
+
+/// Returns whether a pool's configuration names a file of the pod's ServiceAccount.
+fn reads_account(cluster: &Cluster, pool: &Pool) -> bool {
+    pool.nodes.first().is_some_and(|node| properties::of_node(cluster, pool, node).contains(ACCOUNT_PATH))
 }
 
 fn own_volumes(cluster: &Cluster, pool: &Pool) -> Vec<PodVolume> {

@@ -9,13 +9,14 @@ use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use super::{claim, metadata, pod};
-use crate::fingerprint;
 use crate::model::{Cluster, Pool};
 use crate::names::{self, Keys};
 use crate::object::{Object, ObjectKind};
 use crate::parts;
 use crate::reconfigure;
+use crate::relabel;
 use crate::settings::Settings;
+use crate::surroundings;
 use crate::upgrade::{self, Origin};
 use crate::world::World;
 
@@ -65,8 +66,8 @@ pub(super) fn render(
     let mut object = Object::new(ObjectKind::StatefulSet, &set);
     let template = &object.body["spec"]["template"];
     let configuration = &template["metadata"]["annotations"][names::CONFIGURATION_HASH];
-    // Labels and annotations change without a restart: see `relabel`.
-    let revision = fingerprint::of_value(&serde_json::json!([template["spec"], configuration]));
+    let (given, account) = (relabel::given(cluster, pool), &cluster.templates.service_account);
+    let revision = surroundings::revision(&[&template["spec"], configuration], &given, account);
     let origin = upgrade::origin(cluster, pool, &revision, world, settings, now);
     let of_pods = &mut object.body["spec"]["template"]["metadata"]["annotations"];
     of_pods[names::REVISION] = Value::String(revision);

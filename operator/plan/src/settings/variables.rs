@@ -1,9 +1,10 @@
 //! Reads settings from the operator's environment variables. `ottla` finds the same variables in its Deployment.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::{IGNORED_USERS, KeyPattern, Settings, WATCHED_NAMESPACES};
+use super::{ARCHITECTURE, IGNORED_USERS, KeyPattern, Settings, WATCHED_NAMESPACES};
 use crate::console::ConsoleSettings;
+use crate::settling;
 
 /// Typed access to the variables that a function returns by name. An empty variable counts as unset.
 pub struct Variables<'a>(pub &'a dyn Fn(&str) -> Option<String>);
@@ -37,6 +38,9 @@ impl Variables<'_> {
             assigned_users: defaults.assigned_users,
             network_policies: self.flag("STRIMZI_NETWORK_POLICY_GENERATION", true)?,
             disruption_budgets: self.flag("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", true)?,
+            settling_ms: self.settling_ms()?.unwrap_or(defaults.settling_ms),
+            architecture: self.architecture()?,
+            proxies: self.proxies(),
             watched_namespaces: self.flag(WATCHED_NAMESPACES, false)?,
             namespaces: self.namespaces()?,
             labels_exclusion: self.pattern("STRIMZI_LABELS_EXCLUSION_PATTERN")?,
@@ -86,6 +90,26 @@ impl Variables<'_> {
     /// When the value is neither `true` nor `false`.
     pub fn flag(&self, name: &str, default: bool) -> Result<bool, InvalidVariable> {
         self.text(name).map_or(Ok(default), |value| value.parse().map_err(|_| self.invalid(name, "true or false")))
+    }
+
+    fn settling_ms(&self) -> Result<Option<i64>, InvalidVariable> {
+        let name = "OTTLA_SETTLING_SECONDS";
+        self.text(name)
+            .map(|text| settling::parse_ms(&text).ok_or_else(|| self.invalid(name, settling::RULE)))
+            .transpose()
+    }
+
+    fn architecture(&self) -> Result<Option<String>, InvalidVariable> {
+        match self.text(ARCHITECTURE).as_deref() {
+            None | Some("any") => Ok(None),
+            Some(name @ ("amd64" | "arm64" | "ppc64le" | "s390x" | "riscv64")) => Ok(Some(name.to_owned())),
+            Some(_) => Err(self.invalid(ARCHITECTURE, "amd64, arm64, ppc64le, s390x, riscv64 or any")),
+        }
+    }
+
+    fn proxies(&self) -> BTreeMap<String, String> {
+        let names = ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "http_proxy", "https_proxy", "no_proxy"];
+        names.into_iter().filter_map(|name| Some((name.to_owned(), self.text(name)?))).collect()
     }
 
     fn pattern(&self, name: &str) -> Result<Option<KeyPattern>, InvalidVariable> {

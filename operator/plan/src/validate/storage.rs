@@ -13,6 +13,7 @@ use crate::names;
 use crate::object::ObjectKind;
 use crate::quantity;
 use crate::remove_volume;
+use crate::resizing;
 use crate::world::{self, World};
 
 /// Returns the storage of a pool and the volumes that are being removed, or `None` if the storage is refused.
@@ -54,7 +55,7 @@ fn remembered(world: &World, cluster: &str, pool: &str) -> Option<Storage> {
 }
 
 /// Returns the remembered storage with each size lowered to that of the volume's largest claim. A size that no claim
-/// has reached, because Kubernetes rejected the expansion, can then be taken back.
+/// has reached, because the expansion was rejected or has failed, can then be taken back.
 fn as_claimed(remembered: &Storage, world: &World, cluster: &str, pool: &str) -> Storage {
     let nodes = ids::started(cluster, pool, world);
     let mut storage = remembered.clone();
@@ -64,7 +65,7 @@ fn as_claimed(remembered: &Storage, world: &World, cluster: &str, pool: &str) ->
         let claims = nodes
             .iter()
             .filter_map(|node| world.named(ObjectKind::PersistentVolumeClaim, &names::claim(&name, &node.pod)));
-        if let Some(largest) = claims.filter_map(world::claimed).reduce(quantity::larger)
+        if let Some(largest) = claims.filter_map(resizing::reached).reduce(quantity::larger)
             && quantity::parse(largest) < quantity::parse(size)
         {
             largest.clone_into(size);
@@ -213,7 +214,7 @@ pub(super) fn warn_of_others(
             );
             findings.warn(subject, Reason::KafkaStorage, message);
         }
-        let present = claim.and_then(world::claimed);
+        let present = claim.and_then(resizing::reached);
         if let Some(present) = present.filter(|present| quantity::larger(size, present) != size) {
             let message = format!(
                 "{} asks for {size}, and the claim {name} has {present} already: a claim cannot shrink, so it stays",

@@ -87,12 +87,38 @@ pub fn report_with<'a>(
             table.iter().filter(|(beginning, _)| begins(&text, beginning)).max_by_key(|(beginning, _)| beginning.len())
         };
         match (find(reasons), find(inapplicable)) {
-            (None, Some((_, why))) => findings.note(subject, format!("{text} is not needed: {why}")),
+            (None, Some((_, why))) => {
+                findings.note(subject, format!("{text} is not needed: {why}"));
+                warn_of_java_proxies(document, &text, why, subject, findings);
+            }
             (reason, _) => {
                 let why = reason.map_or("it is not built yet", |(_, why)| why);
                 findings.warn(subject, Reason::UnsupportedFields, format!("{text} has no effect: {why}"));
             }
         }
+    }
+}
+
+/// Warns about proxies among the system properties of a Java virtual machine that does not exist. Unlike its other
+/// options, they decide whether outgoing requests arrive.
+fn warn_of_java_proxies(document: &Document<'_>, path: &str, why: &str, subject: &Subject, findings: &mut Findings) {
+    let options = match path {
+        "spec.jvmOptions" => document.place().field("jvmOptions"),
+        "spec.kafka.jvmOptions" => document.place().field("kafka").field("jvmOptions"),
+        _ => return,
+    };
+    for property in options.field("javaSystemProperties").elements() {
+        let name = property.field("name").peek().and_then(serde_json::Value::as_str);
+        let variable = match name {
+            Some("http.proxyHost") => "HTTP_PROXY",
+            Some("https.proxyHost") => "HTTPS_PROXY",
+            _ => continue,
+        };
+        let message = format!(
+            "{} names a proxy, and has no effect: {why}; set the variable {variable} in the container's template, and remove it",
+            property.path()
+        );
+        findings.warn(subject, Reason::UnsupportedFields, message);
     }
 }
 

@@ -77,6 +77,8 @@ fn a_broker_is_restarted_only_while_its_partitions_can_do_without_it() {
     let mut pools = [pool("dual", 3, &json!(["controller", "broker"]))];
     let (mut namespace, mut kafka) = built_of(&mut pools);
     assert_eq!(state(&kafka.status), "Ready", "{:#}", kafka.status);
+    // The budget would follow the partitions too.
+    namespace.settings.disruption_budgets = false;
     kafka = with(&kafka, "/kafka/template", json!({"pod": {"priorityClassName": "high"}}));
     let changed = namespace.plan(&kafka, &pools);
     changed.actions.iter().for_each(|action| namespace.act(action));

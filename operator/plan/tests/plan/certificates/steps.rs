@@ -19,6 +19,8 @@ fn cluster() -> (Namespace, Kafka, [KafkaNodePool; 2]) {
     kafka.spec["entityOperator"] = json!({"userOperator": {}});
     let mut pools = [pool("brokers", 2, &json!(["broker"])), pool("voters", 1, &json!(["controller"]))];
     let mut namespace = Namespace::default();
+    // The steps of the budget would only multiply the states.
+    namespace.settings.disruption_budgets = false;
     namespace.converge(&mut kafka, &mut pools);
     namespace.stale = namespace.keystores.keys().cloned().collect();
     namespace.clock = DAY_MS;

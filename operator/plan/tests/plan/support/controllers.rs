@@ -158,6 +158,20 @@ impl Namespace {
         self.world.insert(Object { key, body });
     }
 
+    /// Changes an object as someone other than the operator would.
+    pub fn edit(&mut self, key: ObjectKey, edit: impl FnOnce(&mut Value)) {
+        let mut body = self.world.remove(&key).unwrap();
+        edit(&mut body);
+        self.world.insert(Object { key, body });
+    }
+
+    /// Makes a pod ready from now on.
+    pub fn make_ready(&mut self, pod: &str) {
+        let since = ottla_plan::status::text_of(self.now());
+        let condition = json!({"type": "Ready", "status": "True", "lastTransitionTime": since});
+        self.set_status(ObjectKind::Pod.named(pod), json!({"conditions": [condition]}));
+    }
+
     /// Makes a running pod unready from now on.
     pub fn unsettle(&mut self, pod: &str) {
         let key = ObjectKind::Pod.named(pod);

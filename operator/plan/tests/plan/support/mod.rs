@@ -347,6 +347,21 @@ pub fn messages(status: &Value) -> Vec<String> {
     messages.flat_map(|message| message.split("; ")).map(str::to_owned).collect()
 }
 
+/// Returns `reason: message` of each condition of a type.
+pub fn reasons(status: &Value, kind: &str) -> Vec<String> {
+    let conditions =
+        status["conditions"].as_array().into_iter().flatten().filter(|condition| condition["type"] == kind);
+    conditions.map(|it| format!("{}: {}", it["reason"].as_str().unwrap(), it["message"].as_str().unwrap())).collect()
+}
+
+/// Returns the pods that plans restart, in order.
+pub fn restarted(plans: &[Plan]) -> Vec<&str> {
+    let actions = plans.iter().flat_map(|plan| &plan.actions);
+    actions
+        .filter_map(|action| if let Action::RestartPod { pod, .. } = action { Some(pod.as_str()) } else { None })
+        .collect()
+}
+
 /// Returns `type reason` of the first condition.
 pub fn state(status: &Value) -> String {
     let condition = &status["conditions"][0];

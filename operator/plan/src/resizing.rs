@@ -1,0 +1,68 @@
+//! Follows claims that grow. The API server accepts a larger request at once, and the storage driver meets it later or
+//! never, which shows only in the claim's status.
+
+use ottla_vocabulary::Timestamp;
+use serde_json::Value;
+
+use crate::finding::{Findings, Reason, Subject};
+use crate::model::Cluster;
+use crate::object::ObjectKind;
+use crate::world::{self, World};
+use crate::{names, quantity, status};
+
+/// The condition of a claim whose volume has grown, and whose file system has not.
+const FILE_SYSTEM_PENDING: &str = "FileSystemResizePending";
+/// The time that a kubelet gets to grow a mounted file system. It looks for such claims about once a minute.
+const ONLINE_MS_MAX: i64 = 300_000;
+
+/// Warns about each claim whose volume is smaller than its request.
+pub(crate) fn inspect(cluster: &Cluster, world: &World, findings: &mut Findings) {
+    for pool in &cluster.pools {
+        let volumes = pool.storage.ids().into_iter().map(names::volume);
+        for name in volumes.flat_map(|volume| pool.nodes.iter().map(move |node| names::claim(&volume, &node.pod))) {
+            let Some(claim) = world.named(ObjectKind::PersistentVolumeClaim, &name) else { continue };
+            let Some((capacity, request)) = shortfall(claim) else { continue };
+            let message =
+                format!("the claim {name} asks for {request}, and its volume has {capacity}: {}", explain(claim));
+            findings.warn(&Subject::Kafka, Reason::Resizing, message);
+        }
+    }
+}
+
+/// Returns the size that a claim has reached: its request, unless the volume is smaller.
+pub(crate) fn reached(claim: &Value) -> Option<&str> {
+    shortfall(claim).map(|(capacity, _)| capacity).or_else(|| world::claimed(claim))
+}
+
+/// Returns the request for an existing claim, which is `wanted` unless the API server would reject that. It lets a
+/// request shrink only while the volume is smaller still, and only if the driver reports what it has allocated.
+pub(crate) fn request<'a>(wanted: &'a str, claim: &'a Value) -> &'a str {
+    let may_shrink = claim["status"]["allocatedResources"].is_object()
+        && shortfall(claim).is_some_and(|(capacity, _)| quantity::parse(capacity) < quantity::parse(wanted));
+    world::claimed(claim).filter(|_| !may_shrink).map_or(wanted, |present| quantity::larger(wanted, present))
+}
+
+/// Returns whether a pod has a file system that does not grow while it is mounted. A pod that was created after its
+/// volume had grown has mounted it since, so another restart would not help.
+pub(crate) fn needs_remount(pod: &Value, world: &World, now: Timestamp) -> bool {
+    let claims = world::claims_of(pod).filter_map(|name| world.named(ObjectKind::PersistentVolumeClaim, name));
+    let mut pending = claims.filter_map(|claim| status::since(&claim["status"], FILE_SYSTEM_PENDING));
+    pending.any(|since| world::created(pod) < since && since.0 + ONLINE_MS_MAX <= now.0)
+}
+
+/// Returns the capacity and the request of a claim, if the former is less.
+fn shortfall(claim: &Value) -> Option<(&str, &str)> {
+    let (capacity, request) = (claim["status"]["capacity"]["storage"].as_str()?, world::claimed(claim)?);
+    (quantity::parse(capacity) < quantity::parse(request)).then_some((capacity, request))
+}
+
+fn explain(claim: &Value) -> String {
+    let condition = |kind: &str| status::condition(&claim["status"], kind);
+    let error =
+        ["ControllerResizeError", "NodeResizeError"].into_iter().find_map(|kind| condition(kind)?["message"].as_str());
+    match error {
+        Some(error) => format!("the storage driver reports: {error}"),
+        None if condition(FILE_SYSTEM_PENDING).is_some() => "its file system has yet to grow".to_owned(),
+        None => "it has yet to grow, and if it does not, the claim's events say why".to_owned(),
+    }
+}
