@@ -3,11 +3,15 @@
 
 use std::collections::BTreeSet;
 
+use ottla_test_clients::Record;
 use ottla_test_end_to_end::Namespace;
-use ottla_test_end_to_end::kubernetes::{kubernetes, run};
+use ottla_test_end_to_end::kubernetes::{feed, kubernetes, run};
 use ottla_test_end_to_end::load::{TOPIC, check_all_there, kafka, pods, uids, writing};
 use ottla_test_end_to_end::namespace::{CLUSTER, condition};
 use serde_json::{Value, json};
+
+/// The setting of a topic that lists its throttled leaders.
+const THROTTLED: &str = "leader.replication.throttled.replicas";
 
 #[test]
 fn each_rack_has_a_broker_and_restarts_drained_machines_and_new_disks_lose_nothing() {
@@ -53,12 +57,14 @@ fn each_rack_has_a_broker_and_restarts_drained_machines_and_new_disks_lose_nothi
         let claim = format!("pvc/data-{first}");
         let disk = namespace.get(&claim).unwrap()["metadata"]["uid"].clone();
         let before = uids(&namespace);
+        throttle_catching_up(&namespace, bootstrap);
         namespace.ask(&["annotate", "pod", &first, "strimzi.io/delete-pod-and-pvc=true"]).unwrap();
         let is_another = |pod: &Value| {
             !before.contains(&pod["metadata"]["uid"].to_string())
                 && condition(pod, "Ready").is_some_and(|ready| ready["status"] == "True")
         };
         namespace.wait(&format!("pod/{first}"), "another and ready", is_another).unwrap();
+        check_evictions_wait(&namespace, &format!("{CLUSTER}-dual-role-1"));
         namespace.wait_ready(&kafka()).unwrap();
         assert_ne!(namespace.get(&claim).unwrap()["metadata"]["uid"], disk);
 
@@ -66,6 +72,41 @@ fn each_rack_has_a_broker_and_restarts_drained_machines_and_new_disks_lose_nothi
     });
     check_all_there(&namespace, bootstrap, &acknowledged);
     namespace.discard().unwrap();
+}
+
+/// Fills a topic that a broker with a new disk cannot copy while it is throttled.
+fn throttle_catching_up(namespace: &Namespace, bootstrap: &str) {
+    let config = json!({"min.insync.replicas": 2, THROTTLED: "*"});
+    let topic = json!({
+        "apiVersion": "kafka.strimzi.io/v1", "kind": "KafkaTopic",
+        "metadata": {"name": "bulk", "labels": {"strimzi.io/cluster": CLUSTER}},
+        "spec": {"partitions": 1, "replicas": 3, "config": config},
+    });
+    namespace.apply(&topic.to_string()).unwrap();
+    namespace.wait_ready("kafkatopic/bulk").unwrap();
+    let record = Record { value: Some("x".repeat(500_000)), ..Record::default() };
+    namespace.produce(bootstrap, "bulk", &vec![record; 12]).unwrap();
+    let change = "--alter --entity-type brokers --entity-default --add-config leader.replication.throttled.rate=1";
+    let arguments: Vec<&str> = ["--bootstrap-server", bootstrap].into_iter().chain(change.split(' ')).collect();
+    namespace.kafka_tool("kafka.admin.ConfigCommand", &arguments).unwrap();
+}
+
+/// Checks that a pod cannot be evicted until the throttle is lifted, and that the status says why.
+fn check_evictions_wait(namespace: &Namespace, pod: &str) {
+    let evict = || {
+        let path = format!("/api/v1/namespaces/{}/pods/{pod}/eviction?dryRun=All", namespace.name());
+        let eviction = json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}});
+        feed(kubernetes().command("kubectl").args(["create", "--raw", &path, "--filename=-"]), &eviction.to_string())
+    };
+    let is_refused = || evict().is_err_and(|error| format!("{error:#}").contains("TooManyRequests"));
+    assert!(is_refused(), "{:?}", evict());
+    let names_topic = |found: &Value| {
+        condition(found, "EvictionsBlocked").is_some_and(|blocked| blocked.to_string().contains("bulk-0 has 2 of 3"))
+    };
+    namespace.wait(&kafka(), "blocking evictions", names_topic).unwrap();
+    assert!(is_refused(), "{:?}", evict());
+    namespace.patch("kafkatopic/bulk", &json!({"spec": {"config": {THROTTLED: null}}})).unwrap();
+    namespace.wait(&format!("pod/{pod}"), "evictable", |_| evict().is_ok()).unwrap();
 }
 
 /// Deletes a pod and its PersistentVolume, and waits until the operator has given the node a new one.

@@ -5,6 +5,7 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+mod accounts;
 mod backup;
 mod connect;
 mod disruptions;
