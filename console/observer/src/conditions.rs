@@ -15,6 +15,7 @@ pub fn conditions(status: &Value) -> Vec<Seen<Condition>> {
         let text = |field: &str| one[field].as_str().unwrap_or_default().to_owned();
         let progress = match one["type"].as_str()? {
             "NotReady" if is_stalled => Progress::Blocked,
+            "RestartPending" if one["reason"] == "Settling" => Progress::Working,
             "NotReady" | "RestartPending" => Progress::Waiting,
             "Restarting" | "Scaling" | "UpdatingCertificates" => Progress::Working,
             _ => return None,

@@ -30,6 +30,8 @@ const HEALTH: Health = Health { port: MANAGEMENT_PORT_NAME, liveness: "/healthy"
 /// How long a deleted pod goes on accepting connections, because Services and proxies learn of its end only afterwards.
 /// With the 25 s that a bridge may need to stop, it fits the default grace period.
 const DRAIN_SECONDS: i64 = 3;
+/// Kubernetes' default for the time in which a Deployment must make progress.
+const PROGRESS_SECONDS: i32 = 600;
 
 /// Renders the pod template, with the fingerprints by which outdated pods are recognized.
 pub(crate) fn pod_template(servers: &Servers, configuration: &Configuration, slot: Slot, settings: &Settings) -> Value {
@@ -222,12 +224,15 @@ fn deployment(servers: &Servers, template: &Value, started: i32, settings: &Sett
         RollingUpdateDeployment { max_surge: Some(IntOrString::Int(1)), max_unavailable: Some(IntOrString::Int(0)) };
     let (kind, rolling_update) =
         if servers.templates.recreates { ("Recreate", None) } else { ("RollingUpdate", Some(rolling)) };
+    // A load balancer must have found the new server before an old one stops.
+    let settling_seconds = i32::try_from(settings.settling_ms / 1000).ok().filter(|seconds| 0 < *seconds);
     let spec = DeploymentSpec {
         replicas: Some(started),
         selector: parts::selector(servers.names().selector()),
         strategy: Some(DeploymentStrategy { type_: Some(kind.to_owned()), rolling_update }),
-        // A load balancer must have found the new server before an old one stops.
-        min_ready_seconds: i32::try_from(settings.settling_ms / 1000).ok().filter(|seconds| 0 < *seconds),
+        min_ready_seconds: settling_seconds,
+        // It must be the longer of the two.
+        progress_deadline_seconds: settling_seconds.map(|seconds| seconds + PROGRESS_SECONDS),
         ..DeploymentSpec::default()
     };
     let metadata = servers.workload().metadata(&servers.names().component(), &servers.templates.stateful_set);

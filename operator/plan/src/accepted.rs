@@ -9,9 +9,9 @@ use ottla_crds::{Kafka, KafkaNodePool};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::certificates;
 use crate::names::{self, Keys};
 use crate::question::Inquiry;
+use crate::{certificates, settling, upkeep};
 
 /// The entry of the Secret.
 pub(crate) const ENTRY: &str = "accepted.json";
@@ -19,6 +19,8 @@ pub(crate) const ENTRY: &str = "accepted.json";
 const BYTES_MAX: usize = 512 * 1024;
 /// The annotations that certificates depend on.
 const ANNOTATIONS: [&str; 3] = [names::KEY_ALGORITHM, names::ADOPT_CLAIMS, names::CONSOLE];
+/// The annotations whose present values apply. A user must be able to turn healing off without correcting the spec first.
+const PRESENT: [&str; 3] = [upkeep::HEALING, upkeep::HEALING_GRACES, settling::SECONDS];
 
 /// Later releases read this, so a new field needs a default.
 #[derive(Serialize, Deserialize)]
@@ -48,7 +50,8 @@ pub(crate) fn recall(kafka: &Kafka, inquiry: &Inquiry<'_>) -> Option<(Kafka, Vec
     let record: Record = serde_json::from_slice(secret.data.get(ENTRY)?).ok()?;
     let mut accepted = kafka.clone();
     accepted.metadata.labels = record.labels;
-    accepted.metadata.annotations = Some(record.annotations);
+    let present = PRESENT.into_iter().filter_map(|key| Some((key.to_owned(), kafka.annotation(key)?.to_owned())));
+    accepted.metadata.annotations = Some(record.annotations.into_iter().chain(present).collect());
     accepted.spec = record.spec;
     let pools = record.pools.into_iter().map(|(name, spec)| KafkaNodePool::new(kafka.namespace(), &name, spec));
     Some((accepted, pools.collect()))

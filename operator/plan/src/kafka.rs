@@ -95,10 +95,12 @@ pub(crate) fn plan(
 ) -> Plan {
     if kafka.annotation(names::PAUSE) == Some("true") {
         let mut plan = Plan { status: status::paused(kafka, now), ..suspended::plan(kafka, inquiry, settings) };
-        evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now);
+        evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now).report(&mut plan, kafka, now);
         return plan;
     }
-    if let Some(plan) = hibernation::plan(kafka, pools, inquiry, settings, now) {
+    if let Some(mut plan) = hibernation::plan(kafka, pools, inquiry, settings, now) {
+        // The pods that wake will lack their labels. The status already says why they are down.
+        evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now);
         return plan;
     }
     let (cluster, mut decided, mut findings) = validate_and_decide(kafka, pools, inquiry, settings, now);
@@ -110,7 +112,7 @@ pub(crate) fn plan(
         decided = Plan { objects: decided.objects, ..Plan::default() };
     }
     let cluster = cluster.filter(|_| findings.refusals.is_empty());
-    let is_idle = cluster.is_some() && decided.is_settled();
+    let is_idle = cluster.is_some() && decided.is_at_rest();
     let metadata_version = metadata_version::observe(kafka, is_idle, inquiry, &mut findings);
     let notes = findings.notes.iter().map(|note| note.message.clone()).collect();
     let joined = status::joined(kafka, cluster.as_ref(), inquiry.world);
@@ -118,7 +120,7 @@ pub(crate) fn plan(
         kafka,
         cluster: cluster.as_ref(),
         findings: &findings,
-        actions: &decided.actions,
+        actions: decided.actions.iter().filter(|action| !action.is_for_budget()).collect(),
         waits: &decided.waits,
         restart_at: decided.restart_at,
         brokers: status::count_brokers(kafka.name(), cluster.as_ref(), inquiry.world),
@@ -138,7 +140,7 @@ pub(crate) fn plan(
         if let Some(healing) = healing {
             healing.add_to(&mut plan, inquiry.world, now);
         }
-        evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now);
+        evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now).report(&mut plan, kafka, now);
         return plan;
     };
     let upkeep = Some(upkeep::conclude(cluster.upkeep.clone(), &mut status, &decided.waits, inquiry.world, now));

@@ -73,7 +73,8 @@ pub const PASSWORD_SENT_TO: &str = "ottla.io/password-sent-to";
 pub const CONSOLE: &str = "ottla.io/console";
 /// Annotation of a pool's ConfigMap during a roll: how brokers that have not restarted protect the ports that change.
 pub const RUNNING_GUARDS: &str = "ottla.io/running-guards";
-/// Label of a node's pod: it has been in sync since it was created, so the disruption budget counts it.
+/// Label of a node's pod: the cluster has been able to spare any node since this pod was created, so the open disruption
+/// budget counts it.
 pub const CAUGHT_UP: &str = "ottla.io/caught-up";
 /// A label that no pod has. A Service selects it while brokers protect its port less than the spec asks.
 pub const AFTER_RESTARTS: &str = "ottla.io/after-restarts";

@@ -328,6 +328,16 @@ impl Action {
         )
     }
 
+    /// Returns whether the action only [opens or closes the disruption budget](crate::evictions), which changes nothing
+    /// for clients.
+    pub(crate) fn is_for_budget(&self) -> bool {
+        match self {
+            Action::Apply(object) => object.key.kind == ObjectKind::PodDisruptionBudget,
+            Action::Relabel { labels, .. } => labels.contains_key(crate::names::CAUGHT_UP),
+            _ => false,
+        }
+    }
+
     /// Returns the object that the action changes.
     pub fn target(&self) -> ObjectKey {
         match self {
@@ -377,5 +387,10 @@ impl Plan {
     /// Returns whether the plan has no questions, actions or waits.
     pub fn is_settled(&self) -> bool {
         self.questions.is_empty() && self.actions.is_empty() && self.waits.is_empty()
+    }
+
+    /// Returns whether the plan is settled, apart from opening or closing the disruption budget.
+    pub fn is_at_rest(&self) -> bool {
+        self.questions.is_empty() && self.actions.iter().all(Action::is_for_budget) && self.waits.is_empty()
     }
 }

@@ -14,7 +14,7 @@ use crate::object::ObjectKind;
 use crate::plan::Plan;
 use crate::question::Inquiry;
 use crate::settings::Settings;
-use crate::upkeep::{self, HEALING, HEALING_GRACES};
+use crate::upkeep;
 use crate::world::World;
 use crate::{absences, accepted, cruise_control, reconfigure, removal, suspended, validate};
 
@@ -38,11 +38,7 @@ pub(crate) fn decide(
     if is_contested || !suspended::is_deployed(kafka, inquiry) {
         return None;
     }
-    let (mut accepted, pools) = accepted::recall(kafka, inquiry)?;
-    // A user must be able to turn healing off without correcting the spec first.
-    let annotation = |key: &str| Some((key.to_owned(), kafka.annotation(key)?.to_owned()));
-    let present = [HEALING, HEALING_GRACES].into_iter().filter_map(annotation);
-    accepted.metadata.annotations.get_or_insert_default().extend(present);
+    let (accepted, pools) = accepted::recall(kafka, inquiry)?;
     let (cluster, mut found) = validate::validate(&accepted, &Vec::from_iter(&pools), world, settings);
     let mut cluster = cluster.filter(|_| found.refusals.is_empty())?;
     removal::decide(&accepted, &mut cluster, inquiry, now, &mut found);

@@ -12,6 +12,8 @@ use crate::{names, quantity, status};
 
 /// The condition of a claim whose volume has grown, and whose file system has not.
 const FILE_SYSTEM_PENDING: &str = "FileSystemResizePending";
+/// The condition of a claim whose file system the kubelet has failed to grow.
+const NODE_ERROR: &str = "NodeResizeError";
 /// The time that a kubelet gets to grow a mounted file system. It looks for such claims about once a minute.
 const ONLINE_MS_MAX: i64 = 300_000;
 
@@ -46,7 +48,12 @@ pub(crate) fn request<'a>(wanted: &'a str, claim: &'a Value) -> &'a str {
 /// volume had grown has mounted it since, so another restart would not help.
 pub(crate) fn needs_remount(pod: &Value, world: &World, now: Timestamp) -> bool {
     let claims = world::claims_of(pod).filter_map(|name| world.named(ObjectKind::PersistentVolumeClaim, name));
-    let mut pending = claims.filter_map(|claim| status::since(&claim["status"], FILE_SYSTEM_PENDING));
+    // A kubelet that fails to grow a file system does not mount it, unless it has failed only because it was mounted.
+    let can_mount = |claim: &&Value| {
+        let error = status::condition(&claim["status"], NODE_ERROR);
+        error.is_none_or(|error| error["message"].as_str().is_some_and(|text| text.contains("FailedPrecondition")))
+    };
+    let mut pending = claims.filter(can_mount).filter_map(|claim| status::since(&claim["status"], FILE_SYSTEM_PENDING));
     pending.any(|since| world::created(pod) < since && since.0 + ONLINE_MS_MAX <= now.0)
 }
 
@@ -58,8 +65,7 @@ fn shortfall(claim: &Value) -> Option<(&str, &str)> {
 
 fn explain(claim: &Value) -> String {
     let condition = |kind: &str| status::condition(&claim["status"], kind);
-    let error =
-        ["ControllerResizeError", "NodeResizeError"].into_iter().find_map(|kind| condition(kind)?["message"].as_str());
+    let error = ["ControllerResizeError", NODE_ERROR].into_iter().find_map(|kind| condition(kind)?["message"].as_str());
     match error {
         Some(error) => format!("the storage driver reports: {error}"),
         None if condition(FILE_SYSTEM_PENDING).is_some() => "its file system has yet to grow".to_owned(),

@@ -179,14 +179,11 @@ pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs
                 roll.step = Some(Action::RestartPod { pod, uid, reasons: next.reasons });
                 return roll;
             }
-            // Another pod must not take its turn: that could be the active controller, or the one that is settling.
-            Err(Some(wait @ Wait::Settling(_, _, end))) => {
-                roll.again_at = Some(end);
-                reason_to_wait = Some(wait);
-                break;
-            }
             Err(wait) => reason_to_wait = reason_to_wait.or(wait),
         }
+    }
+    if let Some(Wait::Settling(_, _, end)) = reason_to_wait {
+        roll.again_at = Some(end);
     }
     roll.waits.extend(reason_to_wait);
     roll

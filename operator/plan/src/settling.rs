@@ -40,6 +40,6 @@ pub(crate) fn read_ms(kafka: &Kafka, world: &World, settings: &Settings, finding
 /// Returns when a ready pod will have settled, unless it has already.
 pub(crate) fn ends_at(pod: &Value, settling_ms: i64, now: Timestamp) -> Option<Timestamp> {
     let end = Timestamp(world::ready_since(pod).0 + settling_ms);
-    // The time comes from the clock of the pod's machine, which may be ahead.
+    // Without a settling time, a machine whose clock is ahead must not cause a wait.
     (0 < settling_ms && world::is_ready(pod) && now < end).then_some(end)
 }

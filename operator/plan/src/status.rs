@@ -46,8 +46,8 @@ pub(crate) struct Report<'a> {
     pub(crate) cluster: Option<&'a Cluster>,
     /// The refusals and warnings.
     pub(crate) findings: &'a Findings,
-    /// The plan's actions.
-    pub(crate) actions: &'a [Action],
+    /// The plan's actions, except for those that follow the state of the nodes in the disruption budget.
+    pub(crate) actions: Vec<&'a Action>,
     /// The plan's waits.
     pub(crate) waits: &'a [Wait],
     /// How many brokers are ready, and how many there should be.
@@ -85,7 +85,7 @@ pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
     conditions.extend(restarting(report));
     conditions.extend(postponed(report));
     conditions.extend(scaling(report));
-    conditions.extend(report.cluster.and_then(|cluster| cluster.evictions.condition(old)));
+    conditions.extend(report.cluster.and_then(|cluster| cluster.evictions.condition(old, report.now)));
     conditions.extend(updating_certificates(report).filter(|_| state.is_ready));
     let of_warnings = warnings(&report.findings.warnings, &Subject::Kafka);
     let phase = phase(report, &state);

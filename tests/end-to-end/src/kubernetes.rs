@@ -98,8 +98,8 @@ impl Kubernetes {
         // Most pods of the tests request no CPU, which counts as 2m for all of them on a node together. With its usual
         // 50m, the operator would starve its neighbours on a busy machine whenever it generates keys.
         helm.args(["--set", "resources.requests.cpu=2m"]);
-        // Tests that are about the settling time set it on their Kafka.
-        helm.args(["--set", "settlingSeconds=0"]);
+        // A test that needs the settling time sets it on its Kafka. An older chart may not know the value.
+        helm.args((checkout == self::checkout()).then_some("--set=settlingSeconds=0"));
         let selector = json!([{"name": "STRIMZI_CUSTOM_RESOURCE_SELECTOR", "value": format!("!{OWN_OPERATOR}")}]);
         helm.args(["--set-json", &format!("extraEnvs={selector}")]);
         // In the order in which the images are listed.

@@ -66,7 +66,18 @@ pub(super) fn inspect(facts: &ClusterFacts) -> Vec<Finding> {
         let texts = [what, rule.why.to_owned(), rule.remedy.to_owned()];
         (!weak.is_empty()).then(|| Finding::new(Kind::WeakSettings, Severity::Note, texts).with(weak))
     });
-    findings.collect()
+    findings.chain(single_rack(&brokers.value)).collect()
+}
+
+fn single_rack(brokers: &BTreeMap<NodeId, Broker>) -> Option<Finding> {
+    let racks: BTreeSet<Option<&str>> = brokers.values().map(|broker| broker.rack.as_deref()).collect();
+    let rack = racks.first().copied().flatten().filter(|_| racks.len() == 1 && 1 < brokers.len())?;
+    let texts = [
+        format!("All {} brokers are in rack {rack}.", brokers.len()),
+        "The loss of that rack takes every partition offline.".to_owned(),
+        "Move some brokers to other racks; `ottla balance` then spreads the replicas.".to_owned(),
+    ];
+    Some(Finding::new(Kind::WeakSettings, Severity::Note, texts))
 }
 
 fn factor(topic: &Topic) -> usize {

@@ -164,6 +164,9 @@ fn settings_operator_and_gaps() {
     cases.cluster("one rack holds everything", &[WeakSettings], |facts| {
         (1..=4).for_each(|id| broker(facts, id).rack = Some(if id < 4 { "a" } else { "b" }.to_owned()));
     });
+    cases.cluster("there is only one rack", &[WeakSettings], |facts| {
+        (1..=4).for_each(|id| broker(facts, id).rack = Some("a".to_owned()));
+    });
     cases.cluster("one controller for three brokers", &[QuorumAtRisk], |facts| {
         facts.quorum.as_mut().unwrap().value.voters.retain(|id, _| id.0 == 1);
     });

@@ -96,12 +96,21 @@ fn a_second_eviction_waits_until_the_first_node_is_in_sync_and_has_settled() {
 #[test]
 fn only_the_node_that_is_in_trouble_may_be_evicted() {
     type Trouble = fn(&mut Cluster);
-    let cases: [(Trouble, &str, &str); 6] = [
+    let cases: [(Trouble, &str, &str); 7] = [
         (|it| it.set_in_sync(&[0, 2]), "ReplicasNeeded", "1"),
         (|it| it.namespace.lagging = [NodeId(2)].into(), "QuorumNeeded", "2"),
         (|it| it.namespace.unsettle("my-cluster-a-1"), "PodDown", "1"),
         (|it| ["my-cluster-a-1", "my-cluster-a-2"].iter().for_each(|pod| it.namespace.unsettle(pod)), "PodDown", ""),
         (|it| it.namespace.silence = Some("no route".to_owned()), "BrokersUnreachable", ""),
+        // The pod that is not ready still replicates, and another broker lags.
+        (
+            |it| {
+                it.set_in_sync(&[1, 2]);
+                it.namespace.unsettle("my-cluster-a-1");
+            },
+            "PodDown",
+            "",
+        ),
         // The broker that lags is needed as a voter.
         (
             |it| {
@@ -131,7 +140,8 @@ fn a_partition_with_replicas_to_spare_or_with_none_at_all_blocks_nothing() {
 
 #[test]
 fn max_unavailable_applies_as_far_as_the_partitions_can_spare_replicas() {
-    for (down_max, in_sync_min, least, warns) in [(2, 3, 3, false), (2, 4, 4, true), (0, 3, 5, false)] {
+    for (down_max, in_sync_min, least, warns) in [(2, 3, 3, false), (2, 4, 4, true), (2, 5, 4, true), (0, 3, 5, false)]
+    {
         let mut cluster = Cluster::new(5, in_sync_min);
         cluster.kafka =
             with(&cluster.kafka, "/kafka/template", json!({"podDisruptionBudget": {"maxUnavailable": down_max}}));
@@ -153,4 +163,16 @@ fn the_budget_stays_closed_between_the_restarts_of_a_roll() {
         assert!(restarts < 2 || cluster.evictable().is_empty(), "after {restarts} restarts");
     }
     assert_eq!((cluster.operate().as_str(), cluster.evictable().as_str()), ("", "012"));
+}
+
+#[test]
+fn the_pods_of_a_waking_cluster_are_covered() {
+    let mut cluster = Cluster::new(3, 2);
+    for (state, is_without_image) in [("true", false), ("false", true)] {
+        cluster.kafka.metadata.annotations = Some([(ottla_plan::hibernation::HIBERNATE.into(), state.into())].into());
+        cluster.namespace.is_without_image = is_without_image;
+        assert_eq!(cluster.operate(), "");
+    }
+    cluster.namespace.make_ready("my-cluster-a-0");
+    assert_eq!((cluster.namespace.world.of_kind(ObjectKind::Pod).count(), cluster.evictable().as_str()), (3, ""));
 }

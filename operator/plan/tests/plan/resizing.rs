@@ -75,3 +75,14 @@ fn a_pod_whose_file_system_does_not_grow_online_is_restarted_once() {
     assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), [""; 0]);
     assert!(reasons(&kafka.status, "Warning").concat().ends_with("its file system has yet to grow"));
 }
+
+#[test]
+fn a_pod_is_not_restarted_if_its_volume_would_not_be_mounted_again() {
+    for (error, restarts) in [("rpc error: code = Internal", 0), ("rpc error: code = FailedPrecondition", 1)] {
+        let pending = json!({"type": "FileSystemResizePending", "lastTransitionTime": "2026-01-01T00:00:00Z"});
+        let (mut namespace, kafka) =
+            growing(json!({"conditions": [pending, {"type": "NodeResizeError", "message": error}]}));
+        namespace.clock = 300_000;
+        assert_eq!(restarted(&[namespace.plan(&kafka, &[])]).len(), restarts, "{error}");
+    }
+}

@@ -43,3 +43,13 @@ fn a_pod_that_cannot_start_is_replaced_without_waiting_for_others() {
     let plans = [(); 2].map(|()| namespace.reconcile(&mut kafka, &mut pools));
     assert_eq!(restarted(&plans), ["my-cluster-a-2"]);
 }
+
+#[test]
+fn a_pod_whose_readiness_flaps_does_not_hold_up_its_own_restart() {
+    let mut pools = [pool("a", 3, &json!(["controller", "broker"]))];
+    let (mut namespace, kafka) = built_of(&mut pools);
+    namespace.make_ready("my-cluster-a-2");
+    let mut kafka = with(&kafka, "/kafka/resources", json!({"limits": {"cpu": "4"}}));
+    let plans = [(); 2].map(|()| namespace.reconcile(&mut kafka, &mut pools));
+    assert_eq!(restarted(&plans), ["my-cluster-a-2"]);
+}
