@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use rustix::net::sockopt;
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::watch;
 
@@ -18,6 +19,10 @@ use crate::limits::Limits;
 use crate::message::{Request, Response};
 use crate::tls::Tls;
 
+/// The idle time before the first keepalive probe, and between unanswered ones. Load balancers forget connections after a few idle minutes,
+/// and the kernel's default is two hours.
+const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// The queue of connections that are not accepted yet, which is the most that Linux allows by default. With the standard
 /// library's 128, a burst of clients would wait a second for their retransmissions.
 const BACKLOG: u32 = 4096;
@@ -63,6 +68,10 @@ pub fn bind(host: Option<&str>, port: u16) -> Result<TcpListener> {
     let listen = |address: SocketAddr| {
         let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
         socket.set_reuseaddr(true)?;
+        // Connections inherit these.
+        socket.set_keepalive(true)?;
+        sockopt::set_tcp_keepidle(&socket, KEEPALIVE_IDLE)?;
+        sockopt::set_tcp_keepintvl(&socket, KEEPALIVE_INTERVAL)?;
         socket.bind(address)?;
         socket.listen(BACKLOG)
     };
@@ -155,5 +164,19 @@ async fn accept(listener: &Arc<Listener>, socket: TcpListener, connections: &Arc
                 tokio::time::sleep(ACCEPT_PAUSE).await;
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn accepted_connections_send_keepalive_probes() {
+        let socket = bind(Some("127.0.0.1"), 0).unwrap();
+        let _client = std::net::TcpStream::connect(socket.local_addr().unwrap()).unwrap();
+        let (stream, _) = socket.accept().await.unwrap();
+        assert!(sockopt::socket_keepalive(&stream).unwrap());
+        assert_eq!(sockopt::tcp_keepidle(&stream).unwrap(), Duration::from_secs(30));
     }
 }

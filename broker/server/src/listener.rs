@@ -27,6 +27,10 @@ use crate::socket::{Reading, Socket};
 
 /// How many connections over their address's quota a listener keeps open at a time. Each takes a file descriptor.
 const THROTTLED_MAX: usize = 256;
+/// The idle time before the first keepalive probe, and between unanswered ones. Load balancers forget connections after a few idle minutes,
+/// and the kernel's default is two hours.
+const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// How long connections queue for a starting broker. Most starts take far less, and clients wait 30 seconds by default.
 const QUEUE_TIME_MAX: Duration = Duration::from_secs(10);
 /// The pause after a failed `accept`. The process is most likely out of file descriptors, so a retry would spin.
@@ -161,6 +165,8 @@ pub(crate) fn bind(
         socket.set_reuseaddr(true)?;
         // Connections inherit this. Without an idle timeout, nothing else ends those whose peer has vanished.
         socket.set_keepalive(true)?;
+        sockopt::set_tcp_keepidle(&socket, KEEPALIVE_IDLE)?;
+        sockopt::set_tcp_keepintvl(&socket, KEEPALIVE_INTERVAL)?;
         if let Some(bytes) = buffers.send {
             socket.set_send_buffer_size(bytes)?;
         }
@@ -358,6 +364,7 @@ mod tests {
         let _client = TcpStream::connect(socket.local_addr().unwrap()).await.unwrap();
         let (stream, _) = next_connection(&socket).await.unwrap();
         assert!(sockopt::socket_keepalive(&stream).unwrap());
+        assert_eq!(sockopt::tcp_keepidle(&stream).unwrap(), Duration::from_secs(30));
     }
 
     #[tokio::test(start_paused = true)]
