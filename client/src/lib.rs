@@ -41,6 +41,7 @@ pub mod batch;
 pub mod connection;
 pub mod consumer;
 mod coordinators;
+mod dial;
 pub mod error;
 pub mod group;
 mod leaders;

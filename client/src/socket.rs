@@ -11,10 +11,10 @@ use ottla_vocabulary::{Login, SaslMechanism};
 use ottla_wire::Message;
 use rustix::net::sockopt;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 
 use crate::admin::Settings;
+use crate::dial::dial;
 use crate::error::ClientError;
 use crate::tokens::{AccessToken, TokenSource};
 use crate::traffic::Counted;
@@ -337,7 +337,7 @@ impl Socket {
 
 /// Connects, and returns the stream with the broker's certificates.
 async fn open(address: &str, settings: &Settings) -> std::io::Result<(Box<dyn Stream>, Vec<Vec<u8>>)> {
-    let stream = TcpStream::connect(address).await?;
+    let stream = dial(address).await?;
     stream.set_nodelay(true)?;
     sockopt::set_socket_keepalive(&stream, true)?;
     sockopt::set_tcp_keepidle(&stream, KEEPALIVE_IDLE)?;

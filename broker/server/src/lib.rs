@@ -11,7 +11,7 @@
 //!   `stream` and its `socket`.
 //! - Limits on connections: `connection_set`, `connection_rate`, `login_memory`.
 //! - Dynamic configuration: `preflight`, `dynamic_listeners`.
-//! - Connections to other nodes, and certificates: [`peers`], [`tls`].
+//! - Connections to other nodes, and certificates: [`peers`], `dial`, [`tls`].
 //! - Observability: `http`, `metrics`, [`logging`], `audit` with its `tally`.
 
 mod audit;
@@ -20,6 +20,7 @@ mod config_file;
 mod connection;
 mod connection_rate;
 mod connection_set;
+mod dial;
 mod dynamic_listeners;
 pub mod format;
 mod frames;

@@ -3,7 +3,7 @@
 //!
 //! The name of the other node's listener selects the security protocol, the certificates and the account from this node's
 //! configuration.
-//! Deliberately not here: requests, timeouts and retries, which belong to the node.
+//! Deliberately not here: requests, their timeouts and retries, which belong to the node.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -19,11 +19,11 @@ use ottla_wire::exchange::Exchange;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, ReadBuf};
-use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_rustls::{TlsConnector, TlsStream};
 
+use crate::dial::Dialer;
 use crate::random::random_bytes;
 use crate::socket::{ReadAhead, Reading, Socket};
 use crate::stream::Stream;
@@ -44,13 +44,14 @@ pub struct TcpNetwork {
     /// The current configuration, so that a new connection logs in with the current account.
     config: watch::Receiver<Arc<BrokerConfig>>,
     stores: Stores,
+    dialer: Dialer,
 }
 
 impl TcpNetwork {
     /// Creates a network that takes protocols from `listener.security.protocol.map`, and certificates from this node's
     /// listener of the same name.
     pub fn new(config: watch::Receiver<Arc<BrokerConfig>>, stores: Stores) -> TcpNetwork {
-        TcpNetwork { config, stores }
+        TcpNetwork { config, stores, dialer: Dialer::default() }
     }
 
     fn protocol(&self, listener: &str) -> Result<SecurityProtocol> {
@@ -67,7 +68,8 @@ impl TcpNetwork {
     /// Connects without logging in.
     pub(crate) async fn open(&self, to: &Address) -> Result<Stream> {
         let tls = self.protocol(&to.listener)?.uses_tls().then(|| self.tls(&to.listener)).transpose()?;
-        let socket = TcpStream::connect((to.host.as_str(), to.port)).await?;
+        let config = Arc::clone(&self.config.borrow());
+        let socket = self.dialer.dial(to, config.network.connect_timeout, config.network.connect_timeout_max).await?;
         // Each request waits for the previous response, so delaying small packets gains nothing.
         socket.set_nodelay(true)?;
         let Some(tls) = tls else { return Ok(Stream::Plain(socket.into())) };
@@ -196,16 +198,21 @@ async fn exchange(stream: &mut Stream, frame: &[u8]) -> Result<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use tokio::net::TcpListener;
+    use tokio::net::{TcpListener, TcpSocket};
 
     use super::*;
 
     /// Returns the network of a node that uses listener A, and knows the protocols of S and T.
     fn network() -> TcpNetwork {
+        network_with("")
+    }
+
+    fn network_with(more: &str) -> TcpNetwork {
         let text = "process.roles=broker\nnode.id=1\nlisteners=A://h:1\ninter.broker.listener.name=A\n\
                     controller.listener.names=C\ncontroller.quorum.bootstrap.servers=h:3\n\
                     listener.security.protocol.map=A:PLAINTEXT,C:PLAINTEXT,S:SASL_PLAINTEXT,T:SSL";
-        let (config, _) = BrokerConfig::load(&ottla_config::Properties::parse(text).unwrap()).unwrap();
+        let (config, _) =
+            BrokerConfig::load(&ottla_config::Properties::parse(&format!("{text}\n{more}")).unwrap()).unwrap();
         TcpNetwork::new(watch::channel(Arc::new(config)).1, Stores::default())
     }
 
@@ -235,6 +242,30 @@ mod tests {
         ] {
             let why = ask(answer).await.unwrap_err();
             assert!(why.contains(expected) && why.contains("A://127.0.0.1"), "{why}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_silent_address_is_given_up_after_the_setup_timeout() {
+        // The kernel drops the packets for a listener whose queue is full.
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let socket = socket.listen(0).unwrap();
+        let _queued = std::net::TcpStream::connect(socket.local_addr().unwrap()).unwrap();
+        let port = socket.local_addr().unwrap().port();
+        let to = Address { listener: "A".to_owned(), host: "127.0.0.1".to_owned(), port };
+        for (more, expected) in [
+            ("", [1, 2, 2]),
+            ("socket.connection.setup.timeout.ms=10000", [10, 20, 30]),
+            ("socket.connection.setup.timeout.max.ms=3000", [1, 2, 3]),
+        ] {
+            let network = network_with(more);
+            for seconds in expected {
+                let began = Instant::now();
+                let ended = tokio::time::timeout(std::time::Duration::from_secs(60), network.connect(&to)).await;
+                assert!(matches!(ended, Ok(Err(Lost(why))) if why.contains("is silent")), "{more}");
+                assert_eq!(began.elapsed().as_secs(), seconds, "{more}");
+            }
         }
     }
 

@@ -74,11 +74,11 @@ pub(super) const BROKER: &[Key] = &[
         .no_effect("each connection has only one request in flight, so there is no request queue")
         .doc("How many requests may wait to be served before reading from connections stops."),
     long("socket.connection.setup.timeout.max.ms", "30000")
-        .not_yet("a separate timeout for connecting to nodes")
-        .doc("The upper limit for the connection setup timeout, which grows after each failure."),
+        .by("connections")
+        .doc("The upper limit for the connection setup timeout, which doubles after each expiry. It is 2000 if neither key is set."),
     long("socket.connection.setup.timeout.ms", "10000")
-        .not_yet("a separate timeout for connecting to nodes")
-        .doc("The initial timeout for connecting to another node."),
+        .by("connections")
+        .doc("The initial timeout for a TCP connection to another node; 1000 if unset. Each attempt resolves the name anew."),
     int("socket.listen.backlog.size", "50")
         .at_least(1)
         .by("listeners")

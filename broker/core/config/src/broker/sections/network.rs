@@ -19,6 +19,10 @@ pub struct NetworkConfig {
     pub listen_backlog: u32,
     /// `connections.max.idle.ms`; `None` for a negative value, which disables the timeout.
     pub connection_idle_max: Option<Duration>,
+    /// `socket.connection.setup.timeout.ms`.
+    pub connect_timeout: Duration,
+    /// `socket.connection.setup.timeout.max.ms`.
+    pub connect_timeout_max: Duration,
     /// `max.connections`.
     pub connections_max: u32,
     /// `listener.name.<name>.max.connections`, by the listener's name in lower case.
@@ -62,12 +66,17 @@ impl NetworkConfig {
         let buffer = |name| u32::try_from(values.int(name)).ok().filter(|_| values.is_set(name));
         let idle = values.long("connections.max.idle.ms");
         let queued = values.long("queued.max.request.bytes");
+        // With Kafka's defaults, a follower would wait for up to 30 seconds at the former address of a restarted pod.
+        let [first, most] = ["socket.connection.setup.timeout.ms", "socket.connection.setup.timeout.max.ms"];
+        let is_chosen = values.is_set(first) || values.is_set(most);
         NetworkConfig {
             request_bytes_max: values.size("socket.request.max.bytes"),
             send_buffer_bytes: buffer("socket.send.buffer.bytes"),
             receive_buffer_bytes: buffer("socket.receive.buffer.bytes"),
             listen_backlog: if values.is_set(backlog) { values.size(backlog) } else { 4096 },
             connection_idle_max: (0 <= idle).then(|| values.millis("connections.max.idle.ms")),
+            connect_timeout: if values.is_set(first) { values.millis(first) } else { Duration::from_secs(1) },
+            connect_timeout_max: if is_chosen { values.millis(most) } else { Duration::from_secs(2) },
             connections_max: values.size("max.connections"),
             connections_max_of: of_listeners("max.connections"),
             connection_rate_max: values.size("max.connection.creation.rate"),

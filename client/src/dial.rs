@@ -1,0 +1,70 @@
+//! Opens a TCP connection to a name whose address may be outdated.
+//!
+//! After a pod's restart, DNS caches keep its old address for a while, and packets to that address vanish. So a silent address
+//! stays in the race, while the name's other and newer addresses join it.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use futures::stream::{FuturesUnordered, StreamExt};
+use tokio::net::{TcpStream, lookup_host};
+
+/// How long the attempts may stay silent before another one is made.
+const SILENCE_MAX: Duration = Duration::from_secs(1);
+
+/// Connects to `host:port`. The caller limits the time.
+pub(crate) async fn dial(address: &str) -> io::Result<TcpStream> {
+    race(|| async move { Ok(lookup_host(address).await?.collect()) }).await
+}
+
+async fn race<F>(mut resolve: impl FnMut() -> F) -> io::Result<TcpStream>
+where
+    F: Future<Output = io::Result<VecDeque<SocketAddr>>>,
+{
+    let mut untried = resolve().await?;
+    let (mut attempts, mut pending, mut failure) = (FuturesUnordered::new(), BTreeSet::new(), None);
+    loop {
+        if let Some(address) = untried.pop_front() {
+            pending.insert(address);
+            attempts.push(async move { (address, TcpStream::connect(address).await) });
+        }
+        match tokio::time::timeout(SILENCE_MAX, attempts.next()).await {
+            Ok(Some((_, Ok(stream)))) => return Ok(stream),
+            Ok(Some((address, Err(error)))) => {
+                pending.remove(&address);
+                failure = Some(error);
+            }
+            Ok(None) => return Err(failure.unwrap_or_else(|| io::Error::other("the name has no address"))),
+            Err(_) if untried.is_empty() => {
+                untried = resolve().await.unwrap_or_default();
+                untried.retain(|address| !pending.contains(address));
+            }
+            Err(_) => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::{TcpListener, TcpSocket};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_silent_address_does_not_hide_a_newer_or_a_further_one() {
+        // The kernel drops the packets for a listener whose queue is full.
+        let old = TcpSocket::new_v4().unwrap();
+        old.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let (old, new) = (old.listen(0).unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let (silent, working) = (old.local_addr().unwrap(), new.local_addr().unwrap());
+        let _queued = std::net::TcpStream::connect(silent).unwrap();
+        for answers in [vec![vec![silent], vec![silent], vec![working]], vec![vec![silent, working]]] {
+            let mut answers = answers.into_iter();
+            let racing = race(|| std::future::ready(Ok(answers.next().unwrap_or_default().into())));
+            let stream = tokio::time::timeout(Duration::from_secs(60), racing).await.unwrap().unwrap();
+            assert_eq!(stream.peer_addr().unwrap(), working);
+        }
+    }
+}
