@@ -129,6 +129,7 @@ impl Peers {
         strip_hop_by_hop(request.headers_mut());
         let host = HeaderValue::try_from(to.authority()).map_err(|error| unreachable(error.to_string()))?;
         request.headers_mut().entry(header::HOST).or_insert(host);
+        request.headers_mut().entry(header::USER_AGENT).or_insert(HeaderValue::from_static(ottla_outbound::USER_AGENT));
         let mut sender = match self.reuse(to) {
             Some(sender) => sender,
             None => {

@@ -12,11 +12,8 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Request, StatusCode};
-use hyper_rustls::HttpsConnector;
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
 use ottla_config::broker::service::{HttpConfig, SecretSource, ServiceUrl};
+use ottla_outbound::Client;
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -33,7 +30,7 @@ const POOL_AGE_MAX: Duration = Duration::from_secs(60);
 pub type TlsSetup = fn(&HttpConfig) -> Result<rustls::ClientConfig>;
 
 pub(crate) type HealthTable = Arc<Mutex<BTreeMap<(Option<String>, String), Health>>>;
-type Pool = Client<HttpsConnector<HttpConnector>, Full<Bytes>>;
+type Pool = Client<Full<Bytes>>;
 
 /// The state of one endpoint.
 #[derive(Clone, Debug, Default)]
@@ -127,14 +124,9 @@ impl Connector {
     }
 
     fn pool(&self, config: &HttpConfig) -> Result<Pool> {
-        let mut tcp = HttpConnector::new();
-        tcp.enforce_http(false);
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(config.connect_timeout));
-        let connector = HttpsConnector::from((tcp, (self.tls)(config)?));
         // Servers commonly close idle connections after five seconds, and a POST that races with the close cannot be
         // retried.
-        Ok(Client::builder(TokioExecutor::new()).pool_idle_timeout(Duration::from_secs(4)).build(connector))
+        Ok(Client::new((self.tls)(config)?, config.connect_timeout, Duration::from_secs(4)))
     }
 
     /// Counts a call, and logs when an endpoint starts or stops failing.
@@ -240,7 +232,7 @@ impl Http {
         if self.config.sends_accept {
             request = request.header(ACCEPT, "application/json");
         }
-        let (head, body) = self.pool().request(request.body(Full::new(body))?).await?.into_parts();
+        let (head, body) = self.pool().send(request.body(Full::new(body))?).await?.into_parts();
         let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
         Ok((head.status, body.map_err(|error| anyhow!("read the response: {error}"))?.to_bytes()))
     }

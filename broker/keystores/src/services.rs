@@ -21,9 +21,29 @@ static PUBLIC: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
 });
 
 /// Returns the system's root CAs, or Mozilla's if it has none, as in our images.
+///
+/// `SSL_CERT_FILE` and `SSL_CERT_DIR` replace the system's CAs, and usually name a private one for a single service. So
+/// Mozilla's are added to those, for all other services.
 pub fn public_authorities() -> Vec<CertificateDer<'static>> {
-    let system = rustls_native_certs::load_native_certs().certs;
-    if system.is_empty() { webpki_root_certs::TLS_SERVER_ROOT_CERTS.to_vec() } else { system }
+    let variables = ["SSL_CERT_FILE", "SSL_CERT_DIR"].into_iter();
+    let variables: Vec<&str> =
+        variables.filter(|name| std::env::var_os(name).is_some_and(|it| !it.is_empty())).collect();
+    let mut found = rustls_native_certs::load_native_certs();
+    if !variables.is_empty() {
+        let variables = variables.join(" or ");
+        for error in &found.errors {
+            tracing::warn!("{variables}: cannot read the CA certificates: {error}");
+        }
+        if found.certs.is_empty() && found.errors.is_empty() {
+            tracing::warn!("{variables}: must name CA certificates in PEM format, but none were found");
+        }
+    }
+    if !variables.is_empty() || found.certs.is_empty() {
+        found.certs.extend_from_slice(webpki_root_certs::TLS_SERVER_ROOT_CERTS);
+        found.certs.sort_unstable_by(|a, b| a.as_ref().cmp(b.as_ref()));
+        found.certs.dedup();
+    }
+    found.certs
 }
 
 /// Builds the TLS settings for a service.
@@ -96,5 +116,33 @@ impl ServerCertVerifier for AnyHost {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.signatures.supported_verify_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_test_provider::{is_rerun, rerun_with};
+    use rustls::pki_types::pem::PemObject;
+
+    use super::*;
+
+    #[test]
+    fn a_private_ca_joins_the_public_ones_and_a_useless_file_is_logged() {
+        if is_rerun() {
+            tracing_subscriber::fmt().init();
+            let private = CertificateDer::from_pem_file(std::env::var("SSL_CERT_FILE").unwrap());
+            let authorities = public_authorities();
+            assert!(webpki_root_certs::TLS_SERVER_ROOT_CERTS.iter().chain(&private).all(|ca| authorities.contains(ca)));
+            return;
+        }
+        let folder = tempfile::tempdir().unwrap();
+        let private = rcgen::generate_simple_self_signed(["store".to_owned()]).unwrap();
+        std::fs::write(folder.path().join("valid"), private.cert.pem()).unwrap();
+        std::fs::write(folder.path().join("binary"), private.cert.der()).unwrap();
+        for (name, is_logged) in [("valid", false), ("binary", true), ("missing", true)] {
+            let test = "services::tests::a_private_ca_joins_the_public_ones_and_a_useless_file_is_logged";
+            let output = rerun_with(test, &[("SSL_CERT_FILE", folder.path().join(name).to_str().unwrap())]);
+            assert_eq!(output.contains("SSL_CERT_FILE: "), is_logged, "{output}");
+        }
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use futures::{StreamExt, TryStreamExt};
+use hyper::body::Bytes;
 use object_store::path::Path;
 use object_store::{Error, ObjectStoreExt};
 use ottla_tiering::{ObjectStore, Stored};
@@ -42,7 +43,20 @@ fn if_found<T>(result: object_store::Result<T>) -> Result<Option<T>> {
 
 impl ObjectStore for Bucket {
     fn put(&self, key: &str, bytes: Vec<u8>) -> Stored<()> {
-        self.request("write", key, |client, path| async move { Ok(client.put(&path, bytes.into()).await.map(drop)?) })
+        self.request("write", key, |client, path| async move {
+            let bytes = Bytes::from(bytes);
+            let Err(error) = client.put(&path, bytes.clone().into()).await else { return Ok(()) };
+            // An immutable bucket refuses to repeat a write, as after a lost response or an interrupted copy.
+            let may_exist = matches!(error, Error::PermissionDenied { .. } | Error::AlreadyExists { .. });
+            if may_exist
+                && let Ok(object) = client.get(&path).await
+                && object.meta.size == bytes.len() as u64
+                && object.bytes().await.is_ok_and(|stored| stored == bytes)
+            {
+                return Ok(());
+            }
+            Err(error.into())
+        })
     }
 
     fn get(&self, key: &str) -> Stored<Option<Vec<u8>>> {

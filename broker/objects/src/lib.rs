@@ -5,6 +5,8 @@
 mod backends;
 mod bucket;
 mod directory;
+mod federation;
+mod redact;
 mod transport;
 mod unusable;
 
@@ -17,6 +19,7 @@ use ottla_tiering::{ObjectStore, StoreError, Stored};
 
 use crate::bucket::Bucket;
 use crate::directory::Directory;
+use crate::redact::redact;
 pub use crate::unusable::Unusable;
 
 /// Creates the client of a store, without contacting it. Its requests need a tokio runtime.
@@ -43,14 +46,6 @@ fn bounded<T>(
     Box::pin(async move {
         let done = tokio::time::timeout(timeout, request).await;
         let done = done.unwrap_or_else(|_| Err(anyhow!("no response within {timeout:?}")));
-        done.map_err(|error| StoreError(format!("{attempted}: {}", without_queries(&error.to_string()))))
+        done.map_err(|error| StoreError(format!("{attempted}: {}", redact(&error.to_string()))))
     })
-}
-
-/// Removes the queries from the URLs in a message, because Azure's shared access signatures are sent there.
-fn without_queries(message: &str) -> String {
-    let words = message
-        .split(' ')
-        .map(|word| word.split_once('?').filter(|(url, _)| url.contains("://")).map_or(word, |(url, _)| url));
-    words.collect::<Vec<_>>().join(" ")
 }

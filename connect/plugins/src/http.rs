@@ -3,7 +3,6 @@
 //! It blocks because archives are read and written synchronously. Each request has its own connection: there are few
 //! requests, and a pool would only add failures on stale connections.
 
-mod proxy;
 mod tls;
 mod url;
 
@@ -21,15 +20,15 @@ use hyper::body::{Frame, Incoming};
 use hyper::header::{AUTHORIZATION, CONTENT_LENGTH, HOST, HeaderName, LOCATION, PROXY_AUTHORIZATION, USER_AGENT};
 use hyper::{Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
+use ottla_outbound::{Proxies, Proxy};
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
-pub(crate) use self::proxy::Proxies;
 pub(crate) use self::tls::authorities;
 pub(crate) use self::url::Url;
 
@@ -41,8 +40,6 @@ const TRANSFER_MAX: Duration = Duration::from_secs(30 * 60);
 const REDIRECTS_MAX: usize = 10;
 /// The pauses between attempts. Longer outages are left to Kubernetes, which restarts the container.
 const RETRY_PAUSES_MS: [u64; 3] = [200, 1000, 3000];
-/// The largest response of a proxy to CONNECT.
-const TUNNEL_RESPONSE_BYTES_MAX: usize = 16 << 10;
 
 type Body = UnsyncBoxBody<Bytes, io::Error>;
 
@@ -99,7 +96,7 @@ impl Http {
         Ok(Self {
             runtime: tokio::runtime::Builder::new_current_thread().enable_all().build().context("start a runtime")?,
             verified: tls::verified(authorities(ca_files)?),
-            proxies: Proxies::read(|name| std::env::var(name).ok())?,
+            proxies: Proxies::from_env(),
         })
     }
 
@@ -126,19 +123,21 @@ impl Http {
     }
 
     async fn exchange(&self, call: &Call<'_>) -> Result<hyper::Response<Incoming>> {
-        let (url, proxy) = (&call.url, self.proxies.for_url(&call.url));
+        let url = &call.url;
+        let proxy = self.proxies.for_host(url.is_tls, &url.host, url.port)?;
         let request = render_request(call, proxy.filter(|_| !url.is_tls))?;
-        let peer = proxy.unwrap_or(url);
+        let peer = proxy.map_or((url.host.as_str(), url.port), |proxy| (proxy.host.as_str(), proxy.port));
         let exchange = async {
-            let connected = timeout(SILENCE_MAX, TcpStream::connect((peer.host.as_str(), peer.port))).await;
+            let connected = timeout(SILENCE_MAX, TcpStream::connect(peer)).await;
             let mut stream = connected.unwrap_or_else(|elapsed| Err(elapsed.into())).map_err(|error| {
-                Transient(format!("cannot connect to {}: {error}. Check the address and the network", peer.authority))
+                let peer = proxy.map_or_else(|| url.authority.clone(), ToString::to_string);
+                Transient(format!("cannot connect to {peer}: {error}. Check the address and the network"))
             })?;
             if !url.is_tls {
                 return send_on(stream, request, url).await;
             }
             if let Some(proxy) = proxy {
-                tunnel(&mut stream, proxy, url).await.with_context(|| format!("the proxy {}", proxy.authority))?;
+                proxy.tunnel(&mut stream, &url.host, url.port).await.with_context(|| proxy.route_to(&url.host))?;
             }
             let config = if call.is_insecure { tls::unverified() } else { Arc::clone(&self.verified) };
             let stream = TlsConnector::from(config).connect(ServerName::try_from(url.host.clone())?, stream).await;
@@ -198,14 +197,14 @@ pub(crate) fn retry<T>(mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
 }
 
 /// Builds the request. One for a `forwarding` proxy has the whole URL as its target.
-fn render_request(call: &Call<'_>, forwarding: Option<&Url>) -> Result<Request<Body>> {
+fn render_request(call: &Call<'_>, forwarding: Option<&Proxy>) -> Result<Request<Body>> {
     let origin = forwarding.map(|_| call.url.origin()).unwrap_or_default();
     let mut request = Request::builder()
         .method(&call.method)
         .uri(format!("{origin}{}", call.url.target))
         .header(HOST, &call.url.authority)
         .header(USER_AGENT, concat!("ottla-connect/", env!("CARGO_PKG_VERSION")));
-    let proxy_login = forwarding.and_then(|proxy| proxy.login.as_ref()).map(|login| login.basic());
+    let proxy_login = forwarding.and_then(Proxy::authorization);
     let headers = [
         call.header.clone(),
         call.authorization.as_deref().map(|value| (AUTHORIZATION, value)),
@@ -245,24 +244,6 @@ async fn send_on(
     let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(broken)?;
     tokio::spawn(connection);
     Ok(sender.send_request(request).await.map_err(broken)?)
-}
-
-/// Asks `proxy` to connect `stream` to the host of `url`.
-async fn tunnel(stream: &mut TcpStream, proxy: &Url, url: &Url) -> Result<()> {
-    let host = if url.host.contains(':') { format!("[{}]", url.host) } else { url.host.clone() };
-    let login = proxy.login.as_ref().map(|login| format!("Proxy-Authorization: {}\r\n", login.basic()));
-    let request =
-        format!("CONNECT {host}:{0} HTTP/1.1\r\nHost: {host}:{0}\r\n{1}\r\n", url.port, login.unwrap_or_default());
-    stream.write_all(request.as_bytes()).await?;
-    let mut response = Vec::new();
-    while !response.ends_with(b"\r\n\r\n") {
-        ensure!(response.len() < TUNNEL_RESPONSE_BYTES_MAX, "its response is too long");
-        response.push(stream.read_u8().await?);
-    }
-    let response = String::from_utf8_lossy(&response);
-    let status = response.lines().next().unwrap_or_default();
-    ensure!(status.split(' ').nth(1) == Some("200"), "responded with {status:?}. Check HTTPS_PROXY and NO_PROXY");
-    Ok(())
 }
 
 fn handshake_error(url: &Url, error: &io::Error) -> anyhow::Error {

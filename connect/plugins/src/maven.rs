@@ -13,12 +13,13 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
+use ottla_outbound::{Proxies, Proxy};
 use rustls::pki_types::CertificateDer;
 
 use crate::artifact::{Archive, MavenArtifact};
 use crate::credentials::{Credentials, Login};
 use crate::fetch::FetchOptions;
-use crate::http::{self, Proxies, Url};
+use crate::http::{self, Url};
 use crate::unpack;
 
 const DEPENDENCY_PLUGIN: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1";
@@ -202,7 +203,7 @@ impl Settings {
         }
         let repository = artifact.repository.as_deref().map(|url| describe("named", url)).transpose()?;
         let repository = repository.map(|it| format!("<repository>{it}</repository>")).unwrap_or_default();
-        let proxies = settings.proxies(proxies);
+        let proxies = settings.proxies(proxies)?;
         // Like Maven's own settings, these block plain HTTP for the repositories that POMs declare.
         settings.xml = format!(
             "<settings><servers>{servers}</servers><proxies>{proxies}</proxies><mirrors>{mirrors}\
@@ -214,19 +215,19 @@ impl Settings {
         Ok(settings)
     }
 
-    fn proxies(&mut self, proxies: &Proxies) -> String {
+    fn proxies(&mut self, proxies: &Proxies) -> Result<String> {
         let exceptions: Vec<String> = proxies.exceptions.iter().map(|host| format!("{host}|*.{host}")).collect();
         let exceptions = escape(&exceptions.join("|"));
         let mut xml = String::new();
-        for (protocol, proxy) in [("http", &proxies.http), ("https", &proxies.https)] {
-            let Some(Url { host, port, login, .. }) = proxy else { continue };
-            let login = login.as_ref().map(|login| self.login(login)).unwrap_or_default();
+        for (protocol, proxy) in [("http", proxies.for_scheme(false)?), ("https", proxies.for_scheme(true)?)] {
+            let Some(Proxy { host, port, login }) = proxy else { continue };
+            let login = login.clone().map(|(user, password)| self.login(&Login { user, password })).unwrap_or_default();
             xml += &format!(
                 "<proxy><id>{protocol}</id><protocol>{protocol}</protocol><host>{host}</host><port>{port}</port>{login}\
                  <nonProxyHosts>{exceptions}</nonProxyHosts></proxy>"
             );
         }
-        xml
+        Ok(xml)
     }
 
     fn login(&mut self, login: &Login) -> String {

@@ -66,6 +66,7 @@ pub async fn watch_with(
     on_change: impl Fn(Vec<Found>) + Send + Sync,
 ) -> Result<()> {
     config.read_timeout = Some(Duration::from_secs(u64::from(WATCH_SECONDS) + 15));
+    config.headers.push(("user-agent".parse()?, concat!("ottla-console/", env!("CARGO_PKG_VERSION")).parse()?));
     let client = Client::try_from(config).context("create the Kubernetes client")?;
     let namespaces = settings.namespaces.clone().map_or(vec![None], |list| list.into_iter().map(Some).collect());
     let policy = Policy {

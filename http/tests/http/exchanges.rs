@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use hyper::header::SERVER;
 use ottla_http::{Cors, ForwardError, Peers, Server};
 use tokio::io::AsyncWriteExt;
 
@@ -47,6 +48,17 @@ async fn a_handler_learns_whether_its_response_was_written_and_is_dropped_with_i
         drop(stream);
         assert_eq!(rig.next_event().await, outcome);
     }
+}
+
+#[tokio::test]
+async fn a_request_to_a_peer_has_a_user_agent() {
+    let rig = Rig::serving(Server::default(), |request| async move {
+        let mut response = ottla_http::Response::default();
+        response.headers_mut().extend(request.headers.get("user-agent").map(|agent| (SERVER, agent.clone())));
+        response
+    });
+    let response = Peers::default().send(&rig.origin, hyper::Request::default(), PATIENCE).await.unwrap();
+    assert_eq!(response.headers()[SERVER], concat!("ottla/", env!("CARGO_PKG_VERSION")));
 }
 
 #[tokio::test]

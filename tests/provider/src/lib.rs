@@ -1,10 +1,13 @@
 //! An OAuth identity provider and policy server for tests, on a port of loopback.
 //!
 //! It serves `/keys` (JWKS), `/token` (client credentials) and `/introspect`. A test replaces these or adds its own endpoints with
-//! [`Provider::serve`].
+//! [`Provider::serve`]. The crate also has the other surroundings of outgoing HTTP: a [`LockedBucket`] and a [proxy](start_proxy).
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by it")]
 
+mod bucket;
+mod environment;
+mod proxy;
 mod server;
 
 use std::collections::BTreeMap;
@@ -19,6 +22,9 @@ use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
+pub use crate::bucket::LockedBucket;
+pub use crate::environment::{is_rerun, rerun_with};
+pub use crate::proxy::{PROXIED_HOST, start_proxy};
 pub use crate::server::Request;
 use crate::server::Server;
 

@@ -1,4 +1,4 @@
-//! The provider's HTTP server: a thread and one request for each connection. It runs until the test's process ends.
+//! The HTTP server of the mocks: a thread and one request for each connection. It runs until the test's process ends.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -24,13 +24,31 @@ pub(crate) struct Server {
 pub struct Request {
     /// The `Authorization` header, or an empty string.
     pub authorization: String,
-    body: Vec<u8>,
+    pub(crate) method: String,
+    target: String,
+    headers: BTreeMap<String, String>,
+    pub(crate) body: Vec<u8>,
 }
 
 impl Request {
     /// Returns a field of the form in the body, or an empty string.
     pub fn field(&self, name: &str) -> String {
         form_urlencoded::parse(&self.body).find(|(key, _)| key == name).unwrap_or_default().1.into_owned()
+    }
+
+    /// Returns a parameter of the query, or an empty string.
+    pub fn parameter(&self, name: &str) -> String {
+        let query = self.target.split_once('?').unwrap_or_default().1;
+        form_urlencoded::parse(query.as_bytes()).find(|(key, _)| key == name).unwrap_or_default().1.into_owned()
+    }
+
+    /// Returns a header by its name in lower case, or an empty string.
+    pub fn header(&self, name: &str) -> &str {
+        self.headers.get(name).map_or("", String::as_str)
+    }
+
+    pub(crate) fn path(&self) -> &str {
+        self.target.split('?').next().unwrap_or_default()
     }
 
     /// Returns the body as JSON.
@@ -41,44 +59,59 @@ impl Request {
 
 impl Server {
     pub(crate) fn start(keystore: Option<&Path>) -> Server {
-        let tls = keystore.map(|file| {
-            let (chain, key) =
-                (vec![CertificateDer::from_pem_file(file).unwrap()], PrivateKeyDer::from_pem_file(file).unwrap());
-            Arc::new(ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key).unwrap())
+        let endpoints = Arc::<Endpoints>::default();
+        let served = Arc::clone(&endpoints);
+        let origin = listen(keystore, move |request| {
+            let endpoint = served.lock().get(request.path()).cloned();
+            let (status, body) = endpoint.map_or((404, Value::Null), |endpoint| endpoint(request));
+            (status, body.to_string().into_bytes())
         });
-        let socket = TcpListener::bind("127.0.0.1:0").unwrap();
-        let origin = format!("{}://{}", if tls.is_some() { "https" } else { "http" }, socket.local_addr().unwrap());
-        let server = Server { origin, endpoints: Arc::default() };
-        let endpoints = Arc::clone(&server.endpoints);
-        std::thread::spawn(move || {
-            for stream in socket.incoming().flatten() {
-                let (tls, endpoints) = (tls.clone(), Arc::clone(&endpoints));
-                std::thread::spawn(move || match tls {
-                    Some(tls) => answer(StreamOwned::new(ServerConnection::new(tls).unwrap(), stream), &endpoints),
-                    None => answer(stream, &endpoints),
-                });
-            }
-        });
-        server
+        Server { origin, endpoints }
     }
 }
 
-fn answer(stream: impl Read + Write, endpoints: &Endpoints) -> io::Result<()> {
+/// Responds to each request with the status and the body that a function returns. Returns the server's URL.
+pub(crate) fn listen(
+    keystore: Option<&Path>,
+    respond: impl Fn(&Request) -> (u16, Vec<u8>) + Clone + Send + 'static,
+) -> String {
+    let tls = keystore.map(|file| {
+        let (chain, key) =
+            (vec![CertificateDer::from_pem_file(file).unwrap()], PrivateKeyDer::from_pem_file(file).unwrap());
+        Arc::new(ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key).unwrap())
+    });
+    let socket = TcpListener::bind("127.0.0.1:0").unwrap();
+    let origin = format!("{}://{}", if tls.is_some() { "https" } else { "http" }, socket.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for stream in socket.incoming().flatten() {
+            let (tls, respond) = (tls.clone(), respond.clone());
+            std::thread::spawn(move || match tls {
+                Some(tls) => answer(StreamOwned::new(ServerConnection::new(tls).unwrap(), stream), respond),
+                None => answer(stream, respond),
+            });
+        }
+    });
+    origin
+}
+
+fn answer(stream: impl Read + Write, respond: impl Fn(&Request) -> (u16, Vec<u8>)) -> io::Result<()> {
     let (mut stream, mut request) = (BufReader::new(stream), Request::default());
     let head: Vec<String> = stream.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
-    for (name, value) in head.iter().filter_map(|line| line.split_once(": ")) {
-        match name.to_lowercase().as_str() {
-            "authorization" => value.clone_into(&mut request.authorization),
-            "content-length" => request.body = vec![0; value.parse().unwrap()],
-            _ => {}
-        }
-    }
+    let mut words = head.first().into_iter().flat_map(|line| line.split(' ')).map(str::to_owned);
+    (request.method, request.target) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+    let headers = head.iter().filter_map(|line| line.split_once(": "));
+    request.headers = headers.map(|(name, value)| (name.to_lowercase(), value.to_owned())).collect();
+    request.authorization = request.header("authorization").to_owned();
+    request.body = vec![0; request.header("content-length").parse().unwrap_or(0)];
     stream.read_exact(&mut request.body)?;
-    let path = head.first().and_then(|line| line.split([' ', '?']).nth(1)).unwrap_or_default();
-    let endpoint = endpoints.lock().get(path).cloned();
-    let (status, body) = endpoint.map_or((404, Value::Null), |endpoint| endpoint(&request));
-    let (body, headers) = (body.to_string(), "Connection: close\r\nContent-Type: application/json");
-    let response = format!("HTTP/1.1 {status} Test\r\n{headers}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
-    stream.get_mut().write_all(response.as_bytes())?;
+    assert_eq!(request.header("proxy-authorization"), "", "only the proxy may get its password");
+    // Firewalls commonly have this rule. Clients of other projects request tokens too, and need not follow it.
+    let is_blocked = request.header("user-agent").is_empty() && request.path() != "/token";
+    let (status, body) = if is_blocked { (403, Vec::new()) } else { respond(&request) };
+    // The clients of stores require the last two.
+    let headers = "Connection: close\r\nContent-Type: application/json\r\n\
+                   ETag: \"1\"\r\nLast-Modified: Thu, 01 Jan 2026 00:00:00 GMT";
+    let head = format!("HTTP/1.1 {status} Test\r\n{headers}\r\nContent-Length: {}\r\n\r\n", body.len());
+    stream.get_mut().write_all(&[head.into_bytes(), body].concat())?;
     stream.get_mut().flush()
 }

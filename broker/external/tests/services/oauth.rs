@@ -4,7 +4,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use ottla_config::Properties;
 use ottla_external::oauth::Rejection;
-use ottla_test_provider::{CLIENT_SECRET, Key, Provider, claims, now, with};
+use ottla_test_provider::{
+    CLIENT_SECRET, Key, PROXIED_HOST, Provider, claims, is_rerun, now, rerun_with, start_proxy, with,
+};
 use ottla_vocabulary::{SaslMechanism, Secret, Timestamp};
 use serde_json::json;
 
@@ -25,6 +27,21 @@ async fn the_first_token_of_a_new_key_is_accepted_and_a_withdrawn_key_is_not() {
     provider.publish(&next);
     assert_eq!(log_in(&services, &next.sign(&claims("bob"))).await.unwrap(), "bob");
     assert!(matches!(log_in(&services, &provider.token("alice")).await, Err(Rejection::Invalid(_))));
+}
+
+#[tokio::test]
+async fn a_provider_is_reached_through_the_proxy_of_the_environment() {
+    if !is_rerun() {
+        let test = "oauth::a_provider_is_reached_through_the_proxy_of_the_environment";
+        rerun_with(test, &[("HTTP_PROXY", &start_proxy())]);
+        return;
+    }
+    let provider = Provider::start(None);
+    let at = |host| by_keys(&provider, "").replace("127.0.0.1", host);
+    let services = start(&at(PROXIED_HOST)).await.unwrap();
+    assert_eq!(log_in(&services, &provider.token("alice")).await.unwrap(), "alice");
+    let refusal = start(&at("other.invalid")).await.unwrap_err();
+    assert!(refusal.contains("add the host to NO_PROXY"), "{refusal}");
 }
 
 #[tokio::test]

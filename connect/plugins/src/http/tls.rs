@@ -1,4 +1,4 @@
-//! TLS settings: the system's CAs together with private ones, or no verification for servers marked as insecure.
+//! TLS settings: the public CAs together with private ones, or no verification for servers marked as insecure.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -10,9 +10,9 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 
-/// Returns the system's CAs, followed by those in the PEM `files`.
+/// Returns the public CAs, followed by those in the PEM `files`.
 pub(crate) fn authorities(files: &[PathBuf]) -> Result<Vec<CertificateDer<'static>>> {
-    let mut authorities = rustls_native_certs::load_native_certs().certs;
+    let mut authorities = ottla_keystores::services::public_authorities();
     for file in files {
         let found = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let found = found.with_context(|| format!("read the CA certificates in {}", file.display()))?;

@@ -63,6 +63,9 @@ fn azurite_is_a_store_with_each_kind_of_credentials() -> Result<()> {
     assert!(refused.to_string().contains("403"), "{refused}");
     check_contract(&with(&format!("{account}storage.azure.account.key={KEY}")))?;
     check_store(folder.path(), &with(&format!("storage.azure.connection.string={connection}")))?;
+    check_contract(&with(&format!(
+        "storage.azure.connection.string=BlobEndpoint={endpoint};SharedAccessSignature={signature}"
+    )))?;
     check_contract(&with(&format!("{account}storage.azure.sas.token={signature}")))
 }
 

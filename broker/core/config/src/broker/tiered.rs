@@ -103,6 +103,7 @@ const BACKENDS: [(Backend, &str, &str, &[&str]); 4] = [
             "aws.access.key.id",
             "aws.secret.access.key",
             "aws.session.token",
+            "aws.checksum.check.enabled",
         ],
     ),
     (
