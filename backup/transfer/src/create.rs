@@ -42,7 +42,8 @@ pub async fn create(cluster: &Cluster, store: &Store, options: Options, progress
         error = lease.hold() => Err(error),
     };
     // This saves the progress of a failed run, and proves that the chunks of a complete one still exist.
-    let renewed = if taken.is_err() && copier.bytes.get() == 0 { lease.release().await } else { lease.renew().await };
+    let is_void = taken.is_err() && copier.bytes.get() == 0;
+    let renewed = if is_void { lease.release().await.map(drop) } else { lease.renew().await };
     let manifest = taken?;
     renewed?;
     archive.commit(&manifest).await?;
@@ -56,7 +57,7 @@ pub async fn create(cluster: &Cluster, store: &Store, options: Options, progress
     );
     let mut warnings = manifest.warnings;
     let oldest = time.saturating_sub(options.keep.as_millis().try_into().unwrap_or(i64::MAX));
-    if let Err(error) = lease.release().await.and(archive.prune(oldest).await) {
+    if let Err(error) = async { archive.prune(oldest, lease.release().await?).await }.await {
         warnings.push(format!("expired backups were not deleted: {error:#}"));
     }
     Ok(Outcome { time, bytes, summary, warnings })

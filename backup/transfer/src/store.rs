@@ -2,9 +2,11 @@
 //!
 //! ```text
 //! backups/CLUSTER-ID/manifests/TIME     written last: a backup exists once its manifest does
-//! backups/CLUSTER-ID/chunks/RUN/NUMBER  never changed
-//! backups/CLUSTER-ID/leases/RUN         a run that has not finished
+//! backups/CLUSTER-ID/chunks/RUN/NUMBER  records
+//! backups/CLUSTER-ID/leases/RUN.TIME    a run that has not finished
 //! ```
+//!
+//! No object is ever changed, so the bucket may be immutable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -20,7 +22,11 @@ use ottla_tiering::ObjectStore;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::{PARALLEL, Progress, lease, shown};
+use crate::lease::{self, Deletions};
+use crate::{PARALLEL, Progress, shown};
+
+/// The numbers of the chunks that backups list, by their run.
+type Needed = BTreeMap<String, BTreeSet<u64>>;
 
 /// A store with the backups of any number of clusters.
 #[derive(Debug)]
@@ -140,38 +146,54 @@ impl Archive<'_> {
     ///
     /// The order of the reads makes this safe. A run whose folder is listed either still has its lease, or has written
     /// its manifest. A run that starts later builds on the newest backup, which stays.
-    pub(crate) async fn prune(&self, oldest: i64) -> Result<()> {
+    ///
+    /// If the store has refused the `deletions` of this run's lease, it refuses those of young chunks too. That is no error,
+    /// and a later run deletes them.
+    pub(crate) async fn prune(&self, oldest: i64, deletions: Deletions) -> Result<()> {
         let runs = self.list("chunks").await?;
         if lease::is_any_held(self).await? {
             return Ok(());
         }
         let times = self.times().await?;
-        let expired = retain::expired(&times, oldest);
-        let mut needed: BTreeMap<String, BTreeSet<u64>> = BTreeMap::new();
-        for time in &times[expired.len()..] {
+        let (expired, kept) = times.split_at(retain::expired(&times, oldest).len());
+        let (mut needed, mut outcome) = (Needed::new(), Ok(()));
+        self.add_chunks(kept, &mut needed).await?;
+        for (index, time) in expired.iter().enumerate() {
+            outcome = self.delete(&manifest_path(*time)).await;
+            if outcome.is_err() {
+                // The remaining backups may be locked. They stay whole, and the chunks of the older ones still go.
+                if self.add_chunks(&expired[index..], &mut needed).await.is_err() {
+                    return outcome;
+                }
+                break;
+            }
+        }
+        for run in runs {
+            let deleted = self.delete_chunks(&run, needed.get(&run)).await;
+            if deleted.is_err() && deletions == Deletions::Allowed {
+                return outcome.and(deleted);
+            }
+        }
+        outcome
+    }
+
+    async fn add_chunks(&self, times: &[i64], needed: &mut Needed) -> Result<()> {
+        for time in times {
             for chunk in self.manifest(*time).await?.chunks() {
                 needed.entry(chunk.run.clone()).or_default().insert(chunk.number);
             }
         }
-        for time in expired {
-            self.delete(&manifest_path(*time)).await?;
-        }
-        for run in runs {
-            let folder = &format!("chunks/{run}");
-            let Some(numbers) = needed.get(&run) else {
-                self.store.objects.delete_folder(&self.key(folder)).await?;
-                continue;
-            };
-            let names = self
-                .list(folder)
-                .await?
-                .into_iter()
-                .filter(|name| name.parse().is_ok_and(|number| !numbers.contains(&number)));
-            let deletions =
-                stream::iter(names).map(|name| async move { self.delete(&format!("{folder}/{name}")).await });
-            deletions.buffer_unordered(PARALLEL).try_collect::<()>().await?;
-        }
         Ok(())
+    }
+
+    /// Deletes the chunks of a run, except for those with the `needed` numbers.
+    async fn delete_chunks(&self, run: &str, needed: Option<&BTreeSet<u64>>) -> Result<()> {
+        let folder = &format!("chunks/{run}");
+        let Some(needed) = needed else { return Ok(self.store.objects.delete_folder(&self.key(folder)).await?) };
+        let names = self.list(folder).await?.into_iter();
+        let names = names.filter(|name| name.parse().is_ok_and(|number| !needed.contains(&number)));
+        let deletions = stream::iter(names).map(|name| async move { self.delete(&format!("{folder}/{name}")).await });
+        deletions.buffer_unordered(PARALLEL).try_collect().await
     }
 
     pub(crate) async fn commit(&self, manifest: &Manifest) -> Result<()> {

@@ -12,6 +12,7 @@ use ottla_harness::ottla_broker::OttlaBroker;
 use ottla_harness::ports;
 use ottla_harness::s3::{self, BUCKET, KEY_ID, S3Server, SECRET};
 use ottla_test_cluster::{Cluster, LONG_SESSIONS, Shape};
+use ottla_test_provider::LockedBucket;
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -263,6 +264,26 @@ fn a_real_s3_server_holds_backups() {
         assert_eq!(outcome(&shell, &format!("{BACKUP} --keep 0s"))["warnings"].to_string(), "[]");
     }
     assert_eq!(shell.cells(VERIFY, "damagedObjects"), "0");
+    shell.run(&format!("{RESTORE} --bootstrap-server {}", new.bootstrap));
+    assert_eq!(records(&new, "orders"), records(&shell, "orders"));
+}
+
+#[test]
+fn an_immutable_bucket_holds_backups_and_lets_them_expire_after_its_lock() {
+    let ((shell, _old), (new, _broker)) = (Shell::with_broker(&[]), Shell::with_broker(&[]));
+    let bucket = LockedBucket::start(None);
+    shell.run(&format!("echo '{}' > store.properties", bucket.settings()));
+    let back_up = |keep: &str| {
+        shell.run("seq 100 | ottla produce orders");
+        outcome(&shell, &format!("{BACKUP} --keep {keep}"))["warnings"].to_string()
+    };
+    assert_eq!(back_up("1d"), "[]");
+    let warnings = back_up("0s");
+    assert!(warnings.contains("expired backups were not deleted") && warnings.contains("is locked"), "{warnings}");
+    let earlier = bucket.keys();
+    bucket.unlock("");
+    assert_eq!(back_up("0s"), "[]");
+    assert!(bucket.keys().iter().all(|key| !earlier.contains(key)), "{:?}", bucket.keys());
     shell.run(&format!("{RESTORE} --bootstrap-server {}", new.bootstrap));
     assert_eq!(records(&new, "orders"), records(&shell, "orders"));
 }
