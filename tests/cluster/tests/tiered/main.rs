@@ -9,6 +9,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use ottla_client::{Admin, Settings};
 use ottla_config::Properties;
 use ottla_config::broker::tiered::{PREFIX, StoreConfig};
 use ottla_harness::s3::{BUCKET, KEY_ID, S3Server, SECRET};
@@ -18,7 +19,8 @@ use ottla_test_clients::Peer;
 use ottla_test_cluster::link::{Condition, Link};
 use ottla_test_cluster::questions::{self, Acks};
 use ottla_test_cluster::until;
-use ottla_vocabulary::Timestamp;
+use ottla_test_provider::LockedBucket;
+use ottla_vocabulary::{Offset, Timestamp};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::{CreateTopicsRequest, ErrorCode};
 
@@ -104,6 +106,13 @@ impl Archive {
             .parse()?)
     }
 
+    #[tokio::main(flavor = "current_thread")]
+    async fn delete_before(&self, offset: i64) -> Result<()> {
+        let mut admin = Admin::connect(std::slice::from_ref(&self.broker.bootstrap), Settings::default()).await?;
+        admin.delete_records(&[((TOPIC.to_owned(), 0), Offset(offset))].into()).await?;
+        Ok(())
+    }
+
     fn is_offloaded(&self) -> Result<bool> {
         Ok(self.metric(&format!("kafka_log_log_size{{topic=\"{TOPIC}\""))? == 0.0)
     }
@@ -168,6 +177,26 @@ fn a_broker_serves_although_its_credentials_are_missing() -> Result<()> {
     until("the store fails", || Ok((0.0 < archive.metric("ottla_tiered_failures_total")?).then_some(())))?;
     assert!(archive.broker.process.output().contains("cannot be set up") && !archive.is_offloaded()?);
     archive.read(0, 1)
+}
+
+#[test]
+fn an_immutable_bucket_is_a_store_and_loses_its_segments_after_their_lock() -> Result<()> {
+    let (folder, bucket) = (tempfile::tempdir()?, LockedBucket::start(None));
+    let mut archive = Archive::start(folder.path(), &settings(&bucket.settings()))?;
+    for offset in 0..3 {
+        archive.write(offset)?;
+        archive.wait_until_offloaded()?;
+    }
+    archive.delete_before(1)?;
+    until("the lock is logged", || Ok(archive.broker.process.output().contains("The object is locked").then_some(())))?;
+    // The notices of the deletions stay locked.
+    ["/chunks/", "/segments/0"].into_iter().for_each(|part| bucket.unlock(part));
+    for (start, segments) in [(1, 2), (2, 1)] {
+        archive.delete_before(start)?;
+        let count = |part: &str| bucket.keys().iter().filter(|key| key.contains(part)).count();
+        until("a segment is gone", || Ok(([count("/chunks/"), count("/segments/0")] == [segments; 2]).then_some(())))?;
+    }
+    archive.read(2, 3)
 }
 
 #[test]

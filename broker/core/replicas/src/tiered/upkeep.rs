@@ -145,9 +145,12 @@ impl<F: Files> Tiered<F> {
             }
         }
         self.delete_inherited(deletion.before).await?;
-        for earlier in catalog.deletions() {
-            if *earlier < deletion && earlier.before <= deletion.before {
-                store.delete(&folder.deletion(*earlier)).await?;
+        let mut notices = catalog.deletions().to_vec();
+        notices.sort_unstable();
+        for earlier in notices.into_iter().filter(|earlier| *earlier < deletion && earlier.before <= deletion.before) {
+            // An immutable bucket keeps young notices. They do no harm, and the next deletion tries again.
+            if store.delete(&folder.deletion(earlier)).await.is_err() {
+                break;
             }
         }
         for segment in catalog.segments() {
