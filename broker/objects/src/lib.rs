@@ -6,9 +6,9 @@ mod backends;
 mod bucket;
 mod directory;
 mod federation;
+mod monitored;
 mod redact;
 mod transport;
-mod unusable;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,8 +19,8 @@ use ottla_tiering::{ObjectStore, StoreError, Stored};
 
 use crate::bucket::Bucket;
 use crate::directory::Directory;
+pub use crate::monitored::Monitored;
 use crate::redact::redact;
-pub use crate::unusable::Unusable;
 
 /// Creates the client of a store, without contacting it. Its requests need a tokio runtime.
 ///

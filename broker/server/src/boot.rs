@@ -8,9 +8,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, ensure};
 use ottla_api::{Apis, Hooks, Listener, ListenerRole};
 use ottla_config::BrokerConfig;
+use ottla_config::broker::tiered::TieredConfig;
 use ottla_disk::Disk;
 use ottla_external::Services;
 use ottla_node::{Node, Setup, Stage, format_if_new};
+use ottla_objects::Monitored;
 use ottla_peers::network::Network;
 use ottla_replicas::Volumes;
 use ottla_waiting::{Disks, Runtime};
@@ -138,14 +140,17 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let network = Arc::new(TcpNetwork::new(in_force.clone(), stores.clone()));
     // In the operator's pods only the init container formats, because the operator decides who may found a cluster.
     let may_format = options.keep.is_none() || std::env::var_os("POD_NAME").is_none();
-    let node = Box::pin(open(config.clone(), Arc::clone(&threads), network, descriptors.files, may_format)).await?;
+    let store = config.tiered.as_ref().map(open_store);
+    let node =
+        Box::pin(open(config.clone(), Arc::clone(&threads), network, store.clone(), descriptors.files, may_format));
+    let node = node.await?;
     let audit = AuditLog::default();
     let hooks = Hooks {
         loggers: Box::new(levels.clone()),
         audit: Box::new(audit.clone()),
         kerberos: kerberos.acceptor(),
         policy: services.policy(),
-        reports: Some(Box::new(Reporters(stores.clone(), Arc::clone(&services)))),
+        reports: Some(Box::new(Reporters(stores.clone(), Arc::clone(&services), store))),
         preflight: Some(Box::new(Trials::new(stores.clone()))),
         ..Hooks::default()
     };
@@ -265,10 +270,19 @@ fn accept_all(
     Ok(())
 }
 
+fn open_store(config: &TieredConfig) -> Arc<Monitored> {
+    let store = Monitored::open(config);
+    if let Some(failure) = store.failure() {
+        tracing::error!("{failure}");
+    }
+    Arc::new(store)
+}
+
 async fn open(
     config: BrokerConfig,
     runtime: Arc<dyn Runtime>,
     network: Arc<dyn Network>,
+    store: Option<Arc<Monitored>>,
     files_budget: usize,
     may_format: bool,
 ) -> Result<Arc<Node<Disk>>> {
@@ -281,13 +295,7 @@ async fn open(
         tracing::info!(%cluster_id, "formatted the log directories of a new cluster");
     }
     let (seed, volumes) = (seed.rotate_left(32), Some(Arc::new(volume) as Volumes));
-    let store = config.tiered.as_ref().map(|tiered| {
-        ottla_objects::open(&tiered.store).unwrap_or_else(|error| {
-            let message = format!("tiered storage cannot be set up: {error:#}; correct that and restart the broker");
-            tracing::error!("{message}");
-            Arc::new(ottla_objects::Unusable(message))
-        })
-    });
+    let store = store.map(|store| store as _);
     let metadata_log =
         Path::new(&config.quorum.metadata_log_dir).join(ottla_controller::metadata_partition().to_string());
     Ok(Node::open(Setup { files: disk.with_reserve_for(metadata_log), config, seed, volumes, store, runtime, network })

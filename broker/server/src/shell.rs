@@ -6,9 +6,11 @@ use std::sync::atomic::AtomicU64;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ottla_api::{Apis, DescriptorOf, Reports};
+use ottla_config::broker::tiered::STORE_FAILURES;
 use ottla_disk::Disk;
 use ottla_external::Services;
 use ottla_node::Node;
+use ottla_objects::Monitored;
 use ottla_vocabulary::{Instant, Now, Timestamp};
 use ottla_waiting::Disks;
 
@@ -63,11 +65,12 @@ pub(crate) struct Shell {
 }
 
 /// The parts of the shell whose state the operator reads.
-pub(crate) struct Reporters(pub(crate) Stores, pub(crate) Arc<Services>);
+pub(crate) struct Reporters(pub(crate) Stores, pub(crate) Arc<Services>, pub(crate) Option<Arc<Monitored>>);
 
 impl Reports for Reporters {
     fn entries(&self) -> Vec<(String, String)> {
-        self.0.fingerprints().into_iter().chain(self.1.failures()).collect()
+        let of_store = self.2.as_ref().and_then(|store| Some((STORE_FAILURES.to_owned(), store.failure()?)));
+        self.0.fingerprints().into_iter().chain(self.1.failures()).chain(of_store).collect()
     }
 }
 

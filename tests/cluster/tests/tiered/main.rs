@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use ottla_client::{Admin, Settings};
 use ottla_config::Properties;
-use ottla_config::broker::tiered::{PREFIX, StoreConfig};
+use ottla_config::broker::tiered::{PREFIX, STORE_FAILURES, StoreConfig};
 use ottla_harness::s3::{BUCKET, KEY_ID, S3Server, SECRET};
 use ottla_harness::{OttlaBroker, http};
 use ottla_records::{BatchBuilder, BatchOptions, batches};
@@ -20,7 +20,7 @@ use ottla_test_cluster::link::{Condition, Link};
 use ottla_test_cluster::questions::{self, Acks};
 use ottla_test_cluster::until;
 use ottla_test_provider::LockedBucket;
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_vocabulary::{NodeId, Offset, Timestamp};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::{CreateTopicsRequest, ErrorCode};
 
@@ -177,6 +177,21 @@ fn a_broker_serves_although_its_credentials_are_missing() -> Result<()> {
     until("the store fails", || Ok((0.0 < archive.metric("ottla_tiered_failures_total")?).then_some(())))?;
     assert!(archive.broker.process.output().contains("cannot be set up") && !archive.is_offloaded()?);
     archive.read(0, 1)
+}
+
+#[tokio::test]
+async fn a_store_that_cannot_be_set_up_is_counted_and_reported_before_any_topic_uses_it() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let lines =
+        "storage.backend.class=GcsStorage\nstorage.gcs.bucket.name=old\nstorage.gcs.credentials.path=/no/such/file";
+    let broker = OttlaBroker::start_configured(folder.path(), &settings(lines))?;
+    let is_counted = |line: &str| line.starts_with("ottla_tiered_failures_total") && !line.ends_with(" 0");
+    until("the store fails", || Ok(http::get(&broker.http, "/metrics")?.lines().any(is_counted).then_some(())))?;
+    let mut admin = Admin::connect(std::slice::from_ref(&broker.bootstrap), Settings::default()).await?;
+    let id: NodeId = admin.cluster().await?.brokers[0];
+    let reported = admin.broker_config(id, [STORE_FAILURES]).await?.remove(STORE_FAILURES).unwrap().value.unwrap();
+    assert!(reported.contains("cannot be set up") && reported.contains("/no/such/file"), "{reported}");
+    Ok(())
 }
 
 #[test]

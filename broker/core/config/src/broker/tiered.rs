@@ -16,6 +16,9 @@ pub const PLUGIN: &str = "io.aiven.kafka.tieredstorage.RemoteStorageManager";
 /// The default prefix of the plug-in's keys.
 pub const PREFIX: &str = "rsm.config.";
 
+/// A read-only entry of DescribeConfigs with the reason why a broker's store is unusable. It is absent while the store works.
+pub const STORE_FAILURES: &str = "ottla.tiered.failures";
+
 /// The settings of tiered storage on a broker.
 #[derive(Clone, Debug)]
 pub struct TieredConfig {
