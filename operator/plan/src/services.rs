@@ -1,4 +1,4 @@
-//! Warns when brokers cannot use an identity provider or a policy engine.
+//! Warns when brokers cannot use an identity provider, a policy engine or the store of tiered storage.
 //!
 //! The operator never calls these services itself: it would have other network rules and trust than the brokers, and a manifest could
 //! make it call any address. Each broker reports its own failures.
@@ -6,13 +6,14 @@
 use std::collections::BTreeMap;
 
 use ottla_config::broker::service::FAILURES;
+use ottla_config::broker::tiered::STORE_FAILURES;
 use ottla_vocabulary::Timestamp;
 
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authentication, Cluster, Listener};
 use crate::object::ObjectKind;
 use crate::question::Inquiry;
-use crate::{access, world};
+use crate::{access, tiered, world};
 
 /// How often brokers are asked.
 const INTERVAL_MS: i64 = 30_000;
@@ -30,6 +31,9 @@ pub(crate) fn inspect(
         .collect();
     if cluster.authorization.as_ref().is_some_and(|authorization| !authorization.settings.is_empty()) {
         fields.insert(FAILURES.to_owned(), "spec.kafka.authorization".to_owned());
+    }
+    if tiered::is_enabled(cluster) {
+        fields.insert(STORE_FAILURES.to_owned(), "spec.kafka.tieredStorage".to_owned());
     }
     if fields.is_empty() {
         return None;

@@ -10,9 +10,13 @@ const ENABLED: &str = "remote.log.storage.system.enable";
 /// The most topics that a message names.
 const NAMED_MAX: usize = 5;
 
+pub(crate) fn is_enabled(cluster: &Cluster) -> bool {
+    cluster.config.get(ENABLED).is_some_and(|value| value == "true")
+}
+
 /// Asks the brokers for their tiered topics, if their files have a store and the resource no longer has.
 pub(crate) fn check_removal(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) {
-    if cluster.config.get(ENABLED).is_some_and(|value| value == "true") {
+    if is_enabled(cluster) {
         return;
     }
     let (world, enabling) = (inquiry.world, format!("{ENABLED}=true"));

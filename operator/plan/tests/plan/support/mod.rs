@@ -102,6 +102,8 @@ pub struct Namespace {
     pub clock: i64,
     /// The topics that use tiered storage.
     pub tiered_topics: Vec<String>,
+    /// The failures of services and stores that the brokers report, by key.
+    pub failures: BTreeMap<String, Setting>,
     /// Why brokers do not answer, if they do not.
     pub silence: Option<String>,
     /// A mutating webhook for StatefulSets.
@@ -222,7 +224,7 @@ impl Namespace {
                 Answer::Settings(self.silence.clone().map_or_else(|| self.fingerprints(access, keys), Err))
             }
             Question::Settings { keys, .. } if keys.iter().all(|key| key.ends_with(".failures")) => {
-                Answer::Settings(Ok(BTreeMap::new()))
+                Answer::Settings(Ok(self.failures.clone()))
             }
             Question::Settings { broker, access, keys } => Answer::Settings(match &self.silence {
                 Some(why) => Err(why.clone()),
