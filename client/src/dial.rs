@@ -6,8 +6,10 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::time::Duration;
 
+use futures::future::{self, Either};
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::net::{TcpStream, lookup_host};
 
@@ -30,18 +32,23 @@ where
             pending.insert(address);
             attempts.push(async move { (address, TcpStream::connect(address).await) });
         }
-        match tokio::time::timeout(SILENCE_MAX, attempts.next()).await {
-            Ok(Some((_, Ok(stream)))) => return Ok(stream),
-            Ok(Some((address, Err(error)))) => {
+        let more = async {
+            tokio::time::sleep(SILENCE_MAX).await;
+            if untried.is_empty() { resolve().await.unwrap_or_default() } else { VecDeque::new() }
+        };
+        // A slow lookup must not hold up an attempt that succeeds meanwhile.
+        let outcome = match future::select(attempts.next(), pin!(more)).await {
+            Either::Left((attempt, _)) => Either::Left(attempt),
+            Either::Right((addresses, _)) => Either::Right(addresses),
+        };
+        match outcome {
+            Either::Left(Some((_, Ok(stream)))) => return Ok(stream),
+            Either::Left(Some((address, Err(error)))) => {
                 pending.remove(&address);
                 failure = Some(error);
             }
-            Ok(None) => return Err(failure.unwrap_or_else(|| io::Error::other("the name has no address"))),
-            Err(_) if untried.is_empty() => {
-                untried = resolve().await.unwrap_or_default();
-                untried.retain(|address| !pending.contains(address));
-            }
-            Err(_) => {}
+            Either::Left(None) => return Err(failure.unwrap_or_else(|| io::Error::other("the name has no address"))),
+            Either::Right(addresses) => untried.extend(addresses.into_iter().filter(|it| !pending.contains(it))),
         }
     }
 }

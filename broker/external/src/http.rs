@@ -13,7 +13,7 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Request, StatusCode};
 use ottla_config::broker::service::{HttpConfig, SecretSource, ServiceUrl};
-use ottla_outbound::Client;
+use ottla_outbound::{Client, Proxies};
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -80,6 +80,7 @@ pub(crate) struct Connector {
 pub(crate) struct Http {
     config: HttpConfig,
     connector: Connector,
+    proxies: fn() -> Proxies,
     pool: Mutex<(Instant, Pool)>,
     calls: Semaphore,
 }
@@ -118,15 +119,20 @@ impl Call {
 }
 
 impl Connector {
+    /// Creates a client that follows the environment's proxies.
     pub(crate) fn client(&self, config: &HttpConfig) -> Result<Http> {
-        let pool = Mutex::new((Instant::now(), self.pool(config)?));
-        Ok(Http { config: config.clone(), connector: self.clone(), pool, calls: Semaphore::new(CALLS_MAX) })
+        self.client_with(config, Proxies::from_env)
     }
 
-    fn pool(&self, config: &HttpConfig) -> Result<Pool> {
+    pub(crate) fn client_with(&self, config: &HttpConfig, proxies: fn() -> Proxies) -> Result<Http> {
+        let pool = Mutex::new((Instant::now(), self.pool(config, proxies())?));
+        Ok(Http { config: config.clone(), connector: self.clone(), proxies, pool, calls: Semaphore::new(CALLS_MAX) })
+    }
+
+    fn pool(&self, config: &HttpConfig, proxies: Proxies) -> Result<Pool> {
         // Servers commonly close idle connections after five seconds, and a POST that races with the close cannot be
         // retried.
-        Ok(Client::new((self.tls)(config)?, config.connect_timeout, Duration::from_secs(4)))
+        Ok(Client::new((self.tls)(config)?, proxies, config.connect_timeout, Duration::from_secs(4)))
     }
 
     /// Counts a call, and logs when an endpoint starts or stops failing.
@@ -241,7 +247,7 @@ impl Http {
         let (created, pool) = &mut *self.pool.lock();
         if POOL_AGE_MAX <= created.elapsed() {
             *created = Instant::now();
-            match self.connector.pool(&self.config) {
+            match self.connector.pool(&self.config, (self.proxies)()) {
                 Ok(fresh) => *pool = fresh,
                 Err(error) => {
                     tracing::warn!(listener = self.connector.listener, "keeping the previous trust store: {error:#}");

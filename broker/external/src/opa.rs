@@ -59,7 +59,10 @@ impl Opa {
     #[cfg_attr(not(feature = "rego"), expect(unused_variables, reason = "only a policy file is watched by a task"))]
     pub(crate) fn start(config: &OpaConfig, connector: &Connector, tasks: &mut JoinSet<()>) -> Result<Arc<Opa>> {
         let engine = match &config.engine {
-            OpaEngine::Remote(url, http) => Engine::Remote(url.clone(), Box::new(connector.client(http)?)),
+            // A proxy that refuses would look like an outage, in which `allow.on.error` allows everything.
+            OpaEngine::Remote(url, http) => {
+                Engine::Remote(url.clone(), Box::new(connector.client_with(http, ottla_outbound::Proxies::default)?))
+            }
             #[cfg(feature = "rego")]
             OpaEngine::Embedded { file, rule } => {
                 if config.allows_on_error {

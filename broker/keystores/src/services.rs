@@ -20,17 +20,13 @@ static PUBLIC: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
     Arc::new(authorities)
 });
 
-/// Returns the system's root CAs, or Mozilla's if it has none, as in our images.
-///
-/// `SSL_CERT_FILE` and `SSL_CERT_DIR` replace the system's CAs, and usually name a private one for a single service. So
-/// Mozilla's are added to those, for all other services.
-pub fn public_authorities() -> Vec<CertificateDer<'static>> {
-    let variables = ["SSL_CERT_FILE", "SSL_CERT_DIR"].into_iter();
-    let variables: Vec<&str> =
-        variables.filter(|name| std::env::var_os(name).is_some_and(|it| !it.is_empty())).collect();
-    let mut found = rustls_native_certs::load_native_certs();
-    if !variables.is_empty() {
-        let variables = variables.join(" or ");
+/// The variables that replace the system's CAs.
+const VARIABLES: [&str; 2] = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
+
+/// Returns the system's root CAs or those that the environment names, or Mozilla's if there are none, as in our images.
+pub fn system_authorities() -> Vec<CertificateDer<'static>> {
+    let found = rustls_native_certs::load_native_certs();
+    if let Some(variables) = set_variables() {
         for error in &found.errors {
             tracing::warn!("{variables}: cannot read the CA certificates: {error}");
         }
@@ -38,12 +34,25 @@ pub fn public_authorities() -> Vec<CertificateDer<'static>> {
             tracing::warn!("{variables}: must name CA certificates in PEM format, but none were found");
         }
     }
-    if !variables.is_empty() || found.certs.is_empty() {
-        found.certs.extend_from_slice(webpki_root_certs::TLS_SERVER_ROOT_CERTS);
-        found.certs.sort_unstable_by(|a, b| a.as_ref().cmp(b.as_ref()));
-        found.certs.dedup();
+    if found.certs.is_empty() { webpki_root_certs::TLS_SERVER_ROOT_CERTS.to_vec() } else { found.certs }
+}
+
+/// Returns the CAs for services and stores. The environment usually names a private one for a single service, so all others
+/// still need Mozilla's.
+pub fn public_authorities() -> Vec<CertificateDer<'static>> {
+    let mut authorities = system_authorities();
+    if set_variables().is_some() {
+        authorities.extend_from_slice(webpki_root_certs::TLS_SERVER_ROOT_CERTS);
+        authorities.sort_unstable_by(|a, b| a.as_ref().cmp(b.as_ref()));
+        authorities.dedup();
     }
-    found.certs
+    authorities
+}
+
+/// Returns the names of the [`VARIABLES`] that are set, for messages.
+fn set_variables() -> Option<String> {
+    let set = VARIABLES.into_iter().filter(|name| std::env::var_os(name).is_some_and(|it| !it.is_empty()));
+    Some(set.collect::<Vec<_>>().join(" or ")).filter(|names| !names.is_empty())
 }
 
 /// Builds the TLS settings for a service.
@@ -133,6 +142,7 @@ mod tests {
             let private = CertificateDer::from_pem_file(std::env::var("SSL_CERT_FILE").unwrap());
             let authorities = public_authorities();
             assert!(webpki_root_certs::TLS_SERVER_ROOT_CERTS.iter().chain(&private).all(|ca| authorities.contains(ca)));
+            assert!(private.is_err() || system_authorities().len() == 1, "Kafka clients trust only the private CA");
             return;
         }
         let folder = tempfile::tempdir().unwrap();

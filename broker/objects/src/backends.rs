@@ -31,7 +31,7 @@ fn is_false(config: &StoreConfig, name: &str) -> bool {
 fn endpoint<'c>(config: &'c StoreConfig, name: &str) -> Result<Option<&'c str>> {
     let Some(url) = config.options.get(name) else { return Ok(None) };
     let is_valid = url.parse::<Uri>().is_ok_and(|url| matches!(url.scheme_str(), Some("http" | "https")));
-    let shown = url.split('?').next().unwrap_or_default();
+    let shown = url.split('?').next().and_then(|url| url.rsplit('@').next()).unwrap_or_default();
     ensure!(is_valid, "storage.{name}: must be a URL that starts with http:// or https:// (got {shown})");
     Ok(Some(url.trim_end_matches('/')))
 }
@@ -102,7 +102,9 @@ fn google_credentials(builder: &GoogleCloudStorageBuilder) -> Result<Option<(Str
     };
     let named = builder.get_config_value(&GoogleConfigKey::ApplicationCredentials).map(PathBuf::from);
     let Some(path) = named.or_else(of_gcloud) else { return Ok(None) };
-    let origin = format!("Google's credentials in {}", path.display());
+    // A user who mistakes `.path` for `.json` puts the private key where the path belongs.
+    let shown = path.to_str().filter(|path| !path.contains(['{', '\n'])).unwrap_or("a file whose name is no path");
+    let origin = format!("Google's credentials in {shown}");
     let content = std::fs::read_to_string(&path).with_context(|| format!("read {origin}"))?;
     Ok(Some((origin, content)))
 }

@@ -47,7 +47,7 @@ impl Monitored {
     /// Creates the client of a broker's store, without contacting it.
     pub fn open(config: &TieredConfig) -> Monitored {
         let store = crate::open(&config.store).map_err(|error| {
-            let error = redact(&format!("{error:#}"));
+            let error: String = redact(&format!("{error:#}")).chars().take(REPORT_CHARS_MAX).collect();
             format!("tiered storage cannot be set up: {error}; correct that and restart the broker")
         });
         let memory = FAILING_MIN.max(config.interval.saturating_add(config.store.timeout).saturating_mul(2));

@@ -8,7 +8,7 @@ use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse, HttpResponseBody,
     HttpService,
 };
-use ottla_outbound::Client;
+use ottla_outbound::{Client, Proxies};
 use rustls::{ClientConfig, RootCertStore};
 
 const CONNECT_MAX: Duration = Duration::from_secs(5);
@@ -23,7 +23,7 @@ impl Transport {
         let mut authorities = RootCertStore::empty();
         authorities.add_parsable_certificates(ottla_keystores::services::public_authorities());
         let tls = ClientConfig::builder().with_root_certificates(authorities).with_no_client_auth();
-        Transport(Client::new(tls, CONNECT_MAX, IDLE_MAX))
+        Transport(Client::new(tls, Proxies::from_env(), CONNECT_MAX, IDLE_MAX))
     }
 }
 

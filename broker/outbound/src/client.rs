@@ -43,13 +43,13 @@ impl<B> Client<B>
 where
     B: Body<Data: Send, Error: Into<Box<dyn Error + Send + Sync>>> + Send + Unpin + 'static,
 {
-    /// Creates a client that uses the environment's proxies, and closes connections that were idle for `idle_max`.
-    pub fn new(tls: ClientConfig, connect_max: Duration, idle_max: Duration) -> Client<B> {
+    /// Creates a client that closes connections that were idle for `idle_max`.
+    pub fn new(tls: ClientConfig, proxies: Proxies, connect_max: Duration, idle_max: Duration) -> Client<B> {
         let mut tcp = HttpConnector::new();
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
         tcp.set_connect_timeout(Some(connect_max));
-        let proxies = Arc::new(Proxies::from_env());
+        let proxies = Arc::new(proxies);
         let connector = HttpsConnector::from((Connector { tcp, proxies: Arc::clone(&proxies), connect_max }, tls));
         let mut builder = legacy::Client::builder(TokioExecutor::new());
         Client { pool: builder.pool_timer(TokioTimer::new()).pool_idle_timeout(idle_max).build(connector), proxies }

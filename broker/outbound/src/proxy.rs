@@ -35,8 +35,8 @@ const NEARBY: [&str; 11] = [
 
 /// The proxies for both schemes, and the hosts that bypass them.
 ///
-/// A malformed variable fails only the requests that need it, so that it cannot keep a broker from starting.
-#[derive(Debug)]
+/// A malformed variable fails only the requests that need it, so that it cannot keep a broker from starting. The default has no proxy.
+#[derive(Debug, Default)]
 pub struct Proxies {
     http: Option<Result<Proxy, String>>,
     https: Option<Result<Proxy, String>>,

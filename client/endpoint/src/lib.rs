@@ -114,7 +114,7 @@ pub fn tls(properties: &Properties) -> Result<Tls, PropertyError> {
         Ok((stores.identity(&own)?, stores.trusted(&trusted)?))
     });
     let (identity, trusted) = stores.map_err(|error| invalid("ssl.*", format!("{error:#}")))?;
-    let authorities = trusted.unwrap_or_else(ottla_keystores::services::public_authorities);
+    let authorities = trusted.unwrap_or_else(ottla_keystores::services::system_authorities);
     let tls = Tls::from_der(authorities, identity.map(|identity| (identity.chain, identity.key)));
     tls.map_err(|error| invalid("ssl.*", error.to_string()))
 }

@@ -46,7 +46,7 @@ pub(crate) async fn run(mut settings: Settings) -> Result<()> {
     let (metrics, readiness) = (Arc::new(Metrics::new()), Readiness::default());
     let address = http::serve(settings.http_address, Arc::clone(&metrics), readiness.clone()).await?;
     let mut config = kube::Config::infer().await.context("load the Kubernetes client configuration")?;
-    // The API server derives the field manager of writes without one from this. It must differ from that of our other writes.
+    // A write that names no field manager is attributed to the start of this header, which must differ from `FIELD_MANAGER`.
     config.headers.push((hyper::header::USER_AGENT, concat!("ottla/", env!("CARGO_PKG_VERSION")).parse()?));
     config.reset_reader_on_write = true;
     config.read_timeout = Some(WATCH_TIMEOUT);

@@ -30,7 +30,7 @@ pub struct Lost(pub String);
 
 /// Connects to other nodes.
 pub trait Network: fmt::Debug + Send + Sync + 'static {
-    /// Connects to a node. The caller is responsible for the timeout.
+    /// Connects to a node. It gives up on a silent address, and the caller limits the whole time.
     fn connect(&self, to: &Address) -> BoxFuture<Result<Box<dyn Link>, Lost>>;
 }
 

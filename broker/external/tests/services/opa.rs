@@ -5,7 +5,7 @@ use ottla_authorization::policy::Ruling;
 use ottla_external::Services;
 use ottla_harness::opa::Opa;
 use ottla_harness::pages;
-use ottla_test_provider::Provider;
+use ottla_test_provider::{Provider, is_rerun, rerun_with};
 use serde_json::json;
 
 use crate::policies::{opa, reads};
@@ -85,6 +85,19 @@ async fn opa_decides_and_an_outage_denies_unless_that_is_waived() {
     check_outage(&nodes).await;
     provider.serve("/allow", |_| (200, json!({"result": true})));
     check_return(&nodes).await;
+}
+
+#[tokio::test]
+async fn a_proxy_cannot_make_a_policy_server_seem_down() {
+    if !is_rerun() {
+        rerun_with("opa::a_proxy_cannot_make_a_policy_server_seem_down", &[("HTTP_PROXY", "socks5://unsupported")]);
+        return;
+    }
+    let provider = Provider::start(None);
+    provider.serve("/allow", |_| (200, json!({"result": false})));
+    // Only the resolver recognizes this form of the loopback address.
+    let [_, lenient] = strict_and_lenient(&provider.url("/allow").replace("127.0.0.1", "127.1")).await;
+    assert_eq!(reads(&lenient, "alice", "wages").await, Ruling::Deny("OpaPolicy"));
 }
 
 #[tokio::test]

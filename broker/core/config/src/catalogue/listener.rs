@@ -75,10 +75,10 @@ pub(super) const BROKER: &[Key] = &[
         .doc("How many requests may wait to be served before reading from connections stops."),
     long("socket.connection.setup.timeout.max.ms", "30000")
         .by("connections")
-        .doc("The upper limit for the connection setup timeout, which doubles after each expiry. It is 2000 if neither key is set."),
+        .doc("The upper limit for the connection setup timeout, which doubles after each expiry. If unset or below 1, it is 4000 or the initial timeout, whichever is more."),
     long("socket.connection.setup.timeout.ms", "10000")
         .by("connections")
-        .doc("The initial timeout for a TCP connection to another node; 1000 if unset. Each attempt resolves the name anew."),
+        .doc("The initial timeout for a TCP connection to another node; 1500 if unset or below 1. Each attempt resolves the name anew."),
     int("socket.listen.backlog.size", "50")
         .at_least(1)
         .by("listeners")

@@ -6,6 +6,11 @@ use crate::layers::listener_key;
 use crate::properties::Properties;
 use crate::values::Values;
 
+/// The default time for a connection to another node. It outlasts one lost SYN, which Linux repeats after a second.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(1500);
+/// The default limit to which that time grows. With a DNS cache of 30 s, it fits into the operator's settling time.
+const CONNECT_TIMEOUT_MAX: Duration = Duration::from_secs(4);
+
 /// Sockets, connections and requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NetworkConfig {
@@ -68,15 +73,16 @@ impl NetworkConfig {
         let queued = values.long("queued.max.request.bytes");
         // With Kafka's defaults, a follower would wait for up to 30 seconds at the former address of a restarted pod.
         let [first, most] = ["socket.connection.setup.timeout.ms", "socket.connection.setup.timeout.max.ms"];
-        let is_chosen = values.is_set(first) || values.is_set(most);
+        let chosen = |name| (values.is_set(name) && 0 < values.long(name)).then(|| values.millis(name));
+        let connect_timeout = chosen(first).unwrap_or(CONNECT_TIMEOUT);
         NetworkConfig {
             request_bytes_max: values.size("socket.request.max.bytes"),
             send_buffer_bytes: buffer("socket.send.buffer.bytes"),
             receive_buffer_bytes: buffer("socket.receive.buffer.bytes"),
             listen_backlog: if values.is_set(backlog) { values.size(backlog) } else { 4096 },
             connection_idle_max: (0 <= idle).then(|| values.millis("connections.max.idle.ms")),
-            connect_timeout: if values.is_set(first) { values.millis(first) } else { Duration::from_secs(1) },
-            connect_timeout_max: if is_chosen { values.millis(most) } else { Duration::from_secs(2) },
+            connect_timeout,
+            connect_timeout_max: chosen(most).unwrap_or(connect_timeout.max(CONNECT_TIMEOUT_MAX)),
             connections_max: values.size("max.connections"),
             connections_max_of: of_listeners("max.connections"),
             connection_rate_max: values.size("max.connection.creation.rate"),
