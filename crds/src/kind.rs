@@ -185,11 +185,22 @@ impl Kind {
         &SCHEMAS[self as usize]
     }
 
+    /// Returns the status that the API server shows until an operator writes one. Flux takes a resource without
+    /// `observedGeneration` for ready.
+    pub fn unseen_status(self) -> Value {
+        match self {
+            // Strimzi may run with these definitions, and fails on a rebalance that has a status but no state.
+            Kind::KafkaRebalance => {
+                json!({"observedGeneration": -1, "conditions": [{"type": "New", "status": "True"}]})
+            }
+            _ => json!({"observedGeneration": -1}),
+        }
+    }
+
     /// Returns the CustomResourceDefinition.
     pub fn definition(self) -> Value {
         let singular = self.name().to_lowercase();
-        let schema = self.open_api_schema();
-        let versions: Vec<Value> = self.versions().iter().map(|version| self.version(version, &schema)).collect();
+        let versions: Vec<Value> = self.versions().iter().map(|version| self.version(version)).collect();
         json!({
             "apiVersion": "apiextensions.k8s.io/v1",
             "kind": "CustomResourceDefinition",
@@ -221,7 +232,7 @@ impl Kind {
         format!("# Generated from crds/schema by `cargo xtask crds`; do not edit.\n{body}")
     }
 
-    fn version(self, version: &str, schema: &Value) -> Value {
+    fn version(self, version: &str) -> Value {
         let mut subresources = json!({"status": {}});
         if let Some(field) = self.scaled_field() {
             subresources["scale"] = json!({
@@ -236,7 +247,7 @@ impl Kind {
             "storage": version == self.stored_version(),
             "subresources": subresources,
             "additionalPrinterColumns": self.columns(),
-            "schema": {"openAPIV3Schema": schema},
+            "schema": {"openAPIV3Schema": self.open_api_schema(version)},
         })
     }
 
@@ -248,8 +259,11 @@ impl Kind {
         }
     }
 
-    fn open_api_schema(self) -> Value {
-        let mut schema = self.schema().to_open_api();
+    /// Returns the schema of a version. Descriptions in every version would exceed the limit of a client-side apply.
+    fn open_api_schema(self, version: &str) -> Value {
+        let is_described = version == self.stored_version();
+        let mut schema = if is_described { self.schema().to_open_api() } else { self.schema().to_bare_open_api() };
+        schema["properties"]["status"]["default"] = self.unseen_status();
         schema["properties"]["apiVersion"] = json!({"type": "string"});
         schema["properties"]["kind"] = json!({"type": "string"});
         schema["properties"]["metadata"] = json!({"type": "object"});

@@ -95,12 +95,14 @@ impl Definitions {
     }
 
     fn field(&self, entry: &Entry) -> Result<Field, NotationError> {
+        let form = entry.form.strip_prefix("shallow ").unwrap_or(&entry.form);
         let schema = self
-            .form(&entry.form, &entry.below)
+            .form(form, &entry.below)
             .map_err(|NotationError(message)| NotationError(format!("{message} (field `{}`)", entry.name)))?;
-        let shape = self.shapes.get(&entry.form).and_then(|(description, _)| description.clone());
+        let shape = self.shapes.get(form).and_then(|(description, _)| description.clone());
         let description = entry.description.clone().or(shape);
-        Ok(Field { name: entry.name.clone(), required: entry.required, schema, description })
+        let is_shallow = form != entry.form;
+        Ok(Field { name: entry.name.clone(), required: entry.required, is_shallow, schema, description })
     }
 
     fn form(&self, form: &str, below: &[Entry]) -> Result<Schema, NotationError> {
@@ -185,19 +187,22 @@ mod tests {
         let x = Field {
             name: "x".into(),
             required: false,
+            is_shallow: false,
             schema: Schema::Whole(Bounds { least: Some(1), greatest: None }),
             description: None,
         };
-        let y = Field { name: "y".into(), required: false, schema: Schema::Flag, description: None };
+        let y = Field { name: "y".into(), required: false, is_shallow: false, schema: Schema::Flag, description: None };
         let a = Field {
             name: "a".into(),
             required: false,
+            is_shallow: false,
             schema: Schema::Object(vec![x.clone(), y]),
             description: Some("an A".into()),
         };
         let b = Field {
             name: "b".into(),
             required: false,
+            is_shallow: false,
             schema: Schema::List(Box::new(Schema::Object(vec![x]))),
             description: Some("many".into()),
         };

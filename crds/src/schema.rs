@@ -56,6 +56,8 @@ pub struct Field {
     pub name: String,
     /// Whether it is required. This is set only if every Strimzi version required it.
     pub required: bool,
+    /// Whether the API server validates only the first level of its fields. [`Schema::check`] validates all levels.
+    pub is_shallow: bool,
     /// Its allowed values.
     pub schema: Schema,
     /// Its description in `kubectl explain`.
@@ -133,20 +135,12 @@ impl fmt::Display for Path {
 impl Schema {
     /// Converts the schema to OpenAPI, for the API server.
     pub fn to_open_api(&self) -> Value {
-        match self {
-            Schema::Text => json!({"type": "string"}),
-            Schema::Pattern(expression) => json!({"type": "string", "pattern": expression}),
-            Schema::Word(words) => json!({"type": "string", "enum": words}),
-            Schema::Whole(bounds) => bounds.to_open_api("integer"),
-            Schema::Number(bounds) => bounds.to_open_api("number"),
-            Schema::Flag => json!({"type": "boolean"}),
-            Schema::PlainMap | Schema::Free => {
-                json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true})
-            }
-            Schema::Any | Schema::Loose(_) => json!({"x-kubernetes-preserve-unknown-fields": true}),
-            Schema::List(item) => json!({"type": "array", "items": item.to_open_api()}),
-            Schema::Object(fields) => object_to_open_api(fields),
-        }
+        self.render(true, usize::MAX)
+    }
+
+    /// Converts the schema to OpenAPI without descriptions.
+    pub fn to_bare_open_api(&self) -> Value {
+        self.render(false, usize::MAX)
     }
 
     /// Returns all leaves. Each list is represented by its first element.
@@ -161,6 +155,24 @@ impl Schema {
         match self {
             Schema::Object(fields) => fields.iter().find(|field| field.name == name).map(|field| &field.schema),
             _ => None,
+        }
+    }
+
+    /// Renders `levels` levels of fields. The API server keeps the contents of deeper objects unchecked.
+    fn render(&self, is_described: bool, levels: usize) -> Value {
+        match self {
+            Schema::Text => json!({"type": "string"}),
+            Schema::Pattern(expression) => json!({"type": "string", "pattern": expression}),
+            Schema::Word(words) => json!({"type": "string", "enum": words}),
+            Schema::Whole(bounds) => bounds.to_open_api("integer"),
+            Schema::Number(bounds) => bounds.to_open_api("number"),
+            Schema::Flag => json!({"type": "boolean"}),
+            Schema::Object(fields) if 0 < levels => render_object(fields, is_described, levels),
+            Schema::Object(_) | Schema::PlainMap | Schema::Free => {
+                json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true})
+            }
+            Schema::Any | Schema::Loose(_) => json!({"x-kubernetes-preserve-unknown-fields": true}),
+            Schema::List(item) => json!({"type": "array", "items": item.render(is_described, levels)}),
         }
     }
 
@@ -283,11 +295,12 @@ impl Field {
 /// Fields are listed down to this depth. Deeper ones would only hide the others.
 const OUTLINE_DEPTH_MAX: usize = 2;
 
-fn object_to_open_api(fields: &[Field]) -> Value {
+fn render_object(fields: &[Field], is_described: bool, levels: usize) -> Value {
     let mut properties = Map::new();
     for field in fields {
-        let mut schema = field.schema.to_open_api();
-        if let Some(description) = field.describe() {
+        let below = if field.is_shallow { (levels - 1).min(1) } else { levels - 1 };
+        let mut schema = field.schema.render(is_described, below);
+        if let Some(description) = field.describe().filter(|_| is_described) {
             schema["description"] = json!(description);
         }
         properties.insert(field.name.clone(), schema);
@@ -360,6 +373,20 @@ mod tests {
         let schema = sample().to_open_api();
         let described = &schema["properties"]["spec"]["properties"]["either"]["description"];
         assert_eq!(described, "\n\nFields of each element of a list:\n\n\nFields of an object:\n  left <integer>\n");
+    }
+
+    #[test]
+    fn only_the_operator_checks_below_the_first_level_of_a_shallow_field() {
+        let text = "kind K\n  a shallow object\n    b! int\n    c [object]\n      d int";
+        let schema = crate::notation::parse(&[text]).unwrap().remove("K").unwrap();
+        let kept = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
+        let fields = json!({"b": {"type": "integer"}, "c": {"type": "array", "items": kept}});
+        assert_eq!(
+            schema.to_open_api()["properties"]["a"],
+            json!({"type": "object", "properties": fields, "required": ["b"]})
+        );
+        let problems = schema.check(&json!({"a": {"b": 1, "c": [{"d": "x"}]}}));
+        assert_eq!(problems[0].to_string(), "a.c[0].d must be a whole number, and is \"x\"");
     }
 
     #[test]

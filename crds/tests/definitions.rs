@@ -1,6 +1,7 @@
 //! The committed YAML matches the schema files, and an API server can accept it.
 
 use ottla_crds::{Kind, Schema};
+use serde_json::Value;
 
 fn committed(kind: Kind) -> String {
     let file = format!("{}/yaml/{}.yaml", env!("CARGO_MANIFEST_DIR"), kind.plural());
@@ -14,14 +15,23 @@ fn the_committed_yaml_is_fresh() {
     }
 }
 
-/// etcd limits requests to 1.5 MiB, including an object's managed fields. Helm stores all CRDs of a chart, compressed,
-/// in one Secret of 1 MiB.
+/// A client-side apply copies a definition into its annotations, which may hold 262,144 bytes. The rest is left for the
+/// labels and annotations that tools add.
 #[test]
-fn a_definition_stays_under_700_kibibytes() {
+fn a_definition_fits_into_the_annotation_of_a_client_side_apply() {
     for kind in Kind::ALL {
-        let bytes = kind.definition().to_string().len();
-        assert!(bytes <= 700 * 1024, "{} has {bytes} bytes", kind.plural());
+        let text = kind.definition().to_string();
+        // Go writes each of these characters as an escape of six bytes.
+        let bytes = text.len() + 5 * text.matches(['<', '>', '&']).count();
+        assert!(bytes <= 250_000, "{} has {bytes} bytes; make a section that has no effect `shallow`", kind.plural());
     }
+}
+
+/// Returns a schema without its descriptions.
+fn bare(schema: &Value) -> Value {
+    let Some(fields) = schema.as_object() else { return schema.clone() };
+    let kept = fields.iter().filter(|(name, value)| *name != "description" || !value.is_string());
+    Value::Object(kept.map(|(name, value)| (name.clone(), bare(value))).collect())
 }
 
 #[test]
@@ -29,7 +39,8 @@ fn every_version_has_the_same_schema_and_one_is_stored() {
     for kind in Kind::ALL {
         let definition = kind.definition();
         let versions = definition["spec"]["versions"].as_array().expect("a list");
-        assert!(versions.iter().all(|version| version["schema"] == versions[0]["schema"]), "{}", kind.name());
+        let schema = bare(&versions[0]["schema"]);
+        assert!(versions[1..].iter().all(|version| version["schema"] == schema), "{}", kind.name());
         let stored: Vec<_> = versions.iter().filter(|version| version["storage"] == true).collect();
         let expected = match kind {
             Kind::KafkaAccess | Kind::SchemaRegistry | Kind::Schema => "v1alpha1",

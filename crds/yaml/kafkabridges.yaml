@@ -1462,6 +1462,8 @@ spec:
             - bootstrapServers
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the servers
             properties:
               conditions:
@@ -1527,17 +1529,14 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the bridge
             properties:
               adminClient:
                 properties:
                   config:
-                    description: configuration of the admin client, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               authentication:
-                description: how the servers authenticate to the brokers
                 properties:
                   accessToken:
                     properties:
@@ -1556,7 +1555,6 @@ spec:
                   audience:
                     type: string
                   certificateAndKey:
-                    description: the client certificate, for the type tls
                     properties:
                       certificate:
                         type: string
@@ -1596,7 +1594,6 @@ spec:
                     - key
                     type: object
                   config:
-                    description: settings that start with sasl. or ssl.keystore., for the type custom
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
@@ -1616,10 +1613,8 @@ spec:
                   maxTokenExpirySeconds:
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
                     properties:
                       password:
-                        description: key of the entry
                         type: string
                       secretName:
                         type: string
@@ -1640,7 +1635,6 @@ spec:
                     - key
                     type: object
                   sasl:
-                    description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
                     type: object
@@ -1677,42 +1671,33 @@ spec:
                 - type
                 type: object
               bootstrapServers:
-                description: addresses of the brokers, separated by commas
                 type: string
               clientRackInitImage:
                 type: string
               config:
-                description: configuration of the bridge itself, such as bridge.http.authentication
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               consumer:
                 properties:
                   config:
-                    description: configuration of the consumers, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   enabled:
-                    description: true by default
                     type: boolean
                   timeoutSeconds:
-                    description: an idle consumer is deleted after this time; never by default
                     type: integer
                 type: object
               enableMetrics:
-                description: replaced by metricsConfig
                 type: boolean
               http:
-                description: the HTTP API
                 properties:
                   cors:
-                    description: lets web pages of other origins call the API
                     properties:
                       allowedMethods:
                         items:
                           type: string
                         type: array
                       allowedOrigins:
-                        description: origins, or regular expressions for them
                         items:
                           type: string
                         type: array
@@ -1721,12 +1706,10 @@ spec:
                     - allowedMethods
                     type: object
                   port:
-                    description: 8080 by default
                     maximum: 65535
                     minimum: 1023
                     type: integer
                   tls:
-                    description: serves HTTPS
                     properties:
                       certificateAndKey:
                         properties:
@@ -1742,7 +1725,6 @@ spec:
                         - key
                         type: object
                       config:
-                        description: ssl.enabled.protocols, ssl.enabled.cipher.suites, and ssl.truststore.* for client certificates
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     required:
@@ -1750,10 +1732,8 @@ spec:
                     type: object
                 type: object
               image:
-                description: image of the servers; the operator's default when absent
                 type: string
               jvmOptions:
-                description: options of a Java virtual machine; Ottla has none, so they change nothing
                 properties:
                   -XX:
                     type: object
@@ -1777,7 +1757,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -1793,7 +1772,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -1821,11 +1799,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, in the first releases
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -1857,20 +1833,16 @@ spec:
               producer:
                 properties:
                   config:
-                    description: configuration of the producer, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   enabled:
-                    description: true by default
                     type: boolean
                 type: object
               rack:
-                description: how a server learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
                     type: string
                   topologyKey:
-                    description: label of the Kubernetes node that names the rack
                     type: string
                   type:
                     enum:
@@ -1879,7 +1851,6 @@ spec:
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -1895,11 +1866,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of servers; 1 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -1911,19 +1880,15 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               template:
-                description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -1949,10 +1914,8 @@ spec:
                         type: object
                     type: object
                   bridgeContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -2067,7 +2030,6 @@ spec:
                         type: array
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -2080,7 +2042,6 @@ spec:
                         type: object
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -2098,10 +2059,8 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -2216,10 +2175,8 @@ spec:
                         type: array
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -2582,7 +2539,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -2590,7 +2546,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -2604,7 +2559,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -2725,14 +2679,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -2748,7 +2700,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -2875,7 +2826,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -2891,7 +2841,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -2905,10 +2854,8 @@ spec:
                     type: object
                 type: object
               tls:
-                description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                 properties:
                   trustedCertificates:
-                    description: entries of Secrets with CA certificates in PEM form
                     items:
                       properties:
                         certificate:
@@ -2923,7 +2870,6 @@ spec:
                     type: array
                 type: object
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -2937,7 +2883,8 @@ spec:
             - bootstrapServers
             type: object
           status:
-            description: the observed state of the servers
+            default:
+              observedGeneration: -1
             properties:
               conditions:
                 items:
@@ -2961,7 +2908,6 @@ spec:
               replicas:
                 type: integer
               url:
-                description: address of the API
                 type: string
             type: object
         type: object
@@ -3002,17 +2948,14 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the bridge
             properties:
               adminClient:
                 properties:
                   config:
-                    description: configuration of the admin client, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               authentication:
-                description: how the servers authenticate to the brokers
                 properties:
                   accessToken:
                     properties:
@@ -3031,7 +2974,6 @@ spec:
                   audience:
                     type: string
                   certificateAndKey:
-                    description: the client certificate, for the type tls
                     properties:
                       certificate:
                         type: string
@@ -3071,7 +3013,6 @@ spec:
                     - key
                     type: object
                   config:
-                    description: settings that start with sasl. or ssl.keystore., for the type custom
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
@@ -3091,10 +3032,8 @@ spec:
                   maxTokenExpirySeconds:
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
                     properties:
                       password:
-                        description: key of the entry
                         type: string
                       secretName:
                         type: string
@@ -3115,7 +3054,6 @@ spec:
                     - key
                     type: object
                   sasl:
-                    description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
                     type: object
@@ -3152,42 +3090,33 @@ spec:
                 - type
                 type: object
               bootstrapServers:
-                description: addresses of the brokers, separated by commas
                 type: string
               clientRackInitImage:
                 type: string
               config:
-                description: configuration of the bridge itself, such as bridge.http.authentication
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               consumer:
                 properties:
                   config:
-                    description: configuration of the consumers, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   enabled:
-                    description: true by default
                     type: boolean
                   timeoutSeconds:
-                    description: an idle consumer is deleted after this time; never by default
                     type: integer
                 type: object
               enableMetrics:
-                description: replaced by metricsConfig
                 type: boolean
               http:
-                description: the HTTP API
                 properties:
                   cors:
-                    description: lets web pages of other origins call the API
                     properties:
                       allowedMethods:
                         items:
                           type: string
                         type: array
                       allowedOrigins:
-                        description: origins, or regular expressions for them
                         items:
                           type: string
                         type: array
@@ -3196,12 +3125,10 @@ spec:
                     - allowedMethods
                     type: object
                   port:
-                    description: 8080 by default
                     maximum: 65535
                     minimum: 1023
                     type: integer
                   tls:
-                    description: serves HTTPS
                     properties:
                       certificateAndKey:
                         properties:
@@ -3217,7 +3144,6 @@ spec:
                         - key
                         type: object
                       config:
-                        description: ssl.enabled.protocols, ssl.enabled.cipher.suites, and ssl.truststore.* for client certificates
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     required:
@@ -3225,10 +3151,8 @@ spec:
                     type: object
                 type: object
               image:
-                description: image of the servers; the operator's default when absent
                 type: string
               jvmOptions:
-                description: options of a Java virtual machine; Ottla has none, so they change nothing
                 properties:
                   -XX:
                     type: object
@@ -3252,7 +3176,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -3268,7 +3191,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -3296,11 +3218,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, in the first releases
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -3332,20 +3252,16 @@ spec:
               producer:
                 properties:
                   config:
-                    description: configuration of the producer, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   enabled:
-                    description: true by default
                     type: boolean
                 type: object
               rack:
-                description: how a server learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
                     type: string
                   topologyKey:
-                    description: label of the Kubernetes node that names the rack
                     type: string
                   type:
                     enum:
@@ -3354,7 +3270,6 @@ spec:
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -3370,11 +3285,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of servers; 1 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -3386,19 +3299,15 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               template:
-                description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -3424,10 +3333,8 @@ spec:
                         type: object
                     type: object
                   bridgeContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -3542,7 +3449,6 @@ spec:
                         type: array
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -3555,7 +3461,6 @@ spec:
                         type: object
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -3573,10 +3478,8 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -3691,10 +3594,8 @@ spec:
                         type: array
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -4057,7 +3958,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -4065,7 +3965,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -4079,7 +3978,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -4200,14 +4098,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -4223,7 +4119,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -4350,7 +4245,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -4366,7 +4260,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -4380,10 +4273,8 @@ spec:
                     type: object
                 type: object
               tls:
-                description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                 properties:
                   trustedCertificates:
-                    description: entries of Secrets with CA certificates in PEM form
                     items:
                       properties:
                         certificate:
@@ -4398,7 +4289,6 @@ spec:
                     type: array
                 type: object
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -4412,7 +4302,8 @@ spec:
             - bootstrapServers
             type: object
           status:
-            description: the observed state of the servers
+            default:
+              observedGeneration: -1
             properties:
               conditions:
                 items:
@@ -4436,7 +4327,6 @@ spec:
               replicas:
                 type: integer
               url:
-                description: address of the API
                 type: string
             type: object
         type: object

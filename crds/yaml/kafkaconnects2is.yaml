@@ -2811,6 +2811,8 @@ spec:
             - bootstrapServers
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the workers
             properties:
               applied:
@@ -2889,7 +2891,6 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the workers; use KafkaConnect for new clusters
             properties:
               affinity:
                 properties:
@@ -3212,7 +3213,6 @@ spec:
                     type: object
                 type: object
               authentication:
-                description: how the workers authenticate to the brokers
                 properties:
                   accessToken:
                     properties:
@@ -3231,7 +3231,6 @@ spec:
                   audience:
                     type: string
                   certificateAndKey:
-                    description: the client certificate, for the type tls
                     properties:
                       certificate:
                         type: string
@@ -3271,7 +3270,6 @@ spec:
                     - key
                     type: object
                   config:
-                    description: settings that start with sasl. or ssl.keystore., for the type custom
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
@@ -3291,10 +3289,8 @@ spec:
                   maxTokenExpirySeconds:
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
                     properties:
                       password:
-                        description: key of the entry
                         type: string
                       secretName:
                         type: string
@@ -3315,7 +3311,6 @@ spec:
                     - key
                     type: object
                   sasl:
-                    description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
                     type: object
@@ -3354,10 +3349,8 @@ spec:
               bootstrapServers:
                 type: string
               build:
-                description: plugins to download
                 properties:
                   output:
-                    description: the image to push; without it, each pod downloads the plugins when it starts
                     properties:
                       additionalBuildOptions:
                         items:
@@ -3374,7 +3367,6 @@ spec:
                       image:
                         type: string
                       pushSecret:
-                        description: Secret with the credentials of the registry
                         type: string
                       type:
                         enum:
@@ -3394,7 +3386,6 @@ spec:
                               artifact:
                                 type: string
                               fileName:
-                                description: name of the file, for the type other
                                 type: string
                               group:
                                 type: string
@@ -3407,10 +3398,8 @@ spec:
                                 - test
                                 type: string
                               insecure:
-                                description: skips the verification of the server's certificate
                                 type: boolean
                               mirrors:
-                                description: mirrors of all Maven repositories
                                 items:
                                   properties:
                                     url:
@@ -3420,10 +3409,8 @@ spec:
                                   type: object
                                 type: array
                               repository:
-                                description: URL of the Maven repository; Maven Central by default
                                 type: string
                               sha512sum:
-                                description: checksum that the download must have
                                 type: string
                               type:
                                 enum:
@@ -3442,7 +3429,6 @@ spec:
                             type: object
                           type: array
                         name:
-                          description: name of the plugin's directory
                           pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
                           type: string
                       required:
@@ -3451,7 +3437,6 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -3463,11 +3448,9 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -3475,7 +3458,6 @@ spec:
                 - plugins
                 type: object
               buildResources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -3487,11 +3469,9 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
@@ -3501,7 +3481,6 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               externalConfiguration:
-                description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
                   env:
                     items:
@@ -3535,7 +3514,6 @@ spec:
                       type: object
                     type: array
                   volumes:
-                    description: mounted in /opt/kafka/external-configuration
                     items:
                       properties:
                         configMap:
@@ -3586,12 +3564,10 @@ spec:
                     type: array
                 type: object
               image:
-                description: image of the workers; the operator's default when absent
                 type: string
               insecureSourceRepository:
                 type: boolean
               jmxOptions:
-                description: JMX access
                 properties:
                   authentication:
                     properties:
@@ -3604,7 +3580,6 @@ spec:
                     type: object
                 type: object
               jvmOptions:
-                description: options of the Java virtual machine
                 properties:
                   -XX:
                     type: object
@@ -3628,7 +3603,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -3644,7 +3618,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -3672,11 +3645,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -3706,12 +3677,10 @@ spec:
                 - type
                 type: object
               rack:
-                description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
                     type: string
                   topologyKey:
-                    description: label of the Kubernetes node that names the rack
                     type: string
                   type:
                     enum:
@@ -3720,7 +3689,6 @@ spec:
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -3736,11 +3704,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of workers; 3 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -3752,19 +3718,15 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               template:
-                description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -3790,7 +3752,6 @@ spec:
                         type: object
                     type: object
                   buildConfig:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -3805,10 +3766,8 @@ spec:
                         type: string
                     type: object
                   buildContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -3923,10 +3882,8 @@ spec:
                         type: array
                     type: object
                   buildPod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -4289,7 +4246,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -4297,7 +4253,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -4311,7 +4266,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -4432,14 +4386,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -4455,7 +4407,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -4582,7 +4533,6 @@ spec:
                         type: array
                     type: object
                   buildServiceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -4595,7 +4545,6 @@ spec:
                         type: object
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -4608,10 +4557,8 @@ spec:
                         type: object
                     type: object
                   connectContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -4726,7 +4673,6 @@ spec:
                         type: array
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -4744,7 +4690,6 @@ spec:
                         type: object
                     type: object
                   headlessService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -4770,10 +4715,8 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -4888,7 +4831,6 @@ spec:
                         type: array
                     type: object
                   jmxSecret:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -4901,10 +4843,8 @@ spec:
                         type: object
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -5267,7 +5207,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -5275,7 +5214,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -5289,7 +5227,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -5410,14 +5347,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -5433,7 +5368,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -5560,7 +5494,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -5576,7 +5509,6 @@ spec:
                         type: object
                     type: object
                   podSet:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -5589,7 +5521,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -5603,10 +5534,8 @@ spec:
                     type: object
                 type: object
               tls:
-                description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                 properties:
                   trustedCertificates:
-                    description: entries of Secrets with CA certificates in PEM form
                     items:
                       properties:
                         certificate:
@@ -5636,7 +5565,6 @@ spec:
                   type: object
                 type: array
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -5647,16 +5575,15 @@ spec:
                 - type
                 type: object
               version:
-                description: version of Kafka; the image decides which one runs
                 type: string
             required:
             - bootstrapServers
             type: object
           status:
-            description: the observed state of the workers
+            default:
+              observedGeneration: -1
             properties:
               applied:
-                description: the group and the storage topics that the workers use
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               buildConfigName:
@@ -5677,7 +5604,6 @@ spec:
                   type: object
                 type: array
               connectorPlugins:
-                description: the installed connectors
                 items:
                   properties:
                     class:
@@ -5695,7 +5621,6 @@ spec:
               replicas:
                 type: integer
               url:
-                description: address of the REST API
                 type: string
             type: object
         type: object
@@ -5731,7 +5656,6 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the workers; use KafkaConnect for new clusters
             properties:
               affinity:
                 properties:
@@ -6054,7 +5978,6 @@ spec:
                     type: object
                 type: object
               authentication:
-                description: how the workers authenticate to the brokers
                 properties:
                   accessToken:
                     properties:
@@ -6073,7 +5996,6 @@ spec:
                   audience:
                     type: string
                   certificateAndKey:
-                    description: the client certificate, for the type tls
                     properties:
                       certificate:
                         type: string
@@ -6113,7 +6035,6 @@ spec:
                     - key
                     type: object
                   config:
-                    description: settings that start with sasl. or ssl.keystore., for the type custom
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
@@ -6133,10 +6054,8 @@ spec:
                   maxTokenExpirySeconds:
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
                     properties:
                       password:
-                        description: key of the entry
                         type: string
                       secretName:
                         type: string
@@ -6157,7 +6076,6 @@ spec:
                     - key
                     type: object
                   sasl:
-                    description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
                     type: object
@@ -6196,10 +6114,8 @@ spec:
               bootstrapServers:
                 type: string
               build:
-                description: plugins to download
                 properties:
                   output:
-                    description: the image to push; without it, each pod downloads the plugins when it starts
                     properties:
                       additionalBuildOptions:
                         items:
@@ -6216,7 +6132,6 @@ spec:
                       image:
                         type: string
                       pushSecret:
-                        description: Secret with the credentials of the registry
                         type: string
                       type:
                         enum:
@@ -6236,7 +6151,6 @@ spec:
                               artifact:
                                 type: string
                               fileName:
-                                description: name of the file, for the type other
                                 type: string
                               group:
                                 type: string
@@ -6249,10 +6163,8 @@ spec:
                                 - test
                                 type: string
                               insecure:
-                                description: skips the verification of the server's certificate
                                 type: boolean
                               mirrors:
-                                description: mirrors of all Maven repositories
                                 items:
                                   properties:
                                     url:
@@ -6262,10 +6174,8 @@ spec:
                                   type: object
                                 type: array
                               repository:
-                                description: URL of the Maven repository; Maven Central by default
                                 type: string
                               sha512sum:
-                                description: checksum that the download must have
                                 type: string
                               type:
                                 enum:
@@ -6284,7 +6194,6 @@ spec:
                             type: object
                           type: array
                         name:
-                          description: name of the plugin's directory
                           pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
                           type: string
                       required:
@@ -6293,7 +6202,6 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -6305,11 +6213,9 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -6317,7 +6223,6 @@ spec:
                 - plugins
                 type: object
               buildResources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -6329,11 +6234,9 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
@@ -6343,7 +6246,6 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               externalConfiguration:
-                description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
                   env:
                     items:
@@ -6377,7 +6279,6 @@ spec:
                       type: object
                     type: array
                   volumes:
-                    description: mounted in /opt/kafka/external-configuration
                     items:
                       properties:
                         configMap:
@@ -6428,12 +6329,10 @@ spec:
                     type: array
                 type: object
               image:
-                description: image of the workers; the operator's default when absent
                 type: string
               insecureSourceRepository:
                 type: boolean
               jmxOptions:
-                description: JMX access
                 properties:
                   authentication:
                     properties:
@@ -6446,7 +6345,6 @@ spec:
                     type: object
                 type: object
               jvmOptions:
-                description: options of the Java virtual machine
                 properties:
                   -XX:
                     type: object
@@ -6470,7 +6368,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -6486,7 +6383,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -6514,11 +6410,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -6548,12 +6442,10 @@ spec:
                 - type
                 type: object
               rack:
-                description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
                     type: string
                   topologyKey:
-                    description: label of the Kubernetes node that names the rack
                     type: string
                   type:
                     enum:
@@ -6562,7 +6454,6 @@ spec:
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -6578,11 +6469,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of workers; 3 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -6594,19 +6483,15 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               template:
-                description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -6632,7 +6517,6 @@ spec:
                         type: object
                     type: object
                   buildConfig:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -6647,10 +6531,8 @@ spec:
                         type: string
                     type: object
                   buildContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -6765,10 +6647,8 @@ spec:
                         type: array
                     type: object
                   buildPod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -7131,7 +7011,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -7139,7 +7018,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -7153,7 +7031,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -7274,14 +7151,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -7297,7 +7172,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -7424,7 +7298,6 @@ spec:
                         type: array
                     type: object
                   buildServiceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -7437,7 +7310,6 @@ spec:
                         type: object
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -7450,10 +7322,8 @@ spec:
                         type: object
                     type: object
                   connectContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -7568,7 +7438,6 @@ spec:
                         type: array
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -7586,7 +7455,6 @@ spec:
                         type: object
                     type: object
                   headlessService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -7612,10 +7480,8 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -7730,7 +7596,6 @@ spec:
                         type: array
                     type: object
                   jmxSecret:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -7743,10 +7608,8 @@ spec:
                         type: object
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -8109,7 +7972,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -8117,7 +7979,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -8131,7 +7992,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -8252,14 +8112,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -8275,7 +8133,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -8402,7 +8259,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -8418,7 +8274,6 @@ spec:
                         type: object
                     type: object
                   podSet:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -8431,7 +8286,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -8445,10 +8299,8 @@ spec:
                     type: object
                 type: object
               tls:
-                description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                 properties:
                   trustedCertificates:
-                    description: entries of Secrets with CA certificates in PEM form
                     items:
                       properties:
                         certificate:
@@ -8478,7 +8330,6 @@ spec:
                   type: object
                 type: array
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -8489,16 +8340,15 @@ spec:
                 - type
                 type: object
               version:
-                description: version of Kafka; the image decides which one runs
                 type: string
             required:
             - bootstrapServers
             type: object
           status:
-            description: the observed state of the workers
+            default:
+              observedGeneration: -1
             properties:
               applied:
-                description: the group and the storage topics that the workers use
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               buildConfigName:
@@ -8519,7 +8369,6 @@ spec:
                   type: object
                 type: array
               connectorPlugins:
-                description: the installed connectors
                 items:
                   properties:
                     class:
@@ -8537,7 +8386,6 @@ spec:
               replicas:
                 type: integer
               url:
-                description: address of the REST API
                 type: string
             type: object
         type: object

@@ -1745,6 +1745,8 @@ spec:
             - producer
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the mirror
             properties:
               applied:
@@ -1860,7 +1862,6 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the mirror; use KafkaMirrorMaker2 for new mirrors
             properties:
               affinity:
                 properties:
@@ -2183,10 +2184,8 @@ spec:
                     type: object
                 type: object
               consumer:
-                description: the source cluster
                 properties:
                   authentication:
-                    description: how the workers authenticate to the brokers
                     properties:
                       accessToken:
                         properties:
@@ -2205,7 +2204,6 @@ spec:
                       audience:
                         type: string
                       certificateAndKey:
-                        description: the client certificate, for the type tls
                         properties:
                           certificate:
                             type: string
@@ -2245,7 +2243,6 @@ spec:
                         - key
                         type: object
                       config:
-                        description: settings that start with sasl. or ssl.keystore., for the type custom
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       connectTimeoutSeconds:
@@ -2265,10 +2262,8 @@ spec:
                       maxTokenExpirySeconds:
                         type: integer
                       passwordSecret:
-                        description: the entry of a Secret with a password
                         properties:
                           password:
-                            description: key of the entry
                             type: string
                           secretName:
                             type: string
@@ -2289,7 +2284,6 @@ spec:
                         - key
                         type: object
                       sasl:
-                        description: whether the type custom uses SASL
                         type: boolean
                       saslExtensions:
                         type: object
@@ -2331,7 +2325,6 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   groupId:
-                    description: the group whose committed offsets the mirror starts at
                     type: string
                   numStreams:
                     minimum: 1
@@ -2339,10 +2332,8 @@ spec:
                   offsetCommitInterval:
                     type: integer
                   tls:
-                    description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                     properties:
                       trustedCertificates:
-                        description: entries of Secrets with CA certificates in PEM form
                         items:
                           properties:
                             certificate:
@@ -2361,13 +2352,10 @@ spec:
                 - groupId
                 type: object
               image:
-                description: image of the workers; the operator's default when absent
                 type: string
               include:
-                description: regular expression for the topics to copy
                 type: string
               jvmOptions:
-                description: options of the Java virtual machine
                 properties:
                   -XX:
                     type: object
@@ -2391,7 +2379,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -2407,7 +2394,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -2435,11 +2421,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -2469,12 +2453,10 @@ spec:
                 - type
                 type: object
               producer:
-                description: the target cluster
                 properties:
                   abortOnSendFailure:
                     type: boolean
                   authentication:
-                    description: how the workers authenticate to the brokers
                     properties:
                       accessToken:
                         properties:
@@ -2493,7 +2475,6 @@ spec:
                       audience:
                         type: string
                       certificateAndKey:
-                        description: the client certificate, for the type tls
                         properties:
                           certificate:
                             type: string
@@ -2533,7 +2514,6 @@ spec:
                         - key
                         type: object
                       config:
-                        description: settings that start with sasl. or ssl.keystore., for the type custom
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       connectTimeoutSeconds:
@@ -2553,10 +2533,8 @@ spec:
                       maxTokenExpirySeconds:
                         type: integer
                       passwordSecret:
-                        description: the entry of a Secret with a password
                         properties:
                           password:
-                            description: key of the entry
                             type: string
                           secretName:
                             type: string
@@ -2577,7 +2555,6 @@ spec:
                         - key
                         type: object
                       sasl:
-                        description: whether the type custom uses SASL
                         type: boolean
                       saslExtensions:
                         type: object
@@ -2619,10 +2596,8 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   tls:
-                    description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                     properties:
                       trustedCertificates:
-                        description: entries of Secrets with CA certificates in PEM form
                         items:
                           properties:
                             certificate:
@@ -2640,7 +2615,6 @@ spec:
                 - bootstrapServers
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -2656,11 +2630,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of workers; 3 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -2672,19 +2644,15 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               template:
-                description: templates for the generated objects
                 properties:
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -2702,10 +2670,8 @@ spec:
                         type: object
                     type: object
                   mirrorMakerContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -2820,10 +2786,8 @@ spec:
                         type: array
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -3186,7 +3150,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -3194,7 +3157,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -3208,7 +3170,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -3329,14 +3290,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -3352,7 +3311,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -3479,7 +3437,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -3495,7 +3452,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -3524,7 +3480,6 @@ spec:
                   type: object
                 type: array
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -3535,7 +3490,6 @@ spec:
                 - type
                 type: object
               version:
-                description: version of Kafka; the image decides which one runs
                 type: string
               whitelist:
                 type: string
@@ -3544,10 +3498,10 @@ spec:
             - producer
             type: object
           status:
-            description: the observed state of the mirror
+            default:
+              observedGeneration: -1
             properties:
               applied:
-                description: the group, the storage topics and the connectors that the workers use
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
@@ -3588,13 +3542,11 @@ spec:
                   type: object
                 type: array
               connectors:
-                description: the status of each connector as the REST API reports it
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 type: array
               deferred:
-                description: refused configurations, and requests for offsets that wait
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -3606,10 +3558,8 @@ spec:
               replicas:
                 type: integer
               runtime:
-                description: native or java
                 type: string
               url:
-                description: address of the REST API
                 type: string
             type: object
         type: object
@@ -3659,7 +3609,6 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the mirror; use KafkaMirrorMaker2 for new mirrors
             properties:
               affinity:
                 properties:
@@ -3982,10 +3931,8 @@ spec:
                     type: object
                 type: object
               consumer:
-                description: the source cluster
                 properties:
                   authentication:
-                    description: how the workers authenticate to the brokers
                     properties:
                       accessToken:
                         properties:
@@ -4004,7 +3951,6 @@ spec:
                       audience:
                         type: string
                       certificateAndKey:
-                        description: the client certificate, for the type tls
                         properties:
                           certificate:
                             type: string
@@ -4044,7 +3990,6 @@ spec:
                         - key
                         type: object
                       config:
-                        description: settings that start with sasl. or ssl.keystore., for the type custom
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       connectTimeoutSeconds:
@@ -4064,10 +4009,8 @@ spec:
                       maxTokenExpirySeconds:
                         type: integer
                       passwordSecret:
-                        description: the entry of a Secret with a password
                         properties:
                           password:
-                            description: key of the entry
                             type: string
                           secretName:
                             type: string
@@ -4088,7 +4031,6 @@ spec:
                         - key
                         type: object
                       sasl:
-                        description: whether the type custom uses SASL
                         type: boolean
                       saslExtensions:
                         type: object
@@ -4130,7 +4072,6 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   groupId:
-                    description: the group whose committed offsets the mirror starts at
                     type: string
                   numStreams:
                     minimum: 1
@@ -4138,10 +4079,8 @@ spec:
                   offsetCommitInterval:
                     type: integer
                   tls:
-                    description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                     properties:
                       trustedCertificates:
-                        description: entries of Secrets with CA certificates in PEM form
                         items:
                           properties:
                             certificate:
@@ -4160,13 +4099,10 @@ spec:
                 - groupId
                 type: object
               image:
-                description: image of the workers; the operator's default when absent
                 type: string
               include:
-                description: regular expression for the topics to copy
                 type: string
               jvmOptions:
-                description: options of the Java virtual machine
                 properties:
                   -XX:
                     type: object
@@ -4190,7 +4126,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -4206,7 +4141,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -4234,11 +4168,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -4268,12 +4200,10 @@ spec:
                 - type
                 type: object
               producer:
-                description: the target cluster
                 properties:
                   abortOnSendFailure:
                     type: boolean
                   authentication:
-                    description: how the workers authenticate to the brokers
                     properties:
                       accessToken:
                         properties:
@@ -4292,7 +4222,6 @@ spec:
                       audience:
                         type: string
                       certificateAndKey:
-                        description: the client certificate, for the type tls
                         properties:
                           certificate:
                             type: string
@@ -4332,7 +4261,6 @@ spec:
                         - key
                         type: object
                       config:
-                        description: settings that start with sasl. or ssl.keystore., for the type custom
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       connectTimeoutSeconds:
@@ -4352,10 +4280,8 @@ spec:
                       maxTokenExpirySeconds:
                         type: integer
                       passwordSecret:
-                        description: the entry of a Secret with a password
                         properties:
                           password:
-                            description: key of the entry
                             type: string
                           secretName:
                             type: string
@@ -4376,7 +4302,6 @@ spec:
                         - key
                         type: object
                       sasl:
-                        description: whether the type custom uses SASL
                         type: boolean
                       saslExtensions:
                         type: object
@@ -4418,10 +4343,8 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   tls:
-                    description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                     properties:
                       trustedCertificates:
-                        description: entries of Secrets with CA certificates in PEM form
                         items:
                           properties:
                             certificate:
@@ -4439,7 +4362,6 @@ spec:
                 - bootstrapServers
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -4455,11 +4377,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of workers; 3 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -4471,19 +4391,15 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               template:
-                description: templates for the generated objects
                 properties:
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -4501,10 +4417,8 @@ spec:
                         type: object
                     type: object
                   mirrorMakerContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -4619,10 +4533,8 @@ spec:
                         type: array
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -4985,7 +4897,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -4993,7 +4904,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -5007,7 +4917,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -5128,14 +5037,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -5151,7 +5058,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -5278,7 +5184,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -5294,7 +5199,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -5323,7 +5227,6 @@ spec:
                   type: object
                 type: array
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -5334,7 +5237,6 @@ spec:
                 - type
                 type: object
               version:
-                description: version of Kafka; the image decides which one runs
                 type: string
               whitelist:
                 type: string
@@ -5343,10 +5245,10 @@ spec:
             - producer
             type: object
           status:
-            description: the observed state of the mirror
+            default:
+              observedGeneration: -1
             properties:
               applied:
-                description: the group, the storage topics and the connectors that the workers use
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
@@ -5387,13 +5289,11 @@ spec:
                   type: object
                 type: array
               connectors:
-                description: the status of each connector as the REST API reports it
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 type: array
               deferred:
-                description: refused configurations, and requests for offsets that wait
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -5405,10 +5305,8 @@ spec:
               replicas:
                 type: integer
               runtime:
-                description: native or java
                 type: string
               url:
-                description: address of the REST API
                 type: string
             type: object
         type: object

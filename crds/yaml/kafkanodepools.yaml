@@ -1177,6 +1177,8 @@ spec:
             - storage
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the nodes
             properties:
               clusterId:
@@ -1252,10 +1254,8 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the nodes
             properties:
               jvmOptions:
-                description: options of a Java virtual machine; Ottla has none, so they change nothing
                 properties:
                   -XX:
                     type: object
@@ -1279,11 +1279,9 @@ spec:
                     type: array
                 type: object
               replicas:
-                description: number of nodes
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -1295,16 +1293,13 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               roles:
-                description: roles of the nodes
                 items:
                   enum:
                   - controller
@@ -1312,25 +1307,19 @@ spec:
                   type: string
                 type: array
               storage:
-                description: storage of the nodes
                 properties:
                   class:
-                    description: storage class of the claim
                     type: string
                   deleteClaim:
-                    description: whether the claim is deleted with the cluster
                     type: boolean
                   id:
-                    description: number of the volume among those of jbod
                     minimum: 0
                     type: integer
                   kraftMetadata:
-                    description: marks the volume of the metadata log
                     enum:
                     - shared
                     type: string
                   overrides:
-                    description: storage class of single brokers; node pools replaced it in 0.46
                     items:
                       properties:
                         broker:
@@ -1340,18 +1329,14 @@ spec:
                       type: object
                     type: array
                   selector:
-                    description: labels of the volume that the claim may bind
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   size:
-                    description: size of the claim
                     type: string
                   sizeLimit:
-                    description: size limit of ephemeral storage
                     pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                     type: string
                   type:
-                    description: ephemeral (deleted with the pod), persistent-claim, or jbod (several volumes)
                     enum:
                     - ephemeral
                     - persistent-claim
@@ -1360,7 +1345,6 @@ spec:
                   volumeAttributesClass:
                     type: string
                   volumes:
-                    description: the volumes of jbod
                     items:
                       properties:
                         class:
@@ -1368,7 +1352,6 @@ spec:
                         deleteClaim:
                           type: boolean
                         id:
-                          description: number of the volume, which names its claims
                           minimum: 0
                           type: integer
                         kraftMetadata:
@@ -1388,7 +1371,6 @@ spec:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         size:
-                          description: size of the claim
                           type: string
                         sizeLimit:
                           pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
@@ -1409,13 +1391,10 @@ spec:
                 - type
                 type: object
               template:
-                description: templates for the objects of this pool; each part replaces that of the Kafka resource
                 properties:
                   initContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -1530,10 +1509,8 @@ spec:
                         type: array
                     type: object
                   kafkaContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -1648,7 +1625,6 @@ spec:
                         type: array
                     type: object
                   perPodIngress:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -1661,7 +1637,6 @@ spec:
                         type: object
                     type: object
                   perPodRoute:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -1674,7 +1649,6 @@ spec:
                         type: object
                     type: object
                   perPodService:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -1687,7 +1661,6 @@ spec:
                         type: object
                     type: object
                   persistentVolumeClaim:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -1700,10 +1673,8 @@ spec:
                         type: object
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -2066,7 +2037,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -2074,7 +2044,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -2088,7 +2057,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -2209,14 +2177,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -2232,7 +2198,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -2359,7 +2324,6 @@ spec:
                         type: array
                     type: object
                   podSet:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -2378,7 +2342,8 @@ spec:
             - storage
             type: object
           status:
-            description: the observed state of the nodes
+            default:
+              observedGeneration: -1
             properties:
               clusterId:
                 type: string
@@ -2400,7 +2365,6 @@ spec:
               labelSelector:
                 type: string
               nodeIds:
-                description: ids of the nodes
                 items:
                   type: integer
                 type: array

@@ -75,6 +75,8 @@ spec:
                 type: string
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the topic
             properties:
               conditions:
@@ -150,27 +152,23 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the topic
             properties:
               config:
-                description: configuration of the topic
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               partitions:
-                description: number of partitions, which can only grow
                 minimum: 1
                 type: integer
               replicas:
-                description: replication factor
                 maximum: 32767
                 minimum: 1
                 type: integer
               topicName:
-                description: name in Kafka; the resource's own name when absent
                 type: string
             type: object
           status:
-            description: the observed state of the topic
+            default:
+              observedGeneration: -1
             properties:
               conditions:
                 items:
@@ -245,27 +243,23 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the topic
             properties:
               config:
-                description: configuration of the topic
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               partitions:
-                description: number of partitions, which can only grow
                 minimum: 1
                 type: integer
               replicas:
-                description: replication factor
                 maximum: 32767
                 minimum: 1
                 type: integer
               topicName:
-                description: name in Kafka; the resource's own name when absent
                 type: string
             type: object
           status:
-            description: the observed state of the topic
+            default:
+              observedGeneration: -1
             properties:
               conditions:
                 items:
@@ -340,27 +334,23 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the topic
             properties:
               config:
-                description: configuration of the topic
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               partitions:
-                description: number of partitions, which can only grow
                 minimum: 1
                 type: integer
               replicas:
-                description: replication factor
                 maximum: 32767
                 minimum: 1
                 type: integer
               topicName:
-                description: name in Kafka; the resource's own name when absent
                 type: string
             type: object
           status:
-            description: the observed state of the topic
+            default:
+              observedGeneration: -1
             properties:
               conditions:
                 items:

@@ -115,6 +115,8 @@ spec:
             - kafka
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the state of the Secret
             properties:
               binding:

@@ -113,6 +113,8 @@ spec:
                 type: string
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the connector
             properties:
               autoRestart:
@@ -210,10 +212,8 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the connector
             properties:
               alterOffsets:
-                description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                 properties:
                   fromConfigMap:
                     properties:
@@ -224,24 +224,18 @@ spec:
                 - fromConfigMap
                 type: object
               autoRestart:
-                description: restarts a failed connector or task, with growing delays
                 properties:
                   enabled:
-                    description: true by default
                     type: boolean
                   maxRestarts:
-                    description: unlimited by default
                     type: integer
                 type: object
               class:
-                description: Java class of the connector
                 type: string
               config:
-                description: configuration of the connector, by its own keys
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               listOffsets:
-                description: where the annotation strimzi.io/connector-offsets=list writes offsets
                 properties:
                   toConfigMap:
                     properties:
@@ -260,18 +254,16 @@ spec:
                 - stopped
                 type: string
               tasksMax:
-                description: maximum number of tasks
                 minimum: 1
                 type: integer
               version:
-                description: version of the plugin, or a range of versions
                 type: string
             type: object
           status:
-            description: the observed state of the connector
+            default:
+              observedGeneration: -1
             properties:
               autoRestart:
-                description: the automatic restarts of a connector
                 properties:
                   connectorName:
                     type: string
@@ -296,20 +288,16 @@ spec:
                   type: object
                 type: array
               connectorStatus:
-                description: the status as the REST API reports it
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               deferred:
-                description: a refused configuration, and a request for offsets that waits
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               labelSelector:
-                description: selects the pods of the workers, for autoscalers
                 type: string
               observedGeneration:
                 type: integer
               secrets:
-                description: the Secrets that the configuration names; the connector restarts when they change
                 properties:
                   changedTimestamp:
                     type: string
@@ -319,7 +307,6 @@ spec:
               tasksMax:
                 type: integer
               topics:
-                description: the topics that the connector uses
                 items:
                   type: string
                 type: array
@@ -365,10 +352,8 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the connector
             properties:
               alterOffsets:
-                description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                 properties:
                   fromConfigMap:
                     properties:
@@ -379,24 +364,18 @@ spec:
                 - fromConfigMap
                 type: object
               autoRestart:
-                description: restarts a failed connector or task, with growing delays
                 properties:
                   enabled:
-                    description: true by default
                     type: boolean
                   maxRestarts:
-                    description: unlimited by default
                     type: integer
                 type: object
               class:
-                description: Java class of the connector
                 type: string
               config:
-                description: configuration of the connector, by its own keys
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               listOffsets:
-                description: where the annotation strimzi.io/connector-offsets=list writes offsets
                 properties:
                   toConfigMap:
                     properties:
@@ -415,18 +394,16 @@ spec:
                 - stopped
                 type: string
               tasksMax:
-                description: maximum number of tasks
                 minimum: 1
                 type: integer
               version:
-                description: version of the plugin, or a range of versions
                 type: string
             type: object
           status:
-            description: the observed state of the connector
+            default:
+              observedGeneration: -1
             properties:
               autoRestart:
-                description: the automatic restarts of a connector
                 properties:
                   connectorName:
                     type: string
@@ -451,20 +428,16 @@ spec:
                   type: object
                 type: array
               connectorStatus:
-                description: the status as the REST API reports it
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               deferred:
-                description: a refused configuration, and a request for offsets that waits
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               labelSelector:
-                description: selects the pods of the workers, for autoscalers
                 type: string
               observedGeneration:
                 type: integer
               secrets:
-                description: the Secrets that the configuration names; the connector restarts when they change
                 properties:
                   changedTimestamp:
                     type: string
@@ -474,7 +447,6 @@ spec:
               tasksMax:
                 type: integer
               topics:
-                description: the topics that the connector uses
                 items:
                   type: string
                 type: array

@@ -2830,6 +2830,8 @@ spec:
             - bootstrapServers
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the workers
             properties:
               applied:
@@ -2906,7 +2908,6 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the workers
             properties:
               affinity:
                 properties:
@@ -3229,7 +3230,6 @@ spec:
                     type: object
                 type: object
               authentication:
-                description: how the workers authenticate to the brokers
                 properties:
                   accessToken:
                     properties:
@@ -3248,7 +3248,6 @@ spec:
                   audience:
                     type: string
                   certificateAndKey:
-                    description: the client certificate, for the type tls
                     properties:
                       certificate:
                         type: string
@@ -3288,7 +3287,6 @@ spec:
                     - key
                     type: object
                   config:
-                    description: settings that start with sasl. or ssl.keystore., for the type custom
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
@@ -3308,10 +3306,8 @@ spec:
                   maxTokenExpirySeconds:
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
                     properties:
                       password:
-                        description: key of the entry
                         type: string
                       secretName:
                         type: string
@@ -3332,7 +3328,6 @@ spec:
                     - key
                     type: object
                   sasl:
-                    description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
                     type: object
@@ -3369,13 +3364,10 @@ spec:
                 - type
                 type: object
               bootstrapServers:
-                description: addresses of the brokers, separated by commas
                 type: string
               build:
-                description: plugins to download
                 properties:
                   output:
-                    description: the image to push; without it, each pod downloads the plugins when it starts
                     properties:
                       additionalBuildOptions:
                         items:
@@ -3392,7 +3384,6 @@ spec:
                       image:
                         type: string
                       pushSecret:
-                        description: Secret with the credentials of the registry
                         type: string
                       type:
                         enum:
@@ -3412,7 +3403,6 @@ spec:
                               artifact:
                                 type: string
                               fileName:
-                                description: name of the file, for the type other
                                 type: string
                               group:
                                 type: string
@@ -3425,10 +3415,8 @@ spec:
                                 - test
                                 type: string
                               insecure:
-                                description: skips the verification of the server's certificate
                                 type: boolean
                               mirrors:
-                                description: mirrors of all Maven repositories
                                 items:
                                   properties:
                                     url:
@@ -3438,10 +3426,8 @@ spec:
                                   type: object
                                 type: array
                               repository:
-                                description: URL of the Maven repository; Maven Central by default
                                 type: string
                               sha512sum:
-                                description: checksum that the download must have
                                 type: string
                               type:
                                 enum:
@@ -3460,7 +3446,6 @@ spec:
                             type: object
                           type: array
                         name:
-                          description: name of the plugin's directory
                           pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
                           type: string
                       required:
@@ -3469,7 +3454,6 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -3481,11 +3465,9 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -3495,14 +3477,11 @@ spec:
               clientRackInitImage:
                 type: string
               config:
-                description: configuration of the workers, by Kafka's own keys
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               configStorageTopic:
-                description: topic for the configuration of connectors
                 type: string
               externalConfiguration:
-                description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
                   env:
                     items:
@@ -3536,7 +3515,6 @@ spec:
                       type: object
                     type: array
                   volumes:
-                    description: mounted in /opt/kafka/external-configuration
                     items:
                       properties:
                         configMap:
@@ -3587,13 +3565,10 @@ spec:
                     type: array
                 type: object
               groupId:
-                description: group of the workers, which no other Connect cluster may use
                 type: string
               image:
-                description: image of the workers; the operator's default when absent
                 type: string
               jmxOptions:
-                description: JMX access
                 properties:
                   authentication:
                     properties:
@@ -3606,7 +3581,6 @@ spec:
                     type: object
                 type: object
               jvmOptions:
-                description: options of the Java virtual machine
                 properties:
                   -XX:
                     type: object
@@ -3630,7 +3604,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -3646,7 +3619,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -3674,11 +3646,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -3708,10 +3678,8 @@ spec:
                 - type
                 type: object
               offsetStorageTopic:
-                description: topic for the offsets of source connectors
                 type: string
               plugins:
-                description: plugins that are mounted from OCI images
                 items:
                   properties:
                     artifacts:
@@ -3739,12 +3707,10 @@ spec:
                   type: object
                 type: array
               rack:
-                description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
                     type: string
                   topologyKey:
-                    description: label of the Kubernetes node that names the rack
                     type: string
                   type:
                     enum:
@@ -3753,7 +3719,6 @@ spec:
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -3769,11 +3734,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of workers; 3 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -3785,22 +3748,17 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               statusStorageTopic:
-                description: topic for the status of connectors
                 type: string
               template:
-                description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -3826,7 +3784,6 @@ spec:
                         type: object
                     type: object
                   buildConfig:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -3841,10 +3798,8 @@ spec:
                         type: string
                     type: object
                   buildContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -3959,10 +3914,8 @@ spec:
                         type: array
                     type: object
                   buildPod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -4325,7 +4278,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -4333,7 +4285,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -4347,7 +4298,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -4468,14 +4418,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -4491,7 +4439,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -4618,7 +4565,6 @@ spec:
                         type: array
                     type: object
                   buildServiceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -4631,7 +4577,6 @@ spec:
                         type: object
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -4644,10 +4589,8 @@ spec:
                         type: object
                     type: object
                   connectContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -4762,7 +4705,6 @@ spec:
                         type: array
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -4780,7 +4722,6 @@ spec:
                         type: object
                     type: object
                   headlessService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -4806,10 +4747,8 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -4924,7 +4863,6 @@ spec:
                         type: array
                     type: object
                   jmxSecret:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -4937,10 +4875,8 @@ spec:
                         type: object
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -5303,7 +5239,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -5311,7 +5246,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -5325,7 +5259,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -5446,14 +5379,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -5469,7 +5400,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -5596,7 +5526,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -5612,7 +5541,6 @@ spec:
                         type: object
                     type: object
                   podSet:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -5625,7 +5553,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -5639,10 +5566,8 @@ spec:
                     type: object
                 type: object
               tls:
-                description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                 properties:
                   trustedCertificates:
-                    description: entries of Secrets with CA certificates in PEM form
                     items:
                       properties:
                         certificate:
@@ -5672,7 +5597,6 @@ spec:
                   type: object
                 type: array
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -5683,16 +5607,15 @@ spec:
                 - type
                 type: object
               version:
-                description: version of Kafka; the image decides which one runs
                 type: string
             required:
             - bootstrapServers
             type: object
           status:
-            description: the observed state of the workers
+            default:
+              observedGeneration: -1
             properties:
               applied:
-                description: the group and the storage topics that the workers use
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               conditions:
@@ -5711,7 +5634,6 @@ spec:
                   type: object
                 type: array
               connectorPlugins:
-                description: the installed connectors
                 items:
                   properties:
                     class:
@@ -5729,7 +5651,6 @@ spec:
               replicas:
                 type: integer
               url:
-                description: address of the REST API
                 type: string
             type: object
         type: object
@@ -5765,7 +5686,6 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the workers
             properties:
               affinity:
                 properties:
@@ -6088,7 +6008,6 @@ spec:
                     type: object
                 type: object
               authentication:
-                description: how the workers authenticate to the brokers
                 properties:
                   accessToken:
                     properties:
@@ -6107,7 +6026,6 @@ spec:
                   audience:
                     type: string
                   certificateAndKey:
-                    description: the client certificate, for the type tls
                     properties:
                       certificate:
                         type: string
@@ -6147,7 +6065,6 @@ spec:
                     - key
                     type: object
                   config:
-                    description: settings that start with sasl. or ssl.keystore., for the type custom
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
@@ -6167,10 +6084,8 @@ spec:
                   maxTokenExpirySeconds:
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
                     properties:
                       password:
-                        description: key of the entry
                         type: string
                       secretName:
                         type: string
@@ -6191,7 +6106,6 @@ spec:
                     - key
                     type: object
                   sasl:
-                    description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
                     type: object
@@ -6228,13 +6142,10 @@ spec:
                 - type
                 type: object
               bootstrapServers:
-                description: addresses of the brokers, separated by commas
                 type: string
               build:
-                description: plugins to download
                 properties:
                   output:
-                    description: the image to push; without it, each pod downloads the plugins when it starts
                     properties:
                       additionalBuildOptions:
                         items:
@@ -6251,7 +6162,6 @@ spec:
                       image:
                         type: string
                       pushSecret:
-                        description: Secret with the credentials of the registry
                         type: string
                       type:
                         enum:
@@ -6271,7 +6181,6 @@ spec:
                               artifact:
                                 type: string
                               fileName:
-                                description: name of the file, for the type other
                                 type: string
                               group:
                                 type: string
@@ -6284,10 +6193,8 @@ spec:
                                 - test
                                 type: string
                               insecure:
-                                description: skips the verification of the server's certificate
                                 type: boolean
                               mirrors:
-                                description: mirrors of all Maven repositories
                                 items:
                                   properties:
                                     url:
@@ -6297,10 +6204,8 @@ spec:
                                   type: object
                                 type: array
                               repository:
-                                description: URL of the Maven repository; Maven Central by default
                                 type: string
                               sha512sum:
-                                description: checksum that the download must have
                                 type: string
                               type:
                                 enum:
@@ -6319,7 +6224,6 @@ spec:
                             type: object
                           type: array
                         name:
-                          description: name of the plugin's directory
                           pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
                           type: string
                       required:
@@ -6328,7 +6232,6 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -6340,11 +6243,9 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -6354,14 +6255,11 @@ spec:
               clientRackInitImage:
                 type: string
               config:
-                description: configuration of the workers, by Kafka's own keys
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               configStorageTopic:
-                description: topic for the configuration of connectors
                 type: string
               externalConfiguration:
-                description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
                   env:
                     items:
@@ -6395,7 +6293,6 @@ spec:
                       type: object
                     type: array
                   volumes:
-                    description: mounted in /opt/kafka/external-configuration
                     items:
                       properties:
                         configMap:
@@ -6446,13 +6343,10 @@ spec:
                     type: array
                 type: object
               groupId:
-                description: group of the workers, which no other Connect cluster may use
                 type: string
               image:
-                description: image of the workers; the operator's default when absent
                 type: string
               jmxOptions:
-                description: JMX access
                 properties:
                   authentication:
                     properties:
@@ -6465,7 +6359,6 @@ spec:
                     type: object
                 type: object
               jvmOptions:
-                description: options of the Java virtual machine
                 properties:
                   -XX:
                     type: object
@@ -6489,7 +6382,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -6505,7 +6397,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -6533,11 +6424,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -6567,10 +6456,8 @@ spec:
                 - type
                 type: object
               offsetStorageTopic:
-                description: topic for the offsets of source connectors
                 type: string
               plugins:
-                description: plugins that are mounted from OCI images
                 items:
                   properties:
                     artifacts:
@@ -6598,12 +6485,10 @@ spec:
                   type: object
                 type: array
               rack:
-                description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
                     type: string
                   topologyKey:
-                    description: label of the Kubernetes node that names the rack
                     type: string
                   type:
                     enum:
@@ -6612,7 +6497,6 @@ spec:
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -6628,11 +6512,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of workers; 3 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -6644,22 +6526,17 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               statusStorageTopic:
-                description: topic for the status of connectors
                 type: string
               template:
-                description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -6685,7 +6562,6 @@ spec:
                         type: object
                     type: object
                   buildConfig:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -6700,10 +6576,8 @@ spec:
                         type: string
                     type: object
                   buildContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -6818,10 +6692,8 @@ spec:
                         type: array
                     type: object
                   buildPod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -7184,7 +7056,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -7192,7 +7063,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -7206,7 +7076,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -7327,14 +7196,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -7350,7 +7217,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -7477,7 +7343,6 @@ spec:
                         type: array
                     type: object
                   buildServiceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -7490,7 +7355,6 @@ spec:
                         type: object
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -7503,10 +7367,8 @@ spec:
                         type: object
                     type: object
                   connectContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -7621,7 +7483,6 @@ spec:
                         type: array
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -7639,7 +7500,6 @@ spec:
                         type: object
                     type: object
                   headlessService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -7665,10 +7525,8 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -7783,7 +7641,6 @@ spec:
                         type: array
                     type: object
                   jmxSecret:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -7796,10 +7653,8 @@ spec:
                         type: object
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -8162,7 +8017,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -8170,7 +8024,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -8184,7 +8037,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -8305,14 +8157,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -8328,7 +8178,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -8455,7 +8304,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -8471,7 +8319,6 @@ spec:
                         type: object
                     type: object
                   podSet:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -8484,7 +8331,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -8498,10 +8344,8 @@ spec:
                     type: object
                 type: object
               tls:
-                description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                 properties:
                   trustedCertificates:
-                    description: entries of Secrets with CA certificates in PEM form
                     items:
                       properties:
                         certificate:
@@ -8531,7 +8375,6 @@ spec:
                   type: object
                 type: array
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -8542,16 +8385,15 @@ spec:
                 - type
                 type: object
               version:
-                description: version of Kafka; the image decides which one runs
                 type: string
             required:
             - bootstrapServers
             type: object
           status:
-            description: the observed state of the workers
+            default:
+              observedGeneration: -1
             properties:
               applied:
-                description: the group and the storage topics that the workers use
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               conditions:
@@ -8570,7 +8412,6 @@ spec:
                   type: object
                 type: array
               connectorPlugins:
-                description: the installed connectors
                 items:
                   properties:
                     class:
@@ -8588,7 +8429,6 @@ spec:
               replicas:
                 type: integer
               url:
-                description: address of the REST API
                 type: string
             type: object
         type: object
@@ -8624,7 +8464,6 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the workers
             properties:
               affinity:
                 properties:
@@ -8947,7 +8786,6 @@ spec:
                     type: object
                 type: object
               authentication:
-                description: how the workers authenticate to the brokers
                 properties:
                   accessToken:
                     properties:
@@ -8966,7 +8804,6 @@ spec:
                   audience:
                     type: string
                   certificateAndKey:
-                    description: the client certificate, for the type tls
                     properties:
                       certificate:
                         type: string
@@ -9006,7 +8843,6 @@ spec:
                     - key
                     type: object
                   config:
-                    description: settings that start with sasl. or ssl.keystore., for the type custom
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
@@ -9026,10 +8862,8 @@ spec:
                   maxTokenExpirySeconds:
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
                     properties:
                       password:
-                        description: key of the entry
                         type: string
                       secretName:
                         type: string
@@ -9050,7 +8884,6 @@ spec:
                     - key
                     type: object
                   sasl:
-                    description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
                     type: object
@@ -9087,13 +8920,10 @@ spec:
                 - type
                 type: object
               bootstrapServers:
-                description: addresses of the brokers, separated by commas
                 type: string
               build:
-                description: plugins to download
                 properties:
                   output:
-                    description: the image to push; without it, each pod downloads the plugins when it starts
                     properties:
                       additionalBuildOptions:
                         items:
@@ -9110,7 +8940,6 @@ spec:
                       image:
                         type: string
                       pushSecret:
-                        description: Secret with the credentials of the registry
                         type: string
                       type:
                         enum:
@@ -9130,7 +8959,6 @@ spec:
                               artifact:
                                 type: string
                               fileName:
-                                description: name of the file, for the type other
                                 type: string
                               group:
                                 type: string
@@ -9143,10 +8971,8 @@ spec:
                                 - test
                                 type: string
                               insecure:
-                                description: skips the verification of the server's certificate
                                 type: boolean
                               mirrors:
-                                description: mirrors of all Maven repositories
                                 items:
                                   properties:
                                     url:
@@ -9156,10 +8982,8 @@ spec:
                                   type: object
                                 type: array
                               repository:
-                                description: URL of the Maven repository; Maven Central by default
                                 type: string
                               sha512sum:
-                                description: checksum that the download must have
                                 type: string
                               type:
                                 enum:
@@ -9178,7 +9002,6 @@ spec:
                             type: object
                           type: array
                         name:
-                          description: name of the plugin's directory
                           pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
                           type: string
                       required:
@@ -9187,7 +9010,6 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory requests and limits
                     properties:
                       claims:
                         items:
@@ -9199,11 +9021,9 @@ spec:
                           type: object
                         type: array
                       limits:
-                        description: 'limits, such as `memory: 4Gi`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: 'requests, such as `cpu: 500m`'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
@@ -9213,14 +9033,11 @@ spec:
               clientRackInitImage:
                 type: string
               config:
-                description: configuration of the workers, by Kafka's own keys
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               configStorageTopic:
-                description: topic for the configuration of connectors
                 type: string
               externalConfiguration:
-                description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
                   env:
                     items:
@@ -9254,7 +9071,6 @@ spec:
                       type: object
                     type: array
                   volumes:
-                    description: mounted in /opt/kafka/external-configuration
                     items:
                       properties:
                         configMap:
@@ -9305,13 +9121,10 @@ spec:
                     type: array
                 type: object
               groupId:
-                description: group of the workers, which no other Connect cluster may use
                 type: string
               image:
-                description: image of the workers; the operator's default when absent
                 type: string
               jmxOptions:
-                description: JMX access
                 properties:
                   authentication:
                     properties:
@@ -9324,7 +9137,6 @@ spec:
                     type: object
                 type: object
               jvmOptions:
-                description: options of the Java virtual machine
                 properties:
                   -XX:
                     type: object
@@ -9348,7 +9160,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -9364,7 +9175,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -9392,11 +9202,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -9426,10 +9234,8 @@ spec:
                 - type
                 type: object
               offsetStorageTopic:
-                description: topic for the offsets of source connectors
                 type: string
               plugins:
-                description: plugins that are mounted from OCI images
                 items:
                   properties:
                     artifacts:
@@ -9457,12 +9263,10 @@ spec:
                   type: object
                 type: array
               rack:
-                description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
                     type: string
                   topologyKey:
-                    description: label of the Kubernetes node that names the rack
                     type: string
                   type:
                     enum:
@@ -9471,7 +9275,6 @@ spec:
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -9487,11 +9290,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of workers; 3 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -9503,22 +9304,17 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               statusStorageTopic:
-                description: topic for the status of connectors
                 type: string
               template:
-                description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -9544,7 +9340,6 @@ spec:
                         type: object
                     type: object
                   buildConfig:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -9559,10 +9354,8 @@ spec:
                         type: string
                     type: object
                   buildContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -9677,10 +9470,8 @@ spec:
                         type: array
                     type: object
                   buildPod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -10043,7 +9834,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -10051,7 +9841,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -10065,7 +9854,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -10186,14 +9974,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -10209,7 +9995,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -10336,7 +10121,6 @@ spec:
                         type: array
                     type: object
                   buildServiceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -10349,7 +10133,6 @@ spec:
                         type: object
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -10362,10 +10145,8 @@ spec:
                         type: object
                     type: object
                   connectContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -10480,7 +10261,6 @@ spec:
                         type: array
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -10498,7 +10278,6 @@ spec:
                         type: object
                     type: object
                   headlessService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -10524,10 +10303,8 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -10642,7 +10419,6 @@ spec:
                         type: array
                     type: object
                   jmxSecret:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -10655,10 +10431,8 @@ spec:
                         type: object
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -11021,7 +10795,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -11029,7 +10802,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -11043,7 +10815,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -11164,14 +10935,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -11187,7 +10956,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -11314,7 +11082,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -11330,7 +11097,6 @@ spec:
                         type: object
                     type: object
                   podSet:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -11343,7 +11109,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -11357,10 +11122,8 @@ spec:
                     type: object
                 type: object
               tls:
-                description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                 properties:
                   trustedCertificates:
-                    description: entries of Secrets with CA certificates in PEM form
                     items:
                       properties:
                         certificate:
@@ -11390,7 +11153,6 @@ spec:
                   type: object
                 type: array
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -11401,16 +11163,15 @@ spec:
                 - type
                 type: object
               version:
-                description: version of Kafka; the image decides which one runs
                 type: string
             required:
             - bootstrapServers
             type: object
           status:
-            description: the observed state of the workers
+            default:
+              observedGeneration: -1
             properties:
               applied:
-                description: the group and the storage topics that the workers use
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               conditions:
@@ -11429,7 +11190,6 @@ spec:
                   type: object
                 type: array
               connectorPlugins:
-                description: the installed connectors
                 items:
                   properties:
                     class:
@@ -11447,7 +11207,6 @@ spec:
               replicas:
                 type: integer
               url:
-                description: address of the REST API
                 type: string
             type: object
         type: object

@@ -2473,6 +2473,8 @@ spec:
                 type: string
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the mirror
             properties:
               applied:
@@ -2578,7 +2580,6 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the mirror
             properties:
               affinity:
                 properties:
@@ -2903,15 +2904,12 @@ spec:
               clientRackInitImage:
                 type: string
               clusters:
-                description: the target and the sources, in versions before v1
                 items:
                   properties:
                     alias:
-                      description: name of the cluster in the names of topics and connectors
                       pattern: ^[a-zA-Z0-9\._\-]{1,100}$
                       type: string
                     authentication:
-                      description: how the workers authenticate to the brokers
                       properties:
                         accessToken:
                           properties:
@@ -2930,7 +2928,6 @@ spec:
                         audience:
                           type: string
                         certificateAndKey:
-                          description: the client certificate, for the type tls
                           properties:
                             certificate:
                               type: string
@@ -2970,7 +2967,6 @@ spec:
                           - key
                           type: object
                         config:
-                          description: settings that start with sasl. or ssl.keystore., for the type custom
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         connectTimeoutSeconds:
@@ -2990,10 +2986,8 @@ spec:
                         maxTokenExpirySeconds:
                           type: integer
                         passwordSecret:
-                          description: the entry of a Secret with a password
                           properties:
                             password:
-                              description: key of the entry
                               type: string
                             secretName:
                               type: string
@@ -3014,7 +3008,6 @@ spec:
                           - key
                           type: object
                         sasl:
-                          description: whether the type custom uses SASL
                           type: boolean
                         saslExtensions:
                           type: object
@@ -3051,17 +3044,13 @@ spec:
                       - type
                       type: object
                     bootstrapServers:
-                      description: addresses of the brokers, separated by commas
                       type: string
                     config:
-                      description: configuration of the clients, by Kafka's own keys
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     tls:
-                      description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                       properties:
                         trustedCertificates:
-                          description: entries of Secrets with CA certificates in PEM form
                           items:
                             properties:
                               certificate:
@@ -3081,10 +3070,8 @@ spec:
                   type: object
                 type: array
               connectCluster:
-                description: alias of the target among `clusters`, in versions before v1
                 type: string
               externalConfiguration:
-                description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
                   env:
                     items:
@@ -3118,7 +3105,6 @@ spec:
                       type: object
                     type: array
                   volumes:
-                    description: mounted in /opt/kafka/external-configuration
                     items:
                       properties:
                         configMap:
@@ -3169,10 +3155,8 @@ spec:
                     type: array
                 type: object
               image:
-                description: image of the workers; the operator's default when absent
                 type: string
               jmxOptions:
-                description: JMX access
                 properties:
                   authentication:
                     properties:
@@ -3185,7 +3169,6 @@ spec:
                     type: object
                 type: object
               jvmOptions:
-                description: options of the Java virtual machine
                 properties:
                   -XX:
                     type: object
@@ -3209,7 +3192,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -3225,7 +3207,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -3253,11 +3234,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -3287,14 +3266,11 @@ spec:
                 - type
                 type: object
               mirrors:
-                description: one entry for each source
                 items:
                   properties:
                     checkpointConnector:
-                      description: translates the offsets of consumer groups
                       properties:
                         alterOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                           properties:
                             fromConfigMap:
                               properties:
@@ -3305,21 +3281,16 @@ spec:
                           - fromConfigMap
                           type: object
                         autoRestart:
-                          description: restarts a failed connector or task, with growing delays
                           properties:
                             enabled:
-                              description: true by default
                               type: boolean
                             maxRestarts:
-                              description: unlimited by default
                               type: integer
                           type: object
                         config:
-                          description: configuration of the connector, by its own keys
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         listOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=list writes offsets
                           properties:
                             toConfigMap:
                               properties:
@@ -3338,11 +3309,9 @@ spec:
                           - stopped
                           type: string
                         tasksMax:
-                          description: maximum number of tasks
                           minimum: 1
                           type: integer
                         version:
-                          description: version of the plugin, or a range of versions
                           type: string
                       type: object
                     groupsBlacklistPattern:
@@ -3350,13 +3319,10 @@ spec:
                     groupsExcludePattern:
                       type: string
                     groupsPattern:
-                      description: regular expressions for the groups whose offsets are translated
                       type: string
                     heartbeatConnector:
-                      description: writes to the topic heartbeats
                       properties:
                         alterOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                           properties:
                             fromConfigMap:
                               properties:
@@ -3367,21 +3333,16 @@ spec:
                           - fromConfigMap
                           type: object
                         autoRestart:
-                          description: restarts a failed connector or task, with growing delays
                           properties:
                             enabled:
-                              description: true by default
                               type: boolean
                             maxRestarts:
-                              description: unlimited by default
                               type: integer
                           type: object
                         config:
-                          description: configuration of the connector, by its own keys
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         listOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=list writes offsets
                           properties:
                             toConfigMap:
                               properties:
@@ -3400,22 +3361,17 @@ spec:
                           - stopped
                           type: string
                         tasksMax:
-                          description: maximum number of tasks
                           minimum: 1
                           type: integer
                         version:
-                          description: version of the plugin, or a range of versions
                           type: string
                       type: object
                     source:
-                      description: the cluster that is read from
                       properties:
                         alias:
-                          description: name of the cluster in the names of topics and connectors
                           pattern: ^[a-zA-Z0-9\._\-]{1,100}$
                           type: string
                         authentication:
-                          description: how the workers authenticate to the brokers
                           properties:
                             accessToken:
                               properties:
@@ -3434,7 +3390,6 @@ spec:
                             audience:
                               type: string
                             certificateAndKey:
-                              description: the client certificate, for the type tls
                               properties:
                                 certificate:
                                   type: string
@@ -3474,7 +3429,6 @@ spec:
                               - key
                               type: object
                             config:
-                              description: settings that start with sasl. or ssl.keystore., for the type custom
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             connectTimeoutSeconds:
@@ -3494,10 +3448,8 @@ spec:
                             maxTokenExpirySeconds:
                               type: integer
                             passwordSecret:
-                              description: the entry of a Secret with a password
                               properties:
                                 password:
-                                  description: key of the entry
                                   type: string
                                 secretName:
                                   type: string
@@ -3518,7 +3470,6 @@ spec:
                               - key
                               type: object
                             sasl:
-                              description: whether the type custom uses SASL
                               type: boolean
                             saslExtensions:
                               type: object
@@ -3555,17 +3506,13 @@ spec:
                           - type
                           type: object
                         bootstrapServers:
-                          description: addresses of the brokers, separated by commas
                           type: string
                         config:
-                          description: configuration of the clients, by Kafka's own keys
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         tls:
-                          description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                           properties:
                             trustedCertificates:
-                              description: entries of Secrets with CA certificates in PEM form
                               items:
                                 properties:
                                   certificate:
@@ -3586,10 +3533,8 @@ spec:
                     sourceCluster:
                       type: string
                     sourceConnector:
-                      description: copies records, topic configuration and ACLs
                       properties:
                         alterOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                           properties:
                             fromConfigMap:
                               properties:
@@ -3600,21 +3545,16 @@ spec:
                           - fromConfigMap
                           type: object
                         autoRestart:
-                          description: restarts a failed connector or task, with growing delays
                           properties:
                             enabled:
-                              description: true by default
                               type: boolean
                             maxRestarts:
-                              description: unlimited by default
                               type: integer
                           type: object
                         config:
-                          description: configuration of the connector, by its own keys
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         listOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=list writes offsets
                           properties:
                             toConfigMap:
                               properties:
@@ -3633,11 +3573,9 @@ spec:
                           - stopped
                           type: string
                         tasksMax:
-                          description: maximum number of tasks
                           minimum: 1
                           type: integer
                         version:
-                          description: version of the plugin, or a range of versions
                           type: string
                       type: object
                     targetCluster:
@@ -3647,17 +3585,14 @@ spec:
                     topicsExcludePattern:
                       type: string
                     topicsPattern:
-                      description: regular expressions for the topics to copy, separated by commas
                       type: string
                   type: object
                 type: array
               rack:
-                description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
                     type: string
                   topologyKey:
-                    description: label of the Kubernetes node that names the rack
                     type: string
                   type:
                     enum:
@@ -3666,7 +3601,6 @@ spec:
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -3682,11 +3616,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of workers; 3 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -3698,23 +3630,18 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               target:
-                description: the cluster that is written to, which also stores the state of the workers
                 properties:
                   alias:
-                    description: name of the cluster in the names of topics and connectors
                     pattern: ^[a-zA-Z0-9\._\-]{1,100}$
                     type: string
                   authentication:
-                    description: how the workers authenticate to the brokers
                     properties:
                       accessToken:
                         properties:
@@ -3733,7 +3660,6 @@ spec:
                       audience:
                         type: string
                       certificateAndKey:
-                        description: the client certificate, for the type tls
                         properties:
                           certificate:
                             type: string
@@ -3773,7 +3699,6 @@ spec:
                         - key
                         type: object
                       config:
-                        description: settings that start with sasl. or ssl.keystore., for the type custom
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       connectTimeoutSeconds:
@@ -3793,10 +3718,8 @@ spec:
                       maxTokenExpirySeconds:
                         type: integer
                       passwordSecret:
-                        description: the entry of a Secret with a password
                         properties:
                           password:
-                            description: key of the entry
                             type: string
                           secretName:
                             type: string
@@ -3817,7 +3740,6 @@ spec:
                         - key
                         type: object
                       sasl:
-                        description: whether the type custom uses SASL
                         type: boolean
                       saslExtensions:
                         type: object
@@ -3854,29 +3776,21 @@ spec:
                     - type
                     type: object
                   bootstrapServers:
-                    description: addresses of the brokers, separated by commas
                     type: string
                   config:
-                    description: configuration of the clients, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   configStorageTopic:
-                    description: topic for the configuration of connectors
                     type: string
                   groupId:
-                    description: group of the workers, which no other mirror or Connect cluster may use
                     type: string
                   offsetStorageTopic:
-                    description: topic for the mirrored positions
                     type: string
                   statusStorageTopic:
-                    description: topic for the status of connectors
                     type: string
                   tls:
-                    description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                     properties:
                       trustedCertificates:
-                        description: entries of Secrets with CA certificates in PEM form
                         items:
                           properties:
                             certificate:
@@ -3899,10 +3813,8 @@ spec:
                 - statusStorageTopic
                 type: object
               template:
-                description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -3928,7 +3840,6 @@ spec:
                         type: object
                     type: object
                   buildConfig:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -3949,7 +3860,6 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   buildServiceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -3962,7 +3872,6 @@ spec:
                         type: object
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -3975,10 +3884,8 @@ spec:
                         type: object
                     type: object
                   connectContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -4093,7 +4000,6 @@ spec:
                         type: array
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -4111,7 +4017,6 @@ spec:
                         type: object
                     type: object
                   headlessService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -4137,10 +4042,8 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -4255,7 +4158,6 @@ spec:
                         type: array
                     type: object
                   jmxSecret:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -4268,10 +4170,8 @@ spec:
                         type: object
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -4634,7 +4534,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -4642,7 +4541,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -4656,7 +4554,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -4777,14 +4674,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -4800,7 +4695,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -4927,7 +4821,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -4943,7 +4836,6 @@ spec:
                         type: object
                     type: object
                   podSet:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -4956,7 +4848,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -4985,7 +4876,6 @@ spec:
                   type: object
                 type: array
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -4996,14 +4886,13 @@ spec:
                 - type
                 type: object
               version:
-                description: version of Kafka; the image decides which one runs
                 type: string
             type: object
           status:
-            description: the observed state of the mirror
+            default:
+              observedGeneration: -1
             properties:
               applied:
-                description: the group, the storage topics and the connectors that the workers use
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
@@ -5044,13 +4933,11 @@ spec:
                   type: object
                 type: array
               connectors:
-                description: the status of each connector as the REST API reports it
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 type: array
               deferred:
-                description: refused configurations, and requests for offsets that wait
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -5062,10 +4949,8 @@ spec:
               replicas:
                 type: integer
               runtime:
-                description: native or java
                 type: string
               url:
-                description: address of the REST API
                 type: string
             type: object
         type: object
@@ -5105,7 +4990,6 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the mirror
             properties:
               affinity:
                 properties:
@@ -5430,15 +5314,12 @@ spec:
               clientRackInitImage:
                 type: string
               clusters:
-                description: the target and the sources, in versions before v1
                 items:
                   properties:
                     alias:
-                      description: name of the cluster in the names of topics and connectors
                       pattern: ^[a-zA-Z0-9\._\-]{1,100}$
                       type: string
                     authentication:
-                      description: how the workers authenticate to the brokers
                       properties:
                         accessToken:
                           properties:
@@ -5457,7 +5338,6 @@ spec:
                         audience:
                           type: string
                         certificateAndKey:
-                          description: the client certificate, for the type tls
                           properties:
                             certificate:
                               type: string
@@ -5497,7 +5377,6 @@ spec:
                           - key
                           type: object
                         config:
-                          description: settings that start with sasl. or ssl.keystore., for the type custom
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         connectTimeoutSeconds:
@@ -5517,10 +5396,8 @@ spec:
                         maxTokenExpirySeconds:
                           type: integer
                         passwordSecret:
-                          description: the entry of a Secret with a password
                           properties:
                             password:
-                              description: key of the entry
                               type: string
                             secretName:
                               type: string
@@ -5541,7 +5418,6 @@ spec:
                           - key
                           type: object
                         sasl:
-                          description: whether the type custom uses SASL
                           type: boolean
                         saslExtensions:
                           type: object
@@ -5578,17 +5454,13 @@ spec:
                       - type
                       type: object
                     bootstrapServers:
-                      description: addresses of the brokers, separated by commas
                       type: string
                     config:
-                      description: configuration of the clients, by Kafka's own keys
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     tls:
-                      description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                       properties:
                         trustedCertificates:
-                          description: entries of Secrets with CA certificates in PEM form
                           items:
                             properties:
                               certificate:
@@ -5608,10 +5480,8 @@ spec:
                   type: object
                 type: array
               connectCluster:
-                description: alias of the target among `clusters`, in versions before v1
                 type: string
               externalConfiguration:
-                description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
                   env:
                     items:
@@ -5645,7 +5515,6 @@ spec:
                       type: object
                     type: array
                   volumes:
-                    description: mounted in /opt/kafka/external-configuration
                     items:
                       properties:
                         configMap:
@@ -5696,10 +5565,8 @@ spec:
                     type: array
                 type: object
               image:
-                description: image of the workers; the operator's default when absent
                 type: string
               jmxOptions:
-                description: JMX access
                 properties:
                   authentication:
                     properties:
@@ -5712,7 +5579,6 @@ spec:
                     type: object
                 type: object
               jvmOptions:
-                description: options of the Java virtual machine
                 properties:
                   -XX:
                     type: object
@@ -5736,7 +5602,6 @@ spec:
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -5752,7 +5617,6 @@ spec:
                     type: integer
                 type: object
               logging:
-                description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
                     type: object
@@ -5780,11 +5644,9 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
                 properties:
                   type:
                     enum:
@@ -5814,14 +5676,11 @@ spec:
                 - type
                 type: object
               mirrors:
-                description: one entry for each source
                 items:
                   properties:
                     checkpointConnector:
-                      description: translates the offsets of consumer groups
                       properties:
                         alterOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                           properties:
                             fromConfigMap:
                               properties:
@@ -5832,21 +5691,16 @@ spec:
                           - fromConfigMap
                           type: object
                         autoRestart:
-                          description: restarts a failed connector or task, with growing delays
                           properties:
                             enabled:
-                              description: true by default
                               type: boolean
                             maxRestarts:
-                              description: unlimited by default
                               type: integer
                           type: object
                         config:
-                          description: configuration of the connector, by its own keys
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         listOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=list writes offsets
                           properties:
                             toConfigMap:
                               properties:
@@ -5865,11 +5719,9 @@ spec:
                           - stopped
                           type: string
                         tasksMax:
-                          description: maximum number of tasks
                           minimum: 1
                           type: integer
                         version:
-                          description: version of the plugin, or a range of versions
                           type: string
                       type: object
                     groupsBlacklistPattern:
@@ -5877,13 +5729,10 @@ spec:
                     groupsExcludePattern:
                       type: string
                     groupsPattern:
-                      description: regular expressions for the groups whose offsets are translated
                       type: string
                     heartbeatConnector:
-                      description: writes to the topic heartbeats
                       properties:
                         alterOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                           properties:
                             fromConfigMap:
                               properties:
@@ -5894,21 +5743,16 @@ spec:
                           - fromConfigMap
                           type: object
                         autoRestart:
-                          description: restarts a failed connector or task, with growing delays
                           properties:
                             enabled:
-                              description: true by default
                               type: boolean
                             maxRestarts:
-                              description: unlimited by default
                               type: integer
                           type: object
                         config:
-                          description: configuration of the connector, by its own keys
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         listOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=list writes offsets
                           properties:
                             toConfigMap:
                               properties:
@@ -5927,22 +5771,17 @@ spec:
                           - stopped
                           type: string
                         tasksMax:
-                          description: maximum number of tasks
                           minimum: 1
                           type: integer
                         version:
-                          description: version of the plugin, or a range of versions
                           type: string
                       type: object
                     source:
-                      description: the cluster that is read from
                       properties:
                         alias:
-                          description: name of the cluster in the names of topics and connectors
                           pattern: ^[a-zA-Z0-9\._\-]{1,100}$
                           type: string
                         authentication:
-                          description: how the workers authenticate to the brokers
                           properties:
                             accessToken:
                               properties:
@@ -5961,7 +5800,6 @@ spec:
                             audience:
                               type: string
                             certificateAndKey:
-                              description: the client certificate, for the type tls
                               properties:
                                 certificate:
                                   type: string
@@ -6001,7 +5839,6 @@ spec:
                               - key
                               type: object
                             config:
-                              description: settings that start with sasl. or ssl.keystore., for the type custom
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             connectTimeoutSeconds:
@@ -6021,10 +5858,8 @@ spec:
                             maxTokenExpirySeconds:
                               type: integer
                             passwordSecret:
-                              description: the entry of a Secret with a password
                               properties:
                                 password:
-                                  description: key of the entry
                                   type: string
                                 secretName:
                                   type: string
@@ -6045,7 +5880,6 @@ spec:
                               - key
                               type: object
                             sasl:
-                              description: whether the type custom uses SASL
                               type: boolean
                             saslExtensions:
                               type: object
@@ -6082,17 +5916,13 @@ spec:
                           - type
                           type: object
                         bootstrapServers:
-                          description: addresses of the brokers, separated by commas
                           type: string
                         config:
-                          description: configuration of the clients, by Kafka's own keys
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         tls:
-                          description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                           properties:
                             trustedCertificates:
-                              description: entries of Secrets with CA certificates in PEM form
                               items:
                                 properties:
                                   certificate:
@@ -6113,10 +5943,8 @@ spec:
                     sourceCluster:
                       type: string
                     sourceConnector:
-                      description: copies records, topic configuration and ACLs
                       properties:
                         alterOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                           properties:
                             fromConfigMap:
                               properties:
@@ -6127,21 +5955,16 @@ spec:
                           - fromConfigMap
                           type: object
                         autoRestart:
-                          description: restarts a failed connector or task, with growing delays
                           properties:
                             enabled:
-                              description: true by default
                               type: boolean
                             maxRestarts:
-                              description: unlimited by default
                               type: integer
                           type: object
                         config:
-                          description: configuration of the connector, by its own keys
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         listOffsets:
-                          description: where the annotation strimzi.io/connector-offsets=list writes offsets
                           properties:
                             toConfigMap:
                               properties:
@@ -6160,11 +5983,9 @@ spec:
                           - stopped
                           type: string
                         tasksMax:
-                          description: maximum number of tasks
                           minimum: 1
                           type: integer
                         version:
-                          description: version of the plugin, or a range of versions
                           type: string
                       type: object
                     targetCluster:
@@ -6174,17 +5995,14 @@ spec:
                     topicsExcludePattern:
                       type: string
                     topicsPattern:
-                      description: regular expressions for the topics to copy, separated by commas
                       type: string
                   type: object
                 type: array
               rack:
-                description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
                     type: string
                   topologyKey:
-                    description: label of the Kubernetes node that names the rack
                     type: string
                   type:
                     enum:
@@ -6193,7 +6011,6 @@ spec:
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
                 properties:
                   failureThreshold:
                     type: integer
@@ -6209,11 +6026,9 @@ spec:
                     type: integer
                 type: object
               replicas:
-                description: number of workers; 3 by default
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
                 properties:
                   claims:
                     items:
@@ -6225,23 +6040,18 @@ spec:
                       type: object
                     type: array
                   limits:
-                    description: 'limits, such as `memory: 4Gi`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: 'requests, such as `cpu: 500m`'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               target:
-                description: the cluster that is written to, which also stores the state of the workers
                 properties:
                   alias:
-                    description: name of the cluster in the names of topics and connectors
                     pattern: ^[a-zA-Z0-9\._\-]{1,100}$
                     type: string
                   authentication:
-                    description: how the workers authenticate to the brokers
                     properties:
                       accessToken:
                         properties:
@@ -6260,7 +6070,6 @@ spec:
                       audience:
                         type: string
                       certificateAndKey:
-                        description: the client certificate, for the type tls
                         properties:
                           certificate:
                             type: string
@@ -6300,7 +6109,6 @@ spec:
                         - key
                         type: object
                       config:
-                        description: settings that start with sasl. or ssl.keystore., for the type custom
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       connectTimeoutSeconds:
@@ -6320,10 +6128,8 @@ spec:
                       maxTokenExpirySeconds:
                         type: integer
                       passwordSecret:
-                        description: the entry of a Secret with a password
                         properties:
                           password:
-                            description: key of the entry
                             type: string
                           secretName:
                             type: string
@@ -6344,7 +6150,6 @@ spec:
                         - key
                         type: object
                       sasl:
-                        description: whether the type custom uses SASL
                         type: boolean
                       saslExtensions:
                         type: object
@@ -6381,29 +6186,21 @@ spec:
                     - type
                     type: object
                   bootstrapServers:
-                    description: addresses of the brokers, separated by commas
                     type: string
                   config:
-                    description: configuration of the clients, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   configStorageTopic:
-                    description: topic for the configuration of connectors
                     type: string
                   groupId:
-                    description: group of the workers, which no other mirror or Connect cluster may use
                     type: string
                   offsetStorageTopic:
-                    description: topic for the mirrored positions
                     type: string
                   statusStorageTopic:
-                    description: topic for the status of connectors
                     type: string
                   tls:
-                    description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
                     properties:
                       trustedCertificates:
-                        description: entries of Secrets with CA certificates in PEM form
                         items:
                           properties:
                             certificate:
@@ -6426,10 +6223,8 @@ spec:
                 - statusStorageTopic
                 type: object
               template:
-                description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -6455,7 +6250,6 @@ spec:
                         type: object
                     type: object
                   buildConfig:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -6476,7 +6270,6 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   buildServiceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -6489,7 +6282,6 @@ spec:
                         type: object
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -6502,10 +6294,8 @@ spec:
                         type: object
                     type: object
                   connectContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -6620,7 +6410,6 @@ spec:
                         type: array
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
                     properties:
                       deploymentStrategy:
                         enum:
@@ -6638,7 +6427,6 @@ spec:
                         type: object
                     type: object
                   headlessService:
-                    description: labels, annotations and IP families of the service
                     properties:
                       ipFamilies:
                         items:
@@ -6664,10 +6452,8 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
                         items:
                           properties:
                             name:
@@ -6782,7 +6568,6 @@ spec:
                         type: array
                     type: object
                   jmxSecret:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -6795,10 +6580,8 @@ spec:
                         type: object
                     type: object
                   pod:
-                    description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
                         properties:
                           nodeAffinity:
                             properties:
@@ -7161,7 +6944,6 @@ spec:
                       hostUsers:
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
                         items:
                           properties:
                             name:
@@ -7169,7 +6951,6 @@ spec:
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
                         properties:
                           annotations:
                             type: object
@@ -7183,7 +6964,6 @@ spec:
                       schedulerName:
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
                         properties:
                           appArmorProfile:
                             properties:
@@ -7304,14 +7084,12 @@ spec:
                           type: object
                         type: array
                       terminationGracePeriodSeconds:
-                        description: time to shut down before the pod is killed
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
                         items:
                           properties:
                             effect:
@@ -7327,7 +7105,6 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
                         items:
                           properties:
                             labelSelector:
@@ -7454,7 +7231,6 @@ spec:
                         type: array
                     type: object
                   podDisruptionBudget:
-                    description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
                         minimum: 0
@@ -7470,7 +7246,6 @@ spec:
                         type: object
                     type: object
                   podSet:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -7483,7 +7258,6 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -7512,7 +7286,6 @@ spec:
                   type: object
                 type: array
               tracing:
-                description: distributed tracing
                 properties:
                   type:
                     enum:
@@ -7523,14 +7296,13 @@ spec:
                 - type
                 type: object
               version:
-                description: version of Kafka; the image decides which one runs
                 type: string
             type: object
           status:
-            description: the observed state of the mirror
+            default:
+              observedGeneration: -1
             properties:
               applied:
-                description: the group, the storage topics and the connectors that the workers use
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
@@ -7571,13 +7343,11 @@ spec:
                   type: object
                 type: array
               connectors:
-                description: the status of each connector as the REST API reports it
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 type: array
               deferred:
-                description: refused configurations, and requests for offsets that wait
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -7589,10 +7359,8 @@ spec:
               replicas:
                 type: integer
               runtime:
-                description: native or java
                 type: string
               url:
-                description: address of the REST API
                 type: string
             type: object
         type: object

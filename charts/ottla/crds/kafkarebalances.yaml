@@ -115,6 +115,11 @@ spec:
                 type: boolean
             type: object
           status:
+            default:
+              conditions:
+              - status: 'True'
+                type: New
+              observedGeneration: -1
             description: the state of the rebalance
             properties:
               conditions:
@@ -181,35 +186,27 @@ spec:
           metadata:
             type: object
           spec:
-            description: what to balance, and how fast
             properties:
               brokers:
-                description: the brokers to fill in mode add-brokers, or to empty in mode remove-brokers
                 items:
                   type: integer
                 type: array
               concurrentIntraBrokerPartitionMovements:
-                description: moves between the disks of a broker at a time; 2 by default
                 minimum: 0
                 type: integer
               concurrentLeaderMovements:
-                description: leader changes at a time; 1000 by default
                 minimum: 0
                 type: integer
               concurrentPartitionMovementsPerBroker:
-                description: moves into or out of a broker at a time; 5 by default
                 minimum: 0
                 type: integer
               excludedTopics:
-                description: regular expression for the names of topics that are not moved
                 type: string
               goals:
-                description: what to balance, by the names of Cruise Control's goals; all by default
                 items:
                   type: string
                 type: array
               mode:
-                description: full by default
                 enum:
                 - full
                 - add-brokers
@@ -217,7 +214,6 @@ spec:
                 - remove-disks
                 type: string
               moveReplicasOffVolumes:
-                description: the volumes to empty in mode remove-disks
                 items:
                   properties:
                     brokerId:
@@ -229,23 +225,23 @@ spec:
                   type: object
                 type: array
               rebalanceDisk:
-                description: balance between the disks of each broker instead of between brokers
                 type: boolean
               replicaMovementStrategies:
-                description: the order of moves, by the names of Cruise Control's strategies
                 items:
                   type: string
                 type: array
               replicationThrottle:
-                description: upper bound for copying, in bytes per second and broker
                 minimum: 0
                 type: integer
               skipHardGoalCheck:
-                description: whether goals may omit hard goals
                 type: boolean
             type: object
           status:
-            description: the state of the rebalance
+            default:
+              conditions:
+              - status: 'True'
+                type: New
+              observedGeneration: -1
             properties:
               conditions:
                 items:
@@ -265,17 +261,14 @@ spec:
               observedGeneration:
                 type: integer
               optimizationResult:
-                description: summary of the proposal
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               progress:
                 properties:
                   rebalanceProgressConfigMap:
-                    description: name of the ConfigMap with the progress
                     type: string
                 type: object
               sessionId:
-                description: identifies the proposal
                 type: string
             type: object
         type: object
@@ -311,35 +304,27 @@ spec:
           metadata:
             type: object
           spec:
-            description: what to balance, and how fast
             properties:
               brokers:
-                description: the brokers to fill in mode add-brokers, or to empty in mode remove-brokers
                 items:
                   type: integer
                 type: array
               concurrentIntraBrokerPartitionMovements:
-                description: moves between the disks of a broker at a time; 2 by default
                 minimum: 0
                 type: integer
               concurrentLeaderMovements:
-                description: leader changes at a time; 1000 by default
                 minimum: 0
                 type: integer
               concurrentPartitionMovementsPerBroker:
-                description: moves into or out of a broker at a time; 5 by default
                 minimum: 0
                 type: integer
               excludedTopics:
-                description: regular expression for the names of topics that are not moved
                 type: string
               goals:
-                description: what to balance, by the names of Cruise Control's goals; all by default
                 items:
                   type: string
                 type: array
               mode:
-                description: full by default
                 enum:
                 - full
                 - add-brokers
@@ -347,7 +332,6 @@ spec:
                 - remove-disks
                 type: string
               moveReplicasOffVolumes:
-                description: the volumes to empty in mode remove-disks
                 items:
                   properties:
                     brokerId:
@@ -359,23 +343,23 @@ spec:
                   type: object
                 type: array
               rebalanceDisk:
-                description: balance between the disks of each broker instead of between brokers
                 type: boolean
               replicaMovementStrategies:
-                description: the order of moves, by the names of Cruise Control's strategies
                 items:
                   type: string
                 type: array
               replicationThrottle:
-                description: upper bound for copying, in bytes per second and broker
                 minimum: 0
                 type: integer
               skipHardGoalCheck:
-                description: whether goals may omit hard goals
                 type: boolean
             type: object
           status:
-            description: the state of the rebalance
+            default:
+              conditions:
+              - status: 'True'
+                type: New
+              observedGeneration: -1
             properties:
               conditions:
                 items:
@@ -395,17 +379,14 @@ spec:
               observedGeneration:
                 type: integer
               optimizationResult:
-                description: summary of the proposal
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               progress:
                 properties:
                   rebalanceProgressConfigMap:
-                    description: name of the ConfigMap with the progress
                     type: string
                 type: object
               sessionId:
-                description: identifies the proposal
                 type: string
             type: object
         type: object

@@ -201,6 +201,8 @@ spec:
                 type: object
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the user
             properties:
               conditions:
@@ -262,10 +264,8 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the user
             properties:
               authentication:
-                description: how the user authenticates
                 properties:
                   password:
                     properties:
@@ -300,7 +300,6 @@ spec:
                 - type
                 type: object
               authorization:
-                description: access rules of the user
                 properties:
                   acls:
                     items:
@@ -308,7 +307,6 @@ spec:
                         host:
                           type: string
                         operation:
-                          description: the only form until 0.31
                           enum:
                           - Read
                           - Write
@@ -375,7 +373,6 @@ spec:
                 - acls
                 type: object
               quotas:
-                description: quotas of the user
                 properties:
                   consumerByteRate:
                     minimum: 0
@@ -393,7 +390,6 @@ spec:
               template:
                 properties:
                   secret:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -408,7 +404,8 @@ spec:
                 type: object
             type: object
           status:
-            description: the observed state of the user
+            default:
+              observedGeneration: -1
             properties:
               conditions:
                 items:
@@ -469,10 +466,8 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the user
             properties:
               authentication:
-                description: how the user authenticates
                 properties:
                   password:
                     properties:
@@ -507,7 +502,6 @@ spec:
                 - type
                 type: object
               authorization:
-                description: access rules of the user
                 properties:
                   acls:
                     items:
@@ -515,7 +509,6 @@ spec:
                         host:
                           type: string
                         operation:
-                          description: the only form until 0.31
                           enum:
                           - Read
                           - Write
@@ -582,7 +575,6 @@ spec:
                 - acls
                 type: object
               quotas:
-                description: quotas of the user
                 properties:
                   consumerByteRate:
                     minimum: 0
@@ -600,7 +592,6 @@ spec:
               template:
                 properties:
                   secret:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -615,7 +606,8 @@ spec:
                 type: object
             type: object
           status:
-            description: the observed state of the user
+            default:
+              observedGeneration: -1
             properties:
               conditions:
                 items:
@@ -676,10 +668,8 @@ spec:
           metadata:
             type: object
           spec:
-            description: the desired state of the user
             properties:
               authentication:
-                description: how the user authenticates
                 properties:
                   password:
                     properties:
@@ -714,7 +704,6 @@ spec:
                 - type
                 type: object
               authorization:
-                description: access rules of the user
                 properties:
                   acls:
                     items:
@@ -722,7 +711,6 @@ spec:
                         host:
                           type: string
                         operation:
-                          description: the only form until 0.31
                           enum:
                           - Read
                           - Write
@@ -789,7 +777,6 @@ spec:
                 - acls
                 type: object
               quotas:
-                description: quotas of the user
                 properties:
                   consumerByteRate:
                     minimum: 0
@@ -807,7 +794,6 @@ spec:
               template:
                 properties:
                   secret:
-                    description: labels and annotations of the object
                     properties:
                       metadata:
                         properties:
@@ -822,7 +808,8 @@ spec:
                 type: object
             type: object
           status:
-            description: the observed state of the user
+            default:
+              observedGeneration: -1
             properties:
               conditions:
                 items:

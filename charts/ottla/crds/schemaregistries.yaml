@@ -1296,6 +1296,8 @@ spec:
                 type: string
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the servers
             properties:
               bootstrapServers:

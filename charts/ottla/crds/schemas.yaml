@@ -123,6 +123,8 @@ spec:
             - registry
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: the observed state of the schema
             properties:
               compatibility:

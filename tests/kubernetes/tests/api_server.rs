@@ -62,6 +62,7 @@ fn strict_validation_rejects_unknown_fields_and_values() {
         ("Kafka", kafka(json!({"listeners": plain, "storage": {"type": "tape"}})), "spec.kafka.storage.type"),
         ("Kafka", kafka(json!({"replicas": 1})), "spec.kafka.listeners: Required value"),
         ("Kafka", kafka(json!({"listeners": plain, "replicas": "1"})), "spec.kafka.replicas"),
+        ("Kafka", json!({"kafka": {"listeners": plain}, "kafkaExporter": {"template": {"pdo": {}}}}), "template.pdo"),
         ("KafkaNodePool", json!({"replicas": 1, "roles": ["king"], "storage": {"type": "ephemeral"}}), "spec.roles[0]"),
         ("KafkaTopic", json!({"partitions": 0}), "spec.partitions"),
         (

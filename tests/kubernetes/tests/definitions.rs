@@ -1,6 +1,8 @@
-//! The operator with CRDs that are not those of its release: Strimzi's, or older ones of ours.
+//! Installing the CRDs, and the operator with CRDs that are not those of its release: Strimzi's, or older ones of ours.
 //!
 //! This is a separate test binary, because CRDs are cluster-wide. Every test binary starts by installing ours.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ottla_crds::Kind;
 use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
@@ -10,9 +12,30 @@ use serde_json::{Value, json};
 /// The status fields that Strimzi's CRD lacks.
 const OWN_FIELDS: [&str; 2] = ["phase", "readyBrokers"];
 
+/// Lets one test at a time change the definitions.
+fn take_turn() -> MutexGuard<'static, ()> {
+    static TURN: Mutex<()> = Mutex::new(());
+    TURN.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Argo CD applies in this way by default, and so do pipelines that install Strimzi.
+#[test]
+fn a_client_side_apply_installs_and_upgrades_the_definitions() {
+    let (server, _turn) = (api_server(), take_turn());
+    let folder = checkout().join("charts/ottla/crds");
+    // The definitions that are installed come from a server-side apply.
+    server.run(&["apply", "--dry-run=server", "--validate=false", "-f", &folder.to_string_lossy()]);
+    // A copy in another group is new, and leaves the resources of other tests alone.
+    let mut largest = documents(&folder.join("kafkas.yaml")).remove(0);
+    (largest["metadata"]["name"], largest["spec"]["group"]) =
+        (json!("kafkas.copied.strimzi.io"), json!("copied.strimzi.io"));
+    let created = server.try_run(&["apply", "--dry-run=server", "--validate=false", "-f", "-"], &largest.to_string());
+    assert!(created.as_ref().is_ok_and(|said| said.contains(" created")), "{created:?}");
+}
+
 #[test]
 fn a_definition_that_lacks_fields_of_a_status_costs_only_those() {
-    let server = api_server();
+    let (server, _turn) = (api_server(), take_turn());
     let ours = documents(&checkout().join("crds/yaml/kafkas.yaml")).remove(0);
     let mut theirs = ours.clone();
     for version in theirs["spec"]["versions"].as_array_mut().expect("there are versions") {
@@ -52,7 +75,7 @@ fn a_definition_that_lacks_fields_of_a_status_costs_only_those() {
 
 #[test]
 fn the_operator_works_without_optional_definitions_and_notices_when_they_arrive() {
-    let server = api_server();
+    let (server, _turn) = (api_server(), take_turn());
     let namespace = server.namespace("optional");
     let missing = [
         Kind::KafkaAccess,
@@ -71,7 +94,9 @@ fn the_operator_works_without_optional_definitions_and_notices_when_they_arrive(
     let operator = Operator::start(&kubeconfig, &namespace, &[("STRIMZI_LEADER_ELECTION_ENABLED", "false")]);
     let gets_status = |version: &str, kind: &str, spec: Value| {
         server.apply(&json!({"apiVersion": version, "kind": kind, "metadata": {"name": "a", "namespace": namespace}, "spec": spec}));
-        eventually("the resource has a status", || server.get(&namespace, kind, "a")["status"].is_object());
+        eventually("the resource has a status", || {
+            server.get(&namespace, kind, "a")["status"]["conditions"].is_array()
+        });
     };
     for kind in missing {
         let line = format!("{} resources are not served", kind.name());

@@ -2,7 +2,7 @@
 
 use ottla_test_kubernetes::api_server;
 use ottla_test_kubernetes::operator::eventually;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::{Namespace, kafka_connect, sink};
 
@@ -88,7 +88,7 @@ fn the_workers_and_connectors_of_other_operators_are_left_alone() {
     namespace.apply([sink("absent", "z")]);
     namespace.says("kafkaconnector/z", "NotReady", "there is no KafkaConnect absent");
     for target in ["kafkaconnect/excluded", "kafkaconnector/x", "kafkaconnector/y"] {
-        assert_eq!(namespace.get(target)["status"], Value::Null, "{target}\n{}", operator.log());
+        assert_eq!(namespace.get(target)["status"], json!({"observedGeneration": -1}), "{target}\n{}", operator.log());
     }
     assert_eq!(namespace.run(&["get", "statefulsets,configmaps", "--output=name"]), "");
 }

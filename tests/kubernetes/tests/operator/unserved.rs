@@ -33,7 +33,7 @@ fn an_unserved_user_and_an_overlong_cluster_name_are_reported() {
     let kubeconfig = service_account(server, &namespace, Some(&[&namespace]));
     let operator = start(&kubeconfig, &namespace, &namespace, &ALONE);
     let status = |kind: &str, name: &str| server.get(&namespace, kind, name)["status"].clone();
-    eventually("the user has a condition", || !status("kafkauser", "ours").is_null());
+    eventually("the user has a condition", || status("kafkauser", "ours")["conditions"].is_array());
     let told = status("kafkauser", "ours");
     let condition = &told["conditions"][0];
     assert_eq!((&condition["type"], &condition["status"]), (&json!("NotReady"), &json!("True")), "{told}");

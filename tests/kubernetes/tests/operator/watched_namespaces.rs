@@ -39,7 +39,11 @@ fn scope(name: &str, count: usize, is_all: bool) -> (Operator, Vec<String>, Stri
 fn with_the_rights_of_the_chart_it_serves_one_namespace() {
     let _shared = shared();
     let (operator, served, other) = scope("one", 1, false);
-    assert_eq!(status(api_server(), &other), Value::Null, "what it was not told of is left alone");
+    assert_eq!(
+        status(api_server(), &other),
+        json!({"observedGeneration": -1}),
+        "what it was not told of is left alone"
+    );
     let figures = operator.get("/metrics");
     let line = format!("strimzi_resources{{kind=\"Kafka\",namespace=\"{}\"}} 1", served[0]);
     assert!(figures.contains(&line), "{figures}");
@@ -56,7 +60,11 @@ fn with_the_rights_of_the_chart_it_serves_one_namespace() {
 fn with_the_rights_of_the_chart_it_serves_several_namespaces() {
     let _shared = shared();
     let (_operator, _, other) = scope("several", 2, false);
-    assert_eq!(status(api_server(), &other), Value::Null, "what it was not told of is left alone");
+    assert_eq!(
+        status(api_server(), &other),
+        json!({"observedGeneration": -1}),
+        "what it was not told of is left alone"
+    );
 }
 
 #[test]
