@@ -120,7 +120,9 @@ mod tests {
     fn names_are_those_that_dashboards_and_alerts_ask_for() {
         let metrics = Metrics::new();
         metrics.count(Kind::Kafka, || {
-            let ready = json!([{"type": "Ready", "status": "True"}, {"type": "Warning", "status": "True", "reason": "DeprecatedFields"}]);
+            let warning = json!({"type": "Warning", "status": "True", "reason": "DeprecatedFields"});
+            let ready =
+                json!([{"type": "Ready", "status": "True"}, warning, warning, {"type": "BackedUp", "status": "False"}]);
             let paused = json!({"strimzi.io/pause-reconciliation": "true", "ottla.io/backup-to": "store"});
             let resources = [
                 json!({"metadata": {"namespace": "a", "name": "fine"}, "status": {"conditions": ready}}),
@@ -143,6 +145,7 @@ mod tests {
             r#"strimzi_resources_paused{kind="Kafka",namespace="a"} 1"#,
             r#"ottla_resources_not_ready{kind="Kafka",namespace="a"} 1"#,
             r#"ottla_resource_ready{kind="Kafka",resource_namespace="a",name="odd"} 0"#,
+            r#"ottla_cluster_condition{resource_namespace="a",cluster="fine",type="Warning",reason="DeprecatedFields"} 1"#,
             r#"ottla_backed_up{resource_namespace="a",cluster="paused"} 0"#,
             r#"strimzi_kafka_resource_info{name="fine",exported_namespace="a",ready="True",warnings="True",deprecated="Warning"} 1"#,
             r#"strimzi_certificate_expiration_timestamp_ms{cluster="fine",type="clients-ca",resource_namespace="a"} 5"#,
@@ -152,6 +155,7 @@ mod tests {
             assert!(text.lines().any(|present| present == line), "{line} is missing:\n{text}");
         }
         assert_eq!(text.matches("ottla_backed_up{").count(), 1);
+        assert_eq!(text.matches("ottla_cluster_condition{").count(), 2, "Ready, and the two warnings as one");
         metrics.set_expiries("a", "fine", Vec::new());
         assert!(!metrics.text().contains("expiration"));
     }

@@ -3,7 +3,7 @@
 //! The series `strimzi_*_resource_info` are those that Strimzi's example configures in kube-state-metrics, with the labels
 //! that its alerts query. So these alerts work without that program.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::Kind;
 use ottla_crds::resource::Marker;
@@ -80,6 +80,9 @@ pub(super) fn render(page: &mut Page, kind: Kind, resources: &[Present]) {
         if kind == Kind::Kafka && resource.wants_backups && resource.status(HIBERNATED) != "True" {
             page.add("ottla_backed_up", &[&resource.namespace, &resource.name], resource.status(BACKED_UP) == "True");
         }
+        if kind == Kind::Kafka {
+            render_conditions(page, resource);
+        }
         render_info(page, kind, resource);
     }
     for (namespace, [all, paused, not_ready]) in counts {
@@ -88,6 +91,15 @@ pub(super) fn render(page: &mut Page, kind: Kind, resources: &[Present]) {
         if has_readiness {
             page.add("ottla_resources_not_ready", &[kind.name(), namespace], not_ready);
         }
+    }
+}
+
+fn render_conditions(page: &mut Page, kafka: &Present) {
+    // Several warnings may have the same reason, and a series must appear only once.
+    let holding = kafka.conditions.iter().filter(|condition| condition.status == "True");
+    let distinct: BTreeSet<(&str, &str)> = holding.map(|condition| (&*condition.r#type, &*condition.reason)).collect();
+    for (kind, reason) in distinct {
+        page.add("ottla_cluster_condition", &[&kafka.namespace, &kafka.name, kind, reason], 1);
     }
 }
 
