@@ -223,7 +223,9 @@ pub(crate) fn readiness<R: Resource>(resource: &R) -> (String, Option<String>) {
     let text = |value: &Value| value.as_str().map(str::to_owned);
     // Topics use Kubernetes' `Ready=False`; clusters use Strimzi's `NotReady=True`.
     let refused = conditions.iter().find(|one| one["type"] == "Ready" && one["status"] == "False");
-    match find("NotReady").or(refused) {
+    // `NotReady` is `Unknown` while a resource only needs time.
+    let unready = conditions.iter().find(|one| one["type"] == "NotReady" && one["status"] != "False");
+    match unready.or(refused) {
         Some(condition) => (text(&condition["reason"]).unwrap_or_default(), text(&condition["message"])),
         None if find("ReconciliationPaused").is_some() => ("Paused".to_owned(), None),
         None => ("Pending".to_owned(), None),

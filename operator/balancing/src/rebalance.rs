@@ -233,6 +233,9 @@ impl<'a> Rebalance<'a> {
             |(reason, message)| json!({"type": "Warning", "status": "True", "reason": reason, "message": message}),
         ));
         conditions.extend(status::warnings(&self.warnings, &Subject::Rebalance));
+        if matches!(next.state, State::PendingProposal | State::Rebalancing | State::NotReady) {
+            conditions.push(status::for_kstatus(next.state == State::NotReady, &next.reason, &next.message));
+        }
         let mut status = status::with_conditions(self.resource, conditions, now);
         if !next.is_fulfilled {
             // A changed spec is still to be proposed.
@@ -287,7 +290,8 @@ pub fn unserved(resource: &KafkaRebalance, now: Timestamp) -> Option<Value> {
     };
     let (intent, _) = decide_intent(resource);
     let next = match intent {
-        Intent::Template | Intent::Keep(State::Ready | State::Stopped | State::NotReady) => return None,
+        Intent::Template => return Some(status_of_template(resource)).filter(|status| *status != resource.status),
+        Intent::Keep(State::Ready | State::Stopped | State::NotReady) => return None,
         Intent::Pause => Next::new(State::ReconciliationPaused, "", ""),
         _ => Next::new(State::NotReady, reason, message),
     };
@@ -339,7 +343,7 @@ fn job_warnings(job: &Job, foreign_moves: usize, world: &World) -> Vec<(&'static
     warnings
 }
 
-/// Returns the status of a template: none, or no state if it was an ordinary resource before.
+/// Returns the status of a template: no state, and an observed generation if the resource has a status.
 fn status_of_template(resource: &KafkaRebalance) -> Value {
     match resource.status {
         Value::Null => Value::Null,

@@ -6,7 +6,7 @@
 use k8s_openapi::jiff;
 use ottla_crds::WorkerResource;
 use ottla_plan::finding::{Findings, Reason, Subject};
-use ottla_plan::status::{condition, dated, unready, warnings};
+use ottla_plan::status::{condition, dated, underway, unready, warnings};
 use ottla_plan::{Action, Plan, Wait, World, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
@@ -52,7 +52,7 @@ pub(crate) fn of_workers(report: &Report<'_>) -> Value {
     let trouble = refusal(report.findings).or_else(|| report.obstacle.clone()).or(down);
     let trouble = trouble.or_else(|| (!is_settled && !keeps_serving(report)).then(|| unfinished(report)));
     let mut conditions = match &trouble {
-        Some(trouble) => unready(trouble.is_stalled, trouble.reason, &trouble.message),
+        Some(trouble) => conditions_of(trouble.is_stalled, trouble.reason, &trouble.message),
         None => vec![json!({"type": "Ready", "status": "True"})],
     };
     conditions.extend(updating(plan).filter(|_| trouble.is_none()));
@@ -98,6 +98,14 @@ pub fn paused(resource: &WorkerResource, now: Timestamp) -> Value {
 /// Returns the fields of the last status.
 pub fn fields(resource: &WorkerResource) -> Value {
     Value::Object(resource.status.as_object().cloned().unwrap_or_default())
+}
+
+/// Returns the conditions of workers, servers or a connector that are not ready.
+pub fn conditions_of(is_stalled: bool, reason: &str, message: &str) -> Vec<Value> {
+    match !is_stalled && ["Creating", UPDATING, "WorkersNotReady"].contains(&reason) {
+        true => underway(reason, message),
+        false => unready(is_stalled, reason, message),
+    }
 }
 
 /// Returns all refusals as one problem.

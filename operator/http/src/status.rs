@@ -4,12 +4,12 @@
 //! is left to do.
 
 use ottla_connect_plan::roll;
-use ottla_connect_plan::status::{UPDATING, fields, holding, listed, refusal};
+use ottla_connect_plan::status::{UPDATING, conditions_of, fields, holding, listed, refusal};
 use ottla_connect_plan::trouble::{self, NATIVE_START_MS_MAX, Trouble, passing, stalled};
 use ottla_connect_plan::validate::WORKERS;
 use ottla_crds::ServerResource;
 use ottla_plan::finding::Findings;
-use ottla_plan::status::{condition, dated, unready, warnings};
+use ottla_plan::status::{condition, dated, warnings};
 use ottla_plan::{ObjectKind, Plan, Wait, World, names, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
@@ -44,7 +44,7 @@ pub(crate) fn of_servers(report: &Report<'_>) -> Value {
     let trouble = refusal(report.findings).or_else(|| report.obstacle.clone());
     let trouble = trouble.or_else(|| (!is_settled && !keeps_serving).then(|| unfinished(old, plan)));
     let mut conditions = match &trouble {
-        Some(trouble) => unready(trouble.is_stalled, trouble.reason, &trouble.message),
+        Some(trouble) => conditions_of(trouble.is_stalled, trouble.reason, &trouble.message),
         None => vec![json!({"type": "Ready", "status": "True"})],
     };
     if trouble.is_none() && !plan.waits.is_empty() {

@@ -290,11 +290,10 @@ impl Binding {
 /// Returns the status of a KafkaAccess that is not ready. Unlike a Kafka, it uses `Ready=False`, as service bindings
 /// do.
 pub fn binding_failed(resource: &KafkaAccess, reason: &str, message: &str, now: Timestamp) -> Value {
-    with_conditions(
-        resource,
-        vec![json!({"type": "Ready", "status": "False", "reason": reason, "message": message})],
-        now,
-    )
+    let mut conditions = vec![json!({"type": "Ready", "status": "False", "reason": reason, "message": message})];
+    let is_stalled = [Reason::InvalidResource, Reason::ForeignObject].iter().any(|one| one.name() == reason);
+    conditions.extend(is_stalled.then(|| crate::status::for_kstatus(true, reason, message)));
+    with_conditions(resource, conditions, now)
 }
 
 /// Reads a name. It becomes part of a URL, so it must be a valid Kubernetes name.

@@ -4,6 +4,7 @@
 //! is left to do.
 
 mod describe;
+mod health;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,6 +16,7 @@ use serde_json::{Value, json};
 
 pub(crate) use self::describe::update_certificates;
 use self::describe::{describe, describe_pool};
+pub use self::health::{for_kstatus, underway};
 use crate::finding::{Finding, Findings, Reason, Subject};
 use crate::hibernation::{self, WAKING};
 use crate::model::Cluster;

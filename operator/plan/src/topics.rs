@@ -419,6 +419,8 @@ fn is_managed(resource: &KafkaTopic) -> bool {
 fn not_ready(warnings: &[Value], reason: &str, message: &str) -> Vec<Value> {
     let mut conditions = vec![json!({"type": "Ready", "status": "False", "reason": reason, "message": message})];
     conditions.extend_from_slice(warnings);
+    // An error from the brokers may pass, and is retried.
+    conditions.extend((reason != "KafkaError").then(|| crate::status::for_kstatus(true, reason, message)));
     conditions
 }
 

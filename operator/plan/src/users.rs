@@ -200,6 +200,11 @@ pub fn user_failed(resource: &KafkaUser, message: &str, now: Timestamp) -> Value
     with_conditions(resource, unready(false, "KafkaError", message), now)
 }
 
+/// Returns the status of a KafkaUser whose brokers cannot be reached, as while its cluster is created.
+pub fn user_waiting(resource: &KafkaUser, message: &str, now: Timestamp) -> Value {
+    with_conditions(resource, crate::status::underway("KafkaError", message), now)
+}
+
 /// Returns the status of a KafkaUser that no cluster serves.
 pub fn user_unserved(resource: &KafkaUser, message: &str, now: Timestamp) -> Value {
     with_conditions(resource, unready(true, "NotServed", message), now)

@@ -19,6 +19,7 @@ use ottla_crds::{KafkaUser, Kind};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{
     ClientsCa, Fresh, Inputs, ObservedUser, UserChange, UserPlan, plan_user, secrets, user_failed, user_unserved,
+    user_waiting,
 };
 use ottla_plan::{Object, ObjectKey, ObjectKind, REFUSED, Settings};
 use serde_json::Value;
@@ -330,7 +331,7 @@ impl Users {
     ) -> Vec<(String, Duration)> {
         let status = |user: &KafkaUser| {
             let is_ready = report::is_ready(&user.status);
-            (unreached.is_lasting && !is_ready).then(|| user_failed(user, &unreached.why, now()))
+            (unreached.is_lasting && !is_ready).then(|| user_waiting(user, &unreached.why, now()))
         };
         self.write_statuses(members, status, unreached.wait, began).await
     }

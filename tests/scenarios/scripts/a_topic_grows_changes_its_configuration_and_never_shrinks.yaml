@@ -39,6 +39,11 @@ kafkatopic/my-topic:
     reason: NotSupported
     status: 'False'
     type: Ready
+  - lastTransitionTime: …
+    message: 'spec.partitions is 2 and the topic has 5: decreasing partitions is not supported'
+    reason: NotSupported
+    status: 'True'
+    type: Stalled
   observedGeneration: 3
   topicId: …
   topicName: my-topic

@@ -119,6 +119,6 @@ impl Resource {
 
     /// Returns why the operator cannot make it ready.
     pub fn trouble(&self) -> Option<Condition> {
-        self.conditions().into_iter().find(|one| one.kind == if one.holds { "NotReady" } else { "Ready" })
+        self.conditions().into_iter().find(|one| one.kind == "NotReady" || (one.kind == "Ready" && !one.holds))
     }
 }

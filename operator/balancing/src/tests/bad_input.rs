@@ -149,3 +149,14 @@ fn a_wrong_setting_of_cruise_control_gets_a_warning_and_its_default() {
         assert_eq!(cluster.balancing, plan_with(json!({})).0.balancing);
     }
 }
+
+#[test]
+fn the_default_status_counts_as_new_and_a_template_without_a_cluster_is_observed() {
+    let mut resource = KafkaRebalance::new("n", "r", json!({}));
+    (resource.metadata.generation, resource.status) = (Some(1), ottla_crds::Kind::KafkaRebalance.unseen_status());
+    assert!(crate::State::of(&resource).is_none() && crate::is_active(&resource));
+    resource.metadata.annotations = Some([("strimzi.io/rebalance-template".to_owned(), "true".to_owned())].into());
+    resource.status = unserved(&resource, Timestamp(0)).unwrap();
+    assert_eq!(resource.status, json!({"observedGeneration": 1}));
+    assert_eq!(unserved(&resource, Timestamp(0)), None);
+}

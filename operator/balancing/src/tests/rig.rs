@@ -191,7 +191,7 @@ impl Rig {
         let Some(resource) = self.resources.iter().find(|resource| resource.name() == name) else {
             return "gone".into();
         };
-        let conditions = resource.status["conditions"].as_array().unwrap();
+        let conditions = own_conditions(&resource.status);
         assert!(State::of(resource).is_some() && conditions[1..].iter().all(|other| other["type"] == "Warning"));
         let reasons: Vec<&str> = conditions.iter().map(|one| one["reason"].as_str().unwrap_or_default()).collect();
         format!("{} {}", conditions[0]["type"].as_str().unwrap(), reasons.join(", ")).trim().replace(" ,", ",")
@@ -200,7 +200,7 @@ impl Rig {
     /// Returns the messages of all conditions.
     pub(super) fn message(&self, name: &str) -> String {
         let status = self.status(name);
-        let conditions = status["conditions"].as_array().unwrap().iter();
+        let conditions = own_conditions(&status).iter();
         conditions.filter_map(|condition| condition["message"].as_str()).collect::<Vec<_>>().join(" | ")
     }
 
@@ -221,4 +221,17 @@ impl Rig {
         let count = |id| self.world.partitions.iter().filter(|partition| partition.replica(id).is_some()).count();
         self.world.brokers.iter().map(|broker| count(broker.id)).collect()
     }
+}
+
+/// Returns the state and the warnings. Checks that the condition for kstatus follows them in the states that need one.
+fn own_conditions(status: &Value) -> &[Value] {
+    let all = status["conditions"].as_array().unwrap();
+    let expected = match all[0]["type"].as_str().unwrap() {
+        "PendingProposal" | "Rebalancing" => "Reconciling",
+        "NotReady" => "Stalled",
+        _ => return all,
+    };
+    let (last, own) = all.split_last().unwrap();
+    assert_eq!(last["type"], expected, "{status}");
+    own
 }

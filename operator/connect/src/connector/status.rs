@@ -3,7 +3,7 @@
 use ottla_crds::{KafkaConnector, WorkerResource};
 use ottla_plan::finding::Reason;
 use ottla_plan::names;
-use ottla_plan::status::{condition, dated, unready, with_conditions};
+use ottla_plan::status::{condition, dated, with_conditions};
 use ottla_vocabulary::{Duration, Timestamp};
 use serde_json::{Value, json};
 
@@ -11,6 +11,7 @@ use super::diagnosis::{self, Problem, REST_ERROR, Warning};
 use super::restarts::time_of;
 use super::{Report, RestError, requests};
 use crate::model::Connector;
+use crate::status::conditions_of;
 
 /// The bounds of the time between two passes. Connect has no way to watch a connector, so a failure is noticed within
 /// the upper bound. At that rate, 500 connectors cause 50 calls per second.
@@ -88,7 +89,7 @@ pub fn unserved(resource: &KafkaConnector, why: &Unserved, now: Timestamp) -> Va
 pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now: Timestamp) -> Value {
     let all = |status: &Value| status["conditions"].as_array().cloned().unwrap_or_default();
     let (conditions, entries) = match connectors {
-        Value::Null => (unready(false, diagnosis::CREATING, "waiting for the connectors"), old),
+        Value::Null => (conditions_of(false, diagnosis::CREATING, "waiting for the connectors"), old),
         known => (all(known), known),
     };
     let (warnings, state): (Vec<Value>, Vec<Value>) = conditions.into_iter().partition(|one| one["type"] == "Warning");
@@ -199,7 +200,7 @@ pub(super) fn add_warning(status: &mut Value, reason: &'static str, message: &st
 
 fn conditions(problem: Option<&Problem>, warnings: &[Warning]) -> Vec<Value> {
     let mut conditions = match problem {
-        Some(problem) => unready(problem.is_stalled, problem.reason, &problem.message),
+        Some(problem) => conditions_of(problem.is_stalled, problem.reason, &problem.message),
         None => vec![json!({"type": "Ready", "status": "True"})],
     };
     conditions.extend(warnings.iter().map(warning));

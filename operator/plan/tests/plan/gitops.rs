@@ -1,17 +1,21 @@
-//! Checks that Flux and Argo CD read the status of a cluster correctly. Flux follows the rules of kstatus, and Argo CD runs the script in
-//! docs/gitops.md.
+//! Checks that Flux and Argo CD read the status of resources correctly. Flux follows the rules of kstatus, and Argo CD runs the script in
+//! docs/gitops.md. `cargo xtask long gitops` does the same for every kind, with the real kstatus and Argo CD's own checks.
 
 use std::path::Path;
 
 use mlua::{Lua, LuaSerdeExt as _};
-use ottla_crds::Kafka;
+use ottla_crds::resource::Marker;
+use ottla_crds::{CustomResource, KafkaAccess, KafkaTopic, KafkaUser, Kind};
+use ottla_plan::{binding, topics, users};
+use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, smallest, with};
 
 /// Returns the verdict of kstatus on a resource of an unknown kind.
 fn kstatus(resource: &Value) -> &'static str {
-    if resource["status"]["observedGeneration"] != resource["metadata"]["generation"] {
+    let observed = &resource["status"]["observedGeneration"];
+    if !observed.is_null() && *observed != resource["metadata"]["generation"] {
         return "InProgress";
     }
     let conditions = resource["status"]["conditions"].as_array().cloned().unwrap_or_default();
@@ -32,8 +36,8 @@ fn kstatus(resource: &Value) -> &'static str {
 /// Returns Argo CD's health status and message.
 fn argo(resource: &Value) -> (String, String) {
     let page = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/gitops.md")).unwrap();
-    let manifest = page.split("```yaml\n").nth(2).unwrap().split("```").next().unwrap();
-    let manifest: Value = serde_yaml::from_str(manifest).unwrap();
+    let manifest = page.split("```").find(|block| block.contains("resource.customizations:")).unwrap();
+    let manifest: Value = serde_yaml::from_str(manifest.strip_prefix("yaml").unwrap()).unwrap();
     let customizations = manifest["data"]["resource.customizations"].as_str().unwrap();
     let customizations: Value = serde_yaml::from_str(customizations).unwrap();
     let script = customizations["kafka.strimzi.io/*"]["health.lua"].as_str().unwrap();
@@ -43,8 +47,8 @@ fn argo(resource: &Value) -> (String, String) {
     (health.get("status").unwrap(), health.get("message").unwrap())
 }
 
-fn seen(kafka: &Kafka) -> (&'static str, String) {
-    let resource = json!({"metadata": {"generation": kafka.metadata.generation}, "status": kafka.status});
+fn seen<K: Marker>(resource: &CustomResource<K>) -> (&'static str, String) {
+    let resource = json!({"metadata": {"generation": resource.metadata.generation}, "status": resource.status});
     let (status, message) = argo(&resource);
     assert_eq!(status == "Healthy", message.is_empty(), "{message}");
     (kstatus(&resource), status)
@@ -53,6 +57,8 @@ fn seen(kafka: &Kafka) -> (&'static str, String) {
 #[test]
 fn flux_and_argo_cd_read_the_health_of_a_cluster() {
     let (mut namespace, mut kafka) = (Namespace::default(), smallest());
+    kafka.status = Kind::Kafka.unseen_status();
+    assert_eq!(seen(&kafka), ("InProgress", "Progressing".to_owned()), "before the operator has seen it");
     namespace.is_without_image = true;
     namespace.reconcile(&mut kafka, &mut []);
     namespace.reconcile(&mut kafka, &mut []);
@@ -73,4 +79,39 @@ fn flux_and_argo_cd_read_the_health_of_a_cluster() {
         namespace.converge(&mut kafka, &mut []);
         assert_eq!(seen(&kafka), ("Current", "Suspended".to_owned()), "{:#}", kafka.status);
     }
+}
+
+/// Returns the verdicts on a new resource with the status that `plan` gives it.
+fn planned<K: Marker>(plan: impl Fn(&CustomResource<K>) -> Value) -> (&'static str, String) {
+    let mut resource = CustomResource::new("n", "a", json!({}));
+    (resource.metadata.generation, resource.status) = (Some(1), K::KIND.unseen_status());
+    resource.status = plan(&resource);
+    seen(&resource)
+}
+
+#[test]
+fn only_what_a_user_must_correct_counts_as_failed() {
+    let (waits, fails) = (("InProgress", "Progressing".to_owned()), ("Failed", "Degraded".to_owned()));
+    let now = Timestamp(0);
+    assert_eq!(planned(|topic: &KafkaTopic| topics::topic_failed(topic, "why", now)), waits);
+    assert_eq!(planned(|topic: &KafkaTopic| topics::topic_unserved(topic, "why", now)), fails);
+    for (reason, expected) in [("MissingKubernetesResource", &waits), ("InvalidResourceException", &fails)] {
+        assert_eq!(planned(|access: &KafkaAccess| binding::binding_failed(access, reason, "why", now)), *expected);
+    }
+    let waiting = |user: &KafkaUser| users::user_waiting(user, "why", now);
+    assert_eq!(planned(waiting), waits);
+    let first = &waiting(&KafkaUser::default())["conditions"][0];
+    assert_eq!(
+        (&first["type"], &first["status"]),
+        (&json!("NotReady"), &json!("Unknown")),
+        "Argo CD's own check would fail"
+    );
+}
+
+#[test]
+fn the_operator_finds_the_typos_that_the_api_server_leaves_to_it() {
+    let exporter = json!({"template": {"pod": {"afinity": {}}}});
+    let (_, kafka) = crate::support::built(&with(&smallest(), "/kafkaExporter", exporter));
+    let message = "spec.kafkaExporter.template.pod.afinity is not a field of Kafka: did you mean affinity?";
+    assert!(kafka.status.to_string().contains(message), "{:#}", kafka.status);
 }
