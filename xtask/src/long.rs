@@ -130,6 +130,8 @@ enum Run {
     Opa,
     /// Certificates of running nodes from cert-manager's own controllers, which are compiled with Go. Needs root.
     CertManager,
+    /// Every kind through its life, judged by the real kstatus library and by Argo CD's health checks. Needs root and Go.
+    Gitops,
     /// Tiered storage with the clients for Azure and Google Cloud Storage, on Azurite and fake-gcs-server.
     Stores,
     /// Serializers of five languages exchange records through the schema registry while their schemas evolve.
@@ -217,6 +219,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Keycloak => keycloak()?,
         Run::Opa => services::opa()?,
         Run::CertManager => services::cert_manager()?,
+        Run::Gitops => services::gitops()?,
         Run::Stores => stores()?,
         Run::Serializers => http::serializers()?,
         Run::PublicSuites(suites) => http::public_suites(suites)?,

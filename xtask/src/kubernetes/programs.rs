@@ -1,4 +1,4 @@
-//! The Kubernetes programs that Debian lacks or has in too old a version, two add-ons for long runs, and their cache.
+//! The Kubernetes programs that Debian lacks or has in too old a version, add-ons for long runs, and their cache.
 //!
 //! All can be compiled from their Go modules. Each family has its own go.mod and go.sum in `xtask/modules/`, since their
 //! dependencies disagree. Where micromamba is installed, the largest come from conda-forge instead, in seconds
@@ -92,6 +92,8 @@ pub const OPA: Family = family!("opa", "1.22.4", 2.0);
 /// cert-manager's controllers, for `cargo xtask long cert-manager`.
 pub const CERT_MANAGER: Family =
     family!("cert-manager", "1.21.3", 3.0, main: include_str!("../../modules/cert-manager/main.go"));
+/// kstatus and an interpreter for Argo CD's health checks, for `cargo xtask long gitops`.
+pub const GITOPS: Family = family!("gitops", "1.2.3", 1.0, main: include_str!("../../modules/gitops/main.go"));
 
 /// Everything that a cluster with nodes needs, the longest first.
 pub const ALL: [&Family; 6] = [&KUBERNETES, &CONTAINERD, &RUNC, &COREDNS, &LOCAL_PATH, &HELM];
@@ -126,7 +128,7 @@ impl Family {
         Ok(self.directory()?.join("bin").join(name))
     }
 
-    /// Returns the folder with the files of a required module, and downloads them if Go's cache lacks them.
+    /// Returns the folder with the files of a module that is required or has its version in its name, and downloads them if Go's cache lacks them.
     pub fn sources(&self, module: &str) -> Result<PathBuf> {
         let directory = self.directory()?;
         program::run(go(self, &directory).args(["mod", "download", module]))?;
@@ -268,7 +270,7 @@ mod tests {
 
     #[test]
     fn every_module_file_requires_the_version_that_is_shown() {
-        for family in ALL.into_iter().chain([&OPA, &CERT_MANAGER]) {
+        for family in ALL.into_iter().chain([&OPA, &CERT_MANAGER, &GITOPS]) {
             assert!(
                 family.module.split_whitespace().any(|word| word == format!("v{}", family.module_version)),
                 "xtask/modules/{}/go.mod does not require v{}",

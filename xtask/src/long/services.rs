@@ -1,4 +1,4 @@
-//! The long runs in which Open Policy Agent and cert-manager take the place of their stand-ins.
+//! The long runs in which Open Policy Agent, cert-manager and the health checks of Flux and Argo CD take the place of their stand-ins.
 
 use std::process::Command;
 
@@ -6,8 +6,11 @@ use anyhow::{Context, Result};
 
 use super::hostile::results;
 use super::{Finding, cargo};
-use crate::kubernetes::programs::{self, CERT_MANAGER, Family, OPA};
+use crate::kubernetes::programs::{self, CERT_MANAGER, Family, GITOPS, OPA};
 use crate::{packages, program, progress};
+
+/// The module with Argo CD's health checks. Only its Lua files are read.
+const ARGO_CD: &str = "github.com/argoproj/argo-cd/v3@v3.5.13";
 
 pub(super) fn opa() -> Result<Finding> {
     packages::ensure(&[packages::OPENSSL])?;
@@ -28,6 +31,15 @@ pub(super) fn cert_manager() -> Result<Finding> {
     );
     command.env("OTTLA_XTASK", std::env::current_exe().context("find xtask's own file")?);
     finding("cert-manager", &CERT_MANAGER, &mut command)
+}
+
+pub(super) fn gitops() -> Result<Finding> {
+    programs::ensure(&[&GITOPS])?;
+    let packages = ["ottla-server", "ottla-operator", "ottla-bridge", "ottla-registry", "ottla-test-kubernetes"];
+    let mut command = build(&packages, &["connect"], "health::")?;
+    command.env("OTTLA_GITOPS_JUDGE", GITOPS.program("gitops")?).env("OTTLA_ARGO_CD", GITOPS.sources(ARGO_CD)?);
+    command.env("OTTLA_XTASK", std::env::current_exe().context("find xtask's own file")?);
+    finding("gitops", &GITOPS, &mut command)
 }
 
 /// Builds the programs and some test binaries of `packages`. Returns the command for the ignored tests that match `filter`.

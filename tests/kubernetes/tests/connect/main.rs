@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
 mod connectors;
+mod health;
 mod manifests;
 mod mirrors;
 mod servers;
