@@ -161,6 +161,15 @@ spec:
         for: 5m
         labels:
           severity: warning
+      - alert: OttlaTieredStorageFailing
+        annotations:
+          summary: '{{ $labels.namespace }}/{{ $labels.pod }} cannot use its remote store,
+            so its disks may fill.'
+        expr: sum by (namespace, strimzi_io_cluster, pod) (increase(ottla_tiered_failures_total[10m]))
+          > 0
+        for: 20m
+        labels:
+          severity: warning
       - alert: OttlaCompactionFailing
         annotations:
           summary: 'Logs of {{ $labels.namespace }}/{{ $labels.pod }} that cannot be compacted:
@@ -296,6 +305,58 @@ spec:
             backup.'
         expr: max by (resource_namespace, cluster) (ottla_backed_up) == 0
         for: 30m
+        labels:
+          namespace: '{{ $labels.resource_namespace }}'
+          severity: warning
+          strimzi_io_cluster: '{{ $labels.cluster }}'
+      - alert: OttlaClusterNotSpread
+        annotations:
+          summary: 'The loss of one zone or machine would stop {{ $labels.resource_namespace
+            }}/{{ $labels.cluster }}: {{ $labels.reason }}.'
+        expr: |-
+          max by (resource_namespace, cluster, reason) (
+            ottla_cluster_condition{type="Warning",reason=~"SingleZone|SingleMachine|QuorumInOneZone|QuorumOnOneMachine"}
+          )
+        for: 30m
+        labels:
+          namespace: '{{ $labels.resource_namespace }}'
+          severity: warning
+          strimzi_io_cluster: '{{ $labels.cluster }}'
+      - alert: OttlaVolumeNotGrowing
+        annotations:
+          summary: A volume of {{ $labels.resource_namespace }}/{{ $labels.cluster }}
+            has not grown to the size that it should have.
+        expr: max by (resource_namespace, cluster) (ottla_cluster_condition{type="Warning",reason="PvcResizingWarning"})
+        for: 30m
+        labels:
+          namespace: '{{ $labels.resource_namespace }}'
+          severity: warning
+          strimzi_io_cluster: '{{ $labels.cluster }}'
+      - alert: OttlaEvictionsBlocked
+        annotations:
+          summary: No pod of {{ $labels.resource_namespace }}/{{ $labels.cluster }} may
+            be evicted, so drains of its machines wait.
+        expr: |-
+          max by (resource_namespace, cluster) (ottla_cluster_condition{type="EvictionsBlocked"})
+          unless on (resource_namespace)
+          label_replace(increase(ottla_pod_restarts_total{kind="Kafka"}[10m]) > 0, "resource_namespace", "$1", "exported_namespace", "(.+)")
+        for: 30m
+        labels:
+          namespace: '{{ $labels.resource_namespace }}'
+          severity: warning
+          strimzi_io_cluster: '{{ $labels.cluster }}'
+      - alert: OttlaClusterNotScraped
+        annotations:
+          summary: Prometheus scrapes no node of {{ $labels.resource_namespace }}/{{ $labels.cluster
+            }}, so the alerts on its brokers cannot fire.
+        expr: |-
+          max by (resource_namespace, cluster) (ottla_cluster_condition{type="Ready"})
+          unless on (resource_namespace, cluster)
+          label_replace(
+            label_replace(up{strimzi_io_kind="Kafka"}, "resource_namespace", "$1", "namespace", "(.+)"),
+            "cluster", "$1", "strimzi_io_cluster", "(.+)"
+          )
+        for: 15m
         labels:
           namespace: '{{ $labels.resource_namespace }}'
           severity: warning

@@ -256,6 +256,13 @@ alerts:
   # The address at which you publish docs/runbooks.md. If set, each alert links to its section in `runbook_url`.
   runbookUrl: ""
 
+# A PodMonitor and the alerts on brokers and workers in each namespace, for a Prometheus that confines them to their own, as OpenShift's does.
+# `auto` creates them on OpenShift, or if `namespaces` is set.
+monitoringPerNamespace:
+  enabled: auto
+  # Defaults to watchNamespaces. With watchAnyNamespace, list the namespaces of your clusters here.
+  namespaces: []
+
 # A ConfigMap for each dashboard in files/dashboards, for the sidecar of Grafana's chart.
 dashboards:
   enabled: false

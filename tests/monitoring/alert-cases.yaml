@@ -58,6 +58,9 @@ OttlaDiskAlmostFull:
       ottla_volume_capacity_bytes{@,pod="p",directory="b"}: 100x90
       ottla_volume_available_bytes{@,pod="p",directory="b"}: 99x90
   room enough: {series: {'ottla_volume_capacity_bytes{@}': 100x90, 'ottla_volume_available_bytes{@}': 16x90}}
+OttlaTieredStorageFailing:
+  again and again: {fires: '@,pod="p"', series: {'ottla_tiered_failures_total{@,pod="p"}': 0+1x90}}
+  for five minutes: {series: {'ottla_tiered_failures_total{@,pod="p"}': 0+1x5 5x84}}
 OttlaCompactionFailing:
   for good: {fires: '@,pod="p"', series: {'kafka_log_logcleanermanager_uncleanable_partitions_count{@,pod="p"}': 1x90}}
   a retry succeeds: {series: {'kafka_log_logcleanermanager_uncleanable_partitions_count{@,pod="p"}': 1x9 0x80}}
@@ -140,6 +143,39 @@ OttlaCertificateExpiring:
 OttlaBackupFailing:
   again and again: {fires: '@', series: {'ottla_backed_up{resource_namespace="n",cluster="c"}': '0x90'}}
   once: {series: {'ottla_backed_up{resource_namespace="n",cluster="c"}': 1x10 0x10 1x70}}
+OttlaClusterNotSpread:
+  brokers in one zone: {fires: '@,reason="SingleZone"', series: {'ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Warning",reason="SingleZone"}': 1x90}}
+  brokers on one machine: {fires: '@', series: {'ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Warning",reason="SingleMachine"}': 1x90}}
+  controllers in one zone: {fires: '@', series: {'ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Warning",reason="QuorumInOneZone"}': 1x90}}
+  controllers on one machine: {fires: '@', series: {'ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Warning",reason="QuorumOnOneMachine"}': 1x90}}
+  while machines are replaced: {series: {'ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Warning",reason="QuorumOnOneMachine"}': 1x19 stale}}
+  another warning: {series: {'ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Warning",reason="DeprecatedFields"}': 1x90}}
+OttlaVolumeNotGrowing:
+  for good: {fires: '@', series: {'ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Warning",reason="PvcResizingWarning"}': 1x90}}
+  a slow driver: {series: {'ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Warning",reason="PvcResizingWarning"}': 1x19 stale}}
+OttlaEvictionsBlocked:
+  for changing reasons:
+    fires: '@'
+    series:
+      ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="EvictionsBlocked",reason="a"}: 1x19 stale
+      ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="EvictionsBlocked",reason="b"}: _x20 1x19 stale
+  after a restart: {series: {'ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="EvictionsBlocked",reason="a"}': 1x9 stale}}
+  a long rolling restart:
+    series:
+      ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="EvictionsBlocked",reason="a"}: 1x90
+      ottla_pod_restarts_total{namespace="o",exported_namespace="n",kind="Kafka"}: 0+1x90
+OttlaClusterNotScraped:
+  only its namesake elsewhere and its neighbor are:
+    fires: '@'
+    series:
+      ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Ready"}: 1x90
+      up{namespace="other",strimzi_io_cluster="c",strimzi_io_kind="Kafka"}: 1x90
+      up{namespace="n",strimzi_io_cluster="other",strimzi_io_kind="Kafka"}: 1x90
+  scraped, though without an answer:
+    series:
+      ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Ready"}: 1x90
+      up{@,pod="p",strimzi_io_kind="Kafka"}: '0x90'
+  hibernated: {series: {'ottla_cluster_condition{namespace="o",resource_namespace="n",cluster="c",type="Hibernated"}': 1x90}}
 OttlaConnectorFailed:
   a task, with the exporter: {fires: '@,connector="x"', series: {'kafka_connect_worker_connector_failed_task_count{@,connector="x"}': 1x90}}
   a task, with the reporter: {fires: '@', series: {'kafka_connect_connect_worker_metrics_connector_failed_task_count{@,connector="x"}': 1x90}}

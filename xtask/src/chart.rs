@@ -24,6 +24,16 @@ const UNSAFE_CONSOLES: [(&str, &str); 4] = [
     ("console.login={mtls},console.tls.secretName=a", "console.tls.clientCaSecretName"),
 ];
 
+/// Cases of monitoring: whether the platform is OpenShift, the values, and the namespaces that get a PodMonitor for brokers.
+const MONITORED: [(bool, &str, &str); 6] = [
+    (false, "watchNamespaces={a,b}", "kafka"),
+    (true, "watchNamespaces={a,kafka,b}", "kafka a b"),
+    (true, "watchNamespaces={a,b},monitoringPerNamespace.enabled=false", "kafka"),
+    (false, "watchNamespaces={a,b},monitoringPerNamespace.enabled=true", "kafka a b"),
+    (true, "watchAnyNamespace=true", "kafka"),
+    (true, "watchAnyNamespace=true,monitoringPerNamespace.namespaces={c}", "kafka c"),
+];
+
 /// The arguments of `cargo xtask chart`.
 #[derive(clap::Args)]
 pub struct Arguments {
@@ -133,6 +143,35 @@ fn inspect(helm: &Path, chart: &Path) -> Result<()> {
     let read_only =
         render(helm, chart, &["--set", "console.enabled=true,console.readOnly=true", "-s", "templates/console.yaml"])?;
     ensure!(!read_only.contains("patch"), "a console that is read-only may patch objects");
+    inspect_monitoring(helm, chart)
+}
+
+/// Checks in which namespaces the PodMonitors and the alerts end up.
+fn inspect_monitoring(helm: &Path, chart: &Path) -> Result<()> {
+    for (is_openshift, values, expected) in MONITORED {
+        let versions = format!("{MONITORING_KINDS}{}", if is_openshift { ",security.openshift.io/v1" } else { "" });
+        let text = render(helm, chart, &["--api-versions", &versions, "--set", values])?;
+        let places = |mark: &str| {
+            let objects = text.split("\n---\n").filter(|object| object.contains(mark));
+            let namespaces =
+                objects.filter_map(|object| object.lines().find_map(|line| line.strip_prefix("  namespace: ")));
+            namespaces.collect::<Vec<_>>().join(" ")
+        };
+        let central = if expected == NAMESPACE { NAMESPACE } else { "" };
+        for (mark, expected) in [
+            ("- port: tcp-prometheus", expected),
+            ("alert: OttlaPartitionsOffline", expected),
+            ("alert: OttlaConnectorFailed", expected),
+            ("alert: OttlaOperatorDown", NAMESPACE),
+            ("alert: OttlaClusterNotScraped", central),
+        ] {
+            let found = places(mark);
+            ensure!(
+                found == expected,
+                "with {values} and {versions}, `{mark}` must be in [{expected}], and is in [{found}]"
+            );
+        }
+    }
     Ok(())
 }
 

@@ -1,7 +1,8 @@
 # Ottla's alerts, as a rules file for Prometheus. The chart wraps it in a PrometheusRule. docs/runbooks.md has a section for
 # each alert, and docs/dashboards.md lists the labels that targets need.
 #
-# Where the JMX exporter and Strimzi's metrics reporter spell a name differently, a rule has both.
+# Where the JMX exporter and Strimzi's metrics reporter spell a name differently, a rule has both. The groups ottla-clusters and
+# ottla-connect must work without the operator's series, because on OpenShift they are evaluated in each namespace.
 groups:
   - name: ottla-clusters
     rules:
@@ -63,6 +64,12 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "A disk of {{ $labels.namespace }}/{{ $labels.pod }} is {{ $value | humanizePercentage }} full."}
+      # The alert waits for longer than its range, so that a single failure does not fire it.
+      - alert: OttlaTieredStorageFailing
+        expr: sum by (namespace, strimzi_io_cluster, pod) (increase(ottla_tiered_failures_total[10m])) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.namespace }}/{{ $labels.pod }} cannot use its remote store, so its disks may fill."}
       - alert: OttlaCompactionFailing
         expr: sum by (namespace, strimzi_io_cluster, pod) (kafka_log_logcleanermanager_uncleanable_partitions_count) > 0
         for: 15m
@@ -148,6 +155,39 @@ groups:
         for: 30m
         labels: {severity: warning, namespace: "{{ $labels.resource_namespace }}", strimzi_io_cluster: "{{ $labels.cluster }}"}
         annotations: {summary: "{{ $labels.resource_namespace }}/{{ $labels.cluster }} has no current backup."}
+      - alert: OttlaClusterNotSpread
+        expr: |-
+          max by (resource_namespace, cluster, reason) (
+            ottla_cluster_condition{type="Warning",reason=~"SingleZone|SingleMachine|QuorumInOneZone|QuorumOnOneMachine"}
+          )
+        for: 30m
+        labels: {severity: warning, namespace: "{{ $labels.resource_namespace }}", strimzi_io_cluster: "{{ $labels.cluster }}"}
+        annotations: {summary: "The loss of one zone or machine would stop {{ $labels.resource_namespace }}/{{ $labels.cluster }}: {{ $labels.reason }}."}
+      - alert: OttlaVolumeNotGrowing
+        expr: max by (resource_namespace, cluster) (ottla_cluster_condition{type="Warning",reason="PvcResizingWarning"})
+        for: 30m
+        labels: {severity: warning, namespace: "{{ $labels.resource_namespace }}", strimzi_io_cluster: "{{ $labels.cluster }}"}
+        annotations: {summary: "A volume of {{ $labels.resource_namespace }}/{{ $labels.cluster }} has not grown to the size that it should have."}
+      # Each restart of a rolling restart blocks evictions. It is no problem as long as it advances.
+      - alert: OttlaEvictionsBlocked
+        expr: |-
+          max by (resource_namespace, cluster) (ottla_cluster_condition{type="EvictionsBlocked"})
+          unless on (resource_namespace)
+          label_replace(increase(ottla_pod_restarts_total{kind="Kafka"}[10m]) > 0, "resource_namespace", "$1", "exported_namespace", "(.+)")
+        for: 30m
+        labels: {severity: warning, namespace: "{{ $labels.resource_namespace }}", strimzi_io_cluster: "{{ $labels.cluster }}"}
+        annotations: {summary: "No pod of {{ $labels.resource_namespace }}/{{ $labels.cluster }} may be evicted, so drains of its machines wait."}
+      - alert: OttlaClusterNotScraped
+        expr: |-
+          max by (resource_namespace, cluster) (ottla_cluster_condition{type="Ready"})
+          unless on (resource_namespace, cluster)
+          label_replace(
+            label_replace(up{strimzi_io_kind="Kafka"}, "resource_namespace", "$1", "namespace", "(.+)"),
+            "cluster", "$1", "strimzi_io_cluster", "(.+)"
+          )
+        for: 15m
+        labels: {severity: warning, namespace: "{{ $labels.resource_namespace }}", strimzi_io_cluster: "{{ $labels.cluster }}"}
+        annotations: {summary: "Prometheus scrapes no node of {{ $labels.resource_namespace }}/{{ $labels.cluster }}, so the alerts on its brokers cannot fire."}
 
   - name: ottla-connect
     rules:

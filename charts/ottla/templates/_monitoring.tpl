@@ -27,3 +27,20 @@ relabelings:
   - {action: replace, sourceLabels: [__meta_kubernetes_pod_node_name], targetLabel: node_name}
   - {action: replace, sourceLabels: [__meta_kubernetes_pod_host_ip], targetLabel: node_ip}
 {{- end }}
+
+{{/*
+The namespaces besides the release's that get a PodMonitor and rules of their own, separated by commas. OpenShift's Prometheus for user
+workloads confines both to their namespace.
+*/}}
+{{- define "ottla.monitoredNamespaces" -}}
+{{- $values := .Values.monitoringPerNamespace | default dict }}
+{{- $enabled := dig "enabled" "auto" $values | toString }}
+{{- $isOpenShift := .Capabilities.APIVersions.Has "security.openshift.io/v1" }}
+{{- if or (eq $enabled "true") (and (eq $enabled "auto") (or $isOpenShift $values.namespaces)) }}
+{{- if and (eq $enabled "true") .Values.watchAnyNamespace (not $values.namespaces) }}
+{{- fail "monitoringPerNamespace.namespaces: must name the namespaces of your clusters if watchAnyNamespace is true (got none); list them" }}
+{{- end }}
+{{- $namespaces := $values.namespaces | default (ternary list .Values.watchNamespaces (not (empty .Values.watchAnyNamespace))) }}
+{{- without $namespaces .Release.Namespace | uniq | join "," }}
+{{- end }}
+{{- end }}

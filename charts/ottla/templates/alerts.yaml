@@ -1,8 +1,10 @@
 {{- $values := .Values.alerts | default dict }}
 {{- if include "ottla.isWanted" (list . $values "PrometheusRule") }}
 {{- $disabled := $values.disabled | default list }}
+{{- $others := include "ottla.monitoredNamespaces" . | splitList "," | compact }}
 {{- $names := list }}
 {{- $groups := list }}
+{{- $groupsOfPods := list }}
 {{- range (.Files.Get "files/alerts.yaml" | fromYaml).groups }}
 {{- $rules := list }}
 {{- range .rules }}
@@ -10,12 +12,17 @@
 {{- if $values.runbookUrl }}
 {{- $_ := set .annotations "runbook_url" (print $values.runbookUrl "#" (lower .alert)) }}
 {{- end }}
-{{- if not (has .alert $disabled) }}
+{{- /* This alert compares the operator's series with those of brokers, so it would always fire if it saw only one namespace. */}}
+{{- $isBlind := and $others (eq .alert "OttlaClusterNotScraped") }}
+{{- if not (or (has .alert $disabled) $isBlind) }}
 {{- $rules = append $rules . }}
 {{- end }}
 {{- end }}
 {{- if $rules }}
 {{- $groups = append $groups (dict "name" .name "rules" $rules) }}
+{{- if has .name (list "ottla-clusters" "ottla-connect") }}
+{{- $groupsOfPods = append $groupsOfPods (last $groups) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- range $disabled }}
@@ -23,14 +30,17 @@
 {{- fail (printf "alerts.disabled: must name alerts of this chart (got %q); choose from %s" . (join ", " $names)) }}
 {{- end }}
 {{- end }}
+{{- range prepend $others .Release.Namespace }}
+---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: ottla
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ . }}
   labels:
-    {{- include "ottla.labelsWith" (list . $values.labels) | nindent 4 }}
+    {{- include "ottla.labelsWith" (list $ $values.labels) | nindent 4 }}
 spec:
   groups:
-    {{- toYaml $groups | nindent 4 }}
+    {{- ternary $groups $groupsOfPods (eq . $.Release.Namespace) | toYaml | nindent 4 }}
+{{- end }}
 {{- end }}

@@ -1,18 +1,22 @@
 {{- $values := .Values.podMonitors | default dict }}
 {{- if include "ottla.isWanted" (list . $values "PodMonitor") }}
+{{- $others := include "ottla.monitoredNamespaces" . | splitList "," | compact }}
+{{- range prepend $others .Release.Namespace }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: ottla-clusters
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ . }}
   labels:
-    {{- include "ottla.labelsWith" (list . $values.labels) | nindent 4 }}
+    {{- include "ottla.labelsWith" (list $ $values.labels) | nindent 4 }}
 spec:
   namespaceSelector:
-    {{- if .Values.watchAnyNamespace }}
+    {{- if $others }}
+    matchNames: {{ list . | toJson }}
+    {{- else if $.Values.watchAnyNamespace }}
     any: true
     {{- else }}
-    matchNames: {{ include "ottla.namespaces" . | splitList "," | toJson }}
+    matchNames: {{ include "ottla.namespaces" $ | splitList "," | toJson }}
     {{- end }}
   selector:
     matchLabels:
@@ -31,6 +35,7 @@ spec:
       {{- end }}
       {{- include "ottla.endpoint" $values | nindent 6 }}
 ---
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

@@ -4,6 +4,7 @@
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
+use ottla_harness::ports;
 use serde_json::json;
 
 use crate::live::await_panels;
@@ -174,6 +175,79 @@ pub(crate) fn operator_stops(testbed: &mut Testbed) {
     testbed.operator = None;
     testbed.await_alert("OttlaOperatorDown");
     testbed.start_operator();
+}
+
+pub(crate) fn pods_are_not_discovered(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaClusterNotScraped"]);
+    testbed.discovers_pods = false;
+    testbed.await_alert("OttlaClusterNotScraped");
+    testbed.discovers_pods = true;
+}
+
+/// Reports a capacity below the request of a claim, as a driver would that cannot expand its volume.
+pub(crate) fn volume_does_not_grow(testbed: &mut Testbed) {
+    let report = |size: &str| {
+        let patch = json!({"status": {"phase": "Bound", "capacity": {"storage": size}}});
+        format!(
+            "kubectl patch pvc data-1-{} -n $NAMESPACE --subresource status --type merge --patch '{patch}'",
+            BROKERS[0]
+        )
+    };
+    testbed.await_quiet(&["OttlaVolumeNotGrowing"]);
+    testbed.run(&report("64Mi"));
+    testbed.await_alert("OttlaVolumeNotGrowing");
+    testbed.run(&report("128Mi"));
+}
+
+pub(crate) fn evictions_are_blocked(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaEvictionsBlocked"]);
+    testbed.pods.stop(BROKERS[2]);
+    testbed.await_alert("OttlaEvictionsBlocked");
+    testbed.pods.start(BROKERS[2]);
+}
+
+/// Binds all controllers to one machine. The pods that replace them are bound to none.
+pub(crate) fn quorum_shares_a_machine(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaClusterNotSpread"]);
+    for pod in BROKERS {
+        let binding =
+            json!({"apiVersion": "v1", "kind": "Binding", "metadata": {"name": pod}, "target": {"name": "one"}});
+        testbed.run(&format!("echo '{binding}' | kubectl create -n $NAMESPACE --validate=false -f -"));
+    }
+    testbed.await_alert("OttlaClusterNotSpread");
+    for pod in BROKERS {
+        testbed.run(&format!("kubectl delete pod {pod} -n $NAMESPACE --force"));
+        testbed.await_success(&format!("kubectl wait -n $NAMESPACE --for condition=Ready --timeout 0 pod/{pod}"));
+    }
+}
+
+/// Tiers a topic into a store on a local port where nothing listens.
+pub(crate) fn store_fails(testbed: &mut Testbed) {
+    testbed.await_quiet(&["OttlaTieredStorageFailing"]);
+    let config = json!({
+        "storage.backend.class": "S3Storage",
+        "storage.s3.bucket.name": "absent",
+        "storage.s3.region": "local",
+        "storage.s3.endpoint.url": format!("http://127.0.0.1:{}", ports::free::<1>().unwrap()[0]),
+        "storage.s3.api.call.timeout": 1000,
+        "storage.aws.access.key.id": "test",
+        "storage.aws.secret.access.key": "test",
+    });
+    let change = |testbed: &mut Testbed, store: serde_json::Value| {
+        patch(testbed, "kafka/shop", &json!({"kafka": {"tieredStorage": store}}));
+        testbed.await_success(
+            r#"[ "$(kubectl get kafka shop -n $NAMESPACE -o 'jsonpath={.status.observedGeneration} {.status.phase}')" = \
+                 "$(kubectl get kafka shop -n $NAMESPACE -o 'jsonpath={.metadata.generation}') Ready" ]"#,
+        );
+    };
+    change(testbed, json!({"type": "custom", "remoteStorageManager": {"config": config}}));
+    testbed.run(
+        "ottla topics create cold --config remote.storage.enable=true --config segment.bytes=1048576
+         seq --format %0999g 3000 | ottla produce cold",
+    );
+    testbed.await_alert("OttlaTieredStorageFailing");
+    testbed.run("ottla topics delete cold");
+    change(testbed, serde_json::Value::Null);
 }
 
 /// Gives the mirror old records, and one that its target refuses.

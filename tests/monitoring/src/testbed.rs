@@ -38,6 +38,8 @@ pub(crate) struct Testbed {
     pub(crate) pods: Pods,
     /// The alerts that have fired.
     pub(crate) fired: BTreeSet<String>,
+    /// Whether Prometheus discovers the pods. It always discovers the operator.
+    pub(crate) discovers_pods: bool,
     server: &'static Kubectl,
     namespace: String,
     /// The pod that the operator would have. Its namespace differs from the cluster's.
@@ -60,6 +62,7 @@ impl Testbed {
             operator: None,
             pods: Pods::new(server, &namespace),
             fired: BTreeSet::new(),
+            discovers_pods: true,
             kubeconfig: service_account(server, &home, Some(&[&namespace])),
             operator_address: format!("127.0.0.1:{}", ports::free::<1>().unwrap()[0]),
             began: Instant::now(),
@@ -185,7 +188,7 @@ impl Testbed {
         self.pods.sync();
         let mut targets =
             vec![Target { pod: &self.operator_pod, port: "http", address: self.operator_address.clone() }];
-        for pod in self.pods.all().values() {
+        for pod in self.pods.all().values().filter(|_| self.discovers_pods) {
             let target = |port| pod.port(port).map(|address| Target { pod: &pod.object, port, address });
             targets.extend(["tcp-prometheus", "rest-api-mgmt"].into_iter().filter_map(target));
         }
