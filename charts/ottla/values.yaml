@@ -260,7 +260,7 @@ alerts:
 # `auto` creates them on OpenShift, or if `namespaces` is set.
 monitoringPerNamespace:
   enabled: auto
-  # Defaults to watchNamespaces. With watchAnyNamespace, list the namespaces of your clusters here.
+  # Those besides watchNamespaces. With watchAnyNamespace, list the namespaces of your clusters here.
   namespaces: []
 
 # A ConfigMap for each dashboard in files/dashboards, for the sidecar of Grafana's chart.

@@ -221,9 +221,8 @@ pub(crate) fn readiness<R: Resource>(resource: &R) -> (String, Option<String>) {
         return ("Ready".to_owned(), None);
     }
     let text = |value: &Value| value.as_str().map(str::to_owned);
-    // Topics use Kubernetes' `Ready=False`; clusters use Strimzi's `NotReady=True`.
+    // Topics use Kubernetes' `Ready=False`; others use Strimzi's `NotReady`, which is `Unknown` while they only need time.
     let refused = conditions.iter().find(|one| one["type"] == "Ready" && one["status"] == "False");
-    // `NotReady` is `Unknown` while a resource only needs time.
     let unready = conditions.iter().find(|one| one["type"] == "NotReady" && one["status"] != "False");
     match unready.or(refused) {
         Some(condition) => (text(&condition["reason"]).unwrap_or_default(), text(&condition["message"])),

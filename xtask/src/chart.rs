@@ -25,8 +25,9 @@ const UNSAFE_CONSOLES: [(&str, &str); 4] = [
 ];
 
 /// Cases of monitoring: whether the platform is OpenShift, the values, and the namespaces that get a PodMonitor for brokers.
-const MONITORED: [(bool, &str, &str); 6] = [
+const MONITORED: [(bool, &str, &str); 7] = [
     (false, "watchNamespaces={a,b}", "kafka"),
+    (false, "watchNamespaces={a,b},monitoringPerNamespace.namespaces={a}", "kafka a b"),
     (true, "watchNamespaces={a,kafka,b}", "kafka a b"),
     (true, "watchNamespaces={a,b},monitoringPerNamespace.enabled=false", "kafka"),
     (false, "watchNamespaces={a,b},monitoringPerNamespace.enabled=true", "kafka a b"),

@@ -40,7 +40,7 @@ workloads confines both to their namespace.
 {{- if and (eq $enabled "true") .Values.watchAnyNamespace (not $values.namespaces) }}
 {{- fail "monitoringPerNamespace.namespaces: must name the namespaces of your clusters if watchAnyNamespace is true (got none); list them" }}
 {{- end }}
-{{- $namespaces := $values.namespaces | default (ternary list .Values.watchNamespaces (not (empty .Values.watchAnyNamespace))) }}
+{{- $namespaces := concat (ternary list (.Values.watchNamespaces | default list) (not (empty .Values.watchAnyNamespace))) ($values.namespaces | default list) }}
 {{- without $namespaces .Release.Namespace | uniq | join "," }}
 {{- end }}
 {{- end }}

@@ -12,8 +12,10 @@ use ottla_client::{Admin, ClientError};
 use ottla_crds::KafkaTopic;
 use ottla_plan::topics::{
     Control, ObservedTopic, TopicCommand, TopicPlan, keep_restored, plan_topic, topic_failed, topic_name,
+    topic_rejected,
 };
 use ottla_vocabulary::Timestamp;
+use ottla_wire::ErrorCode;
 use serde_json::Value;
 
 /// Enough rounds to create a topic, configure what its creation did not set, and verify the result. Anything longer is
@@ -87,7 +89,10 @@ impl<R: TopicResource> Task<R> {
 
     /// Returns the verdict for a topic that the brokers refused to describe or change.
     fn refused(self, error: ClientError, now: Timestamp) -> Verdict<R> {
-        let status = topic_failed(&self.resource.to_kafka_topic(), &error.to_string(), now);
+        let is_final =
+            matches!(error, ClientError::Refused { code: ErrorCode::InvalidConfig | ErrorCode::PolicyViolation, .. });
+        let report = if is_final { topic_rejected } else { topic_failed };
+        let status = report(&self.resource.to_kafka_topic(), &error.to_string(), now);
         Verdict { resource: self.resource, control: Control::Keep, status: Some(status), next: Err(error) }
     }
 

@@ -102,7 +102,7 @@ pub fn fields(resource: &WorkerResource) -> Value {
 
 /// Returns the conditions of workers, servers or a connector that are not ready.
 pub fn conditions_of(is_stalled: bool, reason: &str, message: &str) -> Vec<Value> {
-    match !is_stalled && ["Creating", UPDATING, "WorkersNotReady"].contains(&reason) {
+    match !is_stalled && ["Creating", UPDATING, "WorkersNotReady", "NoSuchResourceException"].contains(&reason) {
         true => underway(reason, message),
         false => unready(is_stalled, reason, message),
     }

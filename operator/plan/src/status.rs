@@ -432,8 +432,8 @@ fn state_conditions(state: &State) -> Vec<Value> {
 /// Returns the conditions of a resource that is not ready. Strimzi uses `NotReady=True` rather than `Ready=False`.
 /// Tools that follow kstatus, such as Flux, understand only `Stalled` and `Reconciling`, so one of those is added.
 pub fn unready(is_stalled: bool, reason: &str, message: &str) -> Vec<Value> {
-    let types = ["NotReady", if is_stalled { STALLED } else { RECONCILING }];
-    types.map(|kind| json!({"type": kind, "status": "True", "reason": reason, "message": message})).into()
+    let unready = json!({"type": "NotReady", "status": "True", "reason": reason, "message": message});
+    vec![unready, for_kstatus(is_stalled, reason, message)]
 }
 
 /// Returns a condition for each warning about `subject`.

@@ -175,6 +175,13 @@ pub fn topic_failed(resource: &KafkaTopic, message: &str, now: Timestamp) -> Val
     status(resource, not_ready(&warnings, "KafkaError", message), None, now)
 }
 
+/// Like [`topic_failed`], for settings that the brokers will never accept.
+pub fn topic_rejected(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
+    let (mut others, _) = check(resource, &[]);
+    others.push(crate::status::for_kstatus(true, "KafkaError", message));
+    status(resource, not_ready(&others, "KafkaError", message), None, now)
+}
+
 /// Returns the status of a KafkaTopic that no cluster serves.
 pub fn topic_unserved(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
     status(resource, not_ready(&[], "NotServed", message), None, now)
@@ -419,8 +426,9 @@ fn is_managed(resource: &KafkaTopic) -> bool {
 fn not_ready(warnings: &[Value], reason: &str, message: &str) -> Vec<Value> {
     let mut conditions = vec![json!({"type": "Ready", "status": "False", "reason": reason, "message": message})];
     conditions.extend_from_slice(warnings);
-    // An error from the brokers may pass, and is retried.
-    conditions.extend((reason != "KafkaError").then(|| crate::status::for_kstatus(true, reason, message)));
+    // An error from the brokers may pass, and a topic may be applied before its cluster.
+    let may_pass = ["KafkaError", "NotServed"].contains(&reason);
+    conditions.extend((!may_pass).then(|| crate::status::for_kstatus(true, reason, message)));
     conditions
 }
 

@@ -143,7 +143,12 @@ fn is_about_access(kind: Kind, path: &Path, nearest: Option<&str>) -> bool {
     let part = field(&["spec", "kafka"]);
     match kind {
         Kind::Kafka => {
-            part.field("listeners").contains(path) || (part.contains(path) && nearest == Some("authorization"))
+            // These variables name the users that the operator must not remove.
+            let container = field(&["spec", "entityOperator", "template", "userOperatorContainer"]);
+            let is_of_variables = container.contains(path) && matches!(nearest, Some("env" | "name" | "value"));
+            is_of_variables
+                || part.field("listeners").contains(path)
+                || (part.contains(path) && nearest == Some("authorization"))
         }
         // Without its type and its host, an ACL allows access from everywhere.
         Kind::KafkaUser => field(&["spec", "authorization", "acls"]).contains(path),

@@ -125,7 +125,7 @@ mod tests {
                 json!([{"type": "Ready", "status": "True"}, warning, warning, {"type": "BackedUp", "status": "False"}]);
             let paused = json!({"strimzi.io/pause-reconciliation": "true", "ottla.io/backup-to": "store"});
             let resources = [
-                json!({"metadata": {"namespace": "a", "name": "fine"}, "status": {"conditions": ready}}),
+                json!({"metadata": {"namespace": "a", "name": "fine"}, "status": {"conditions": ready, "phase": "Ready"}}),
                 json!({"metadata": {"namespace": "a", "name": "odd"}, "status": {"conditions": 7}}),
                 json!({"metadata": {"namespace": "a", "name": "paused", "annotations": paused}}),
             ];

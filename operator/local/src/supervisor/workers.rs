@@ -8,7 +8,7 @@ use ottla_connect_plan::names::{Names, REST_PORT};
 use ottla_connect_plan::{Inputs, WantedWorker, WorkersPlan, plan_workers};
 use ottla_crds::{Kind, WorkerResource};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::status::{dated, unready};
+use ottla_plan::status::{dated, underway};
 use ottla_plan::{ObjectKind, Question, world};
 use serde_json::{Value, json};
 
@@ -163,7 +163,7 @@ impl Supervisor {
 
 /// Returns the status of a resource whose Kafka has never been ready.
 pub(super) fn awaiting(resource: &WorkerResource, kafka: &str) -> Value {
-    let conditions = unready(false, "Creating", &format!("waiting for Kafka {kafka} to be ready"));
+    let conditions = underway("Creating", &format!("waiting for Kafka {kafka} to be ready"));
     let mut status = if resource.status.is_object() { resource.status.clone() } else { json!({}) };
     status["conditions"] = dated(conditions, &resource.status, now());
     status

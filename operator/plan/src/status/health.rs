@@ -12,7 +12,7 @@ pub fn for_kstatus(is_stalled: bool, reason: &str, message: &str) -> Value {
 
 /// Returns the conditions of a resource, other than a Kafka, that only needs time.
 ///
-/// Strimzi sets `NotReady=True` on these kinds only after a failure. Argo CD therefore shows it as degraded whatever its
+/// Strimzi sets `NotReady=True` on other kinds only after a failure. Argo CD therefore shows it as degraded whatever its
 /// reason, which fails a sync.
 pub fn underway(reason: &str, message: &str) -> Vec<Value> {
     let unready = json!({"type": "NotReady", "status": "Unknown", "reason": reason, "message": message});

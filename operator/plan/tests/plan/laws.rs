@@ -354,4 +354,7 @@ fn an_unknown_field_of_a_listener_opens_nothing() {
         messages(&refused.status),
         ["spec.kafka.authorisation is not a field of Kafka: did you mean authorization?"]
     );
+    let template = json!({"userOperatorContainer": {"envs": []}});
+    let refused = plan(&crate::support::with(&smallest(), "/entityOperator", json!({"template": template})), &[]);
+    assert!(refused.objects.is_empty() && messages(&refused.status)[0].ends_with("did you mean env?"), "{refused}");
 }

@@ -25,12 +25,15 @@ pub(crate) struct Present {
     is_paused: bool,
     is_template: bool,
     wants_backups: bool,
+    /// Whether it has a phase, which Strimzi does not write.
+    is_ours: bool,
     conditions: Vec<Condition>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Status {
+    phase: Option<String>,
     conditions: Vec<Condition>,
 }
 
@@ -52,6 +55,7 @@ impl Present {
             is_paused: resource.is_paused() || resource.annotation(names::PAUSE) == Some("true"),
             is_template: resource.annotation(TEMPLATE) == Some("true"),
             wants_backups: resource.annotation(BACKUP_TO).is_some(),
+            is_ours: status.as_ref().is_some_and(|status| status.phase.is_some()),
             conditions: status.unwrap_or_default().conditions,
         }
     }
@@ -80,7 +84,7 @@ pub(super) fn render(page: &mut Page, kind: Kind, resources: &[Present]) {
         if kind == Kind::Kafka && resource.wants_backups && resource.status(HIBERNATED) != "True" {
             page.add("ottla_backed_up", &[&resource.namespace, &resource.name], resource.status(BACKED_UP) == "True");
         }
-        if kind == Kind::Kafka {
+        if kind == Kind::Kafka && resource.is_ours {
             render_conditions(page, resource);
         }
         render_info(page, kind, resource);
