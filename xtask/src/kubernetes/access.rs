@@ -30,7 +30,7 @@ impl Access {
     /// The cluster in `layout`.
     pub fn local(layout: &Layout) -> Result<Self> {
         Ok(Self {
-            kubectl: KUBERNETES.program("kubectl")?,
+            kubectl: layout.variant.kubernetes().program("kubectl")?,
             helm: (layout.shape == Shape::Whole).then(|| HELM.program("helm")).transpose()?,
             target: Target::Local(layout.kubeconfig("admin")),
         })

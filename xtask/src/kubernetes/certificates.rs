@@ -7,7 +7,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use super::layout::{API_SERVICE, Layout, node_address, node_name};
+use super::layout::{Layout, node_name};
 use crate::program;
 
 /// Elliptic keys are made in milliseconds, RSA keys in seconds.
@@ -23,9 +23,10 @@ pub fn ensure(layout: &Layout, nodes: u8) -> Result<()> {
         authority(&directory).context("make the cluster's certificate authority")?;
     }
     let names = format!(
-        "IP:127.0.0.1,IP:{API_SERVICE},IP:{},DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,\
+        "IP:127.0.0.1,IP:{},IP:{},DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,\
          DNS:kubernetes.default.svc,DNS:kubernetes.default.svc.cluster.local",
-        layout.api_address()
+        layout.api_service(),
+        layout.api_address().ip()
     );
     certificate(layout, "apiserver", "/CN=kube-apiserver", &names)?;
     certificate(layout, "admin", "/O=system:masters/CN=admin", "")?;
@@ -38,7 +39,7 @@ pub fn ensure(layout: &Layout, nodes: u8) -> Result<()> {
     for node in 1..=nodes {
         let name = node_name(node);
         // The kubelet's certificate needs the node's address, or logs and exec fail.
-        let names = format!("DNS:{name},IP:{}", node_address(node));
+        let names = format!("DNS:{name},IP:{}", layout.node_address(node));
         certificate(layout, &format!("kubelet{node}"), &format!("/O=system:nodes/CN=system:node:{name}"), &names)?;
     }
     Ok(())
@@ -98,12 +99,11 @@ fn kubeconfig(layout: &Layout, name: &str) -> String {
     format!(
         "apiVersion: v1\n\
          kind: Config\n\
-         clusters: [{{name: ottla, cluster: {{server: \"https://{address}:{port}\", certificate-authority: \"{ca}\"}}}}]\n\
+         clusters: [{{name: ottla, cluster: {{server: \"https://{address}\", certificate-authority: \"{ca}\"}}}}]\n\
          users: [{{name: {name}, user: {{client-certificate: \"{certificate}\", client-key: \"{key}\"}}}}]\n\
          contexts: [{{name: ottla, context: {{cluster: ottla, user: {name}}}}}]\n\
          current-context: ottla\n",
         address = layout.api_address(),
-        port = layout.api_port(),
         ca = path("ca.crt"),
         certificate = path(&format!("{name}.crt")),
         key = path(&format!("{name}.key")),

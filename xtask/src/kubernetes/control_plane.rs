@@ -6,9 +6,8 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::access::Access;
-use super::layout::{Layout, SERVICES, Shape};
+use super::layout::{Layout, Shape};
 use super::processes::{Process, Processes};
-use super::programs::KUBERNETES;
 use crate::program;
 
 /// Ready after 3 s on an idle machine; a machine that compiles meanwhile may need twenty times that.
@@ -58,10 +57,10 @@ fn api_server(layout: &Layout) -> Result<Process> {
     let file = |name: &str| layout.certificates().join(name).display().to_string();
     let mut arguments = vec![
         flag("etcd-servers", format!("http://127.0.0.1:{}", layout.etcd_ports().0)),
-        flag("bind-address", layout.api_address()),
-        flag("secure-port", layout.api_port()),
-        flag("advertise-address", layout.api_address()),
-        flag("service-cluster-ip-range", SERVICES),
+        flag("bind-address", layout.api_address().ip()),
+        flag("secure-port", layout.api_address().port()),
+        flag("advertise-address", layout.api_address().ip()),
+        flag("service-cluster-ip-range", layout.services()),
         flag("service-account-issuer", "https://kubernetes.default.svc.cluster.local"),
         flag("service-account-key-file", file("accounts.pub")),
         flag("service-account-signing-key-file", file("accounts.key")),
@@ -78,20 +77,26 @@ fn api_server(layout: &Layout) -> Result<Process> {
             flag("kubelet-client-key", file("admin.key")),
             flag("kubelet-certificate-authority", file("ca.crt")),
             flag("kubelet-preferred-address-types", "InternalIP"),
-            // For the plugins of Kafka Connect. Image volumes are off by default before Kubernetes 1.35.
-            flag("feature-gates", "ImageVolume=true"),
         ]),
         Shape::ControlPlane => arguments.extend([
             // A Service's endpoint cannot be a loopback address, and no controller creates default service accounts
             // here.
             flag("endpoint-reconciler-type", "none"),
             flag("disable-admission-plugins", "ServiceAccount"),
-            // Tests use these policies in place of webhooks. They are off by default before Kubernetes 1.36.
+        ]),
+    }
+    match layout.shape {
+        // The oldest Kubernetes has neither feature, and refuses unknown gates.
+        _ if layout.variant.oldest => {}
+        // Image volumes hold the plugins of Kafka Connect. They are off by default before Kubernetes 1.35.
+        Shape::Whole => arguments.push(flag("feature-gates", "ImageVolume=true")),
+        // Tests use these policies in place of webhooks. They are off by default before Kubernetes 1.36.
+        Shape::ControlPlane => arguments.extend([
             flag("feature-gates", "MutatingAdmissionPolicy=true"),
             flag("runtime-config", "admissionregistration.k8s.io/v1beta1=true"),
         ]),
     }
-    Ok(Process::new("apiserver", KUBERNETES.program("kube-apiserver")?, arguments))
+    Ok(Process::new("apiserver", layout.variant.kubernetes().program("kube-apiserver")?, arguments))
 }
 
 fn controller_manager(layout: &Layout) -> Result<Process> {
@@ -106,7 +111,7 @@ fn controller_manager(layout: &Layout) -> Result<Process> {
         flag("use-service-account-credentials", true),
         flag("leader-elect", false),
     ];
-    Ok(Process::new("controller-manager", KUBERNETES.program("kube-controller-manager")?, arguments))
+    Ok(Process::new("controller-manager", layout.variant.kubernetes().program("kube-controller-manager")?, arguments))
 }
 
 fn scheduler(layout: &Layout) -> Result<Process> {
@@ -115,5 +120,5 @@ fn scheduler(layout: &Layout) -> Result<Process> {
         flag("kubeconfig", layout.kubeconfig("scheduler").display()),
         flag("leader-elect", false),
     ];
-    Ok(Process::new("scheduler", KUBERNETES.program("kube-scheduler")?, arguments))
+    Ok(Process::new("scheduler", layout.variant.kubernetes().program("kube-scheduler")?, arguments))
 }

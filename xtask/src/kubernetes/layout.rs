@@ -1,20 +1,18 @@
-//! The paths and addresses of a local Kubernetes. Nothing here touches the machine.
+//! The paths and addresses of a local Kubernetes. Nothing here changes the machine.
 //!
 //! Two clusters may run at once: a full one, whose nodes have their own bridges, and a control plane on loopback for
 //! tests that only need an API server. Each writes only to its run directory. Its bridges and cgroups have the prefix
 //! `ottla-`, so that `down` can remove exactly those.
 
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
 use anyhow::Result;
 use ottla_harness::cache;
 
-/// Addresses of Services.
-pub const SERVICES: &str = "10.96.0.0/16";
-/// The first of them: the API server as pods see it.
-pub const API_SERVICE: &str = "10.96.0.1";
-/// Addresses of nodes and pods; node N has 10.244.N.0/24.
-pub const PODS: &str = "10.244.0.0/16";
+use super::state::State;
+use super::variant::Variant;
+
 /// Node numbers are the third byte of an address, and one machine has memory for few: 140 MB each.
 pub const NODES_MAX: u8 = 20;
 
@@ -32,34 +30,68 @@ pub enum Shape {
 pub struct Layout {
     /// Which of the two this is.
     pub shape: Shape,
+    /// Its version and its network.
+    pub variant: Variant,
     /// The directory that taking the cluster down removes.
     pub run: PathBuf,
 }
 
 impl Layout {
-    /// The layout of the cluster of this shape.
+    /// Returns the layout of the existing cluster of this shape, or of the usual one if none exists.
     pub fn new(shape: Shape) -> Result<Self> {
-        let name = match shape {
-            Shape::Whole => "run",
-            Shape::ControlPlane => "run-control-plane",
+        let usual = Self::of(shape, Variant::default())?;
+        Ok(Self { variant: State::read(&usual).map_or(usual.variant, |state| state.variant), ..usual })
+    }
+
+    /// Returns the layout of a variant. A control plane alone has no network, so only its version varies.
+    pub fn of(shape: Shape, variant: Variant) -> Result<Self> {
+        let (name, variant) = match shape {
+            Shape::Whole => ("run", variant),
+            Shape::ControlPlane => ("run-control-plane", Variant { ipv6: false, slow: false, ..variant }),
         };
-        Ok(Self { shape, run: cache::folder("kubernetes")?.join(name) })
+        Ok(Self { shape, variant, run: cache::folder("kubernetes")?.join(name) })
     }
 
     /// The address of the API server. The whole cluster's is on the first node's bridge, where pods reach it.
-    pub fn api_address(&self) -> String {
+    pub fn api_address(&self) -> SocketAddr {
         match self.shape {
-            Shape::Whole => node_address(1),
-            Shape::ControlPlane => "127.0.0.1".to_owned(),
+            Shape::Whole => (self.node_address(1), 6443).into(),
+            Shape::ControlPlane => (Ipv4Addr::LOCALHOST, 26443).into(),
         }
     }
 
-    /// The port of the API server.
-    pub fn api_port(&self) -> u16 {
-        match self.shape {
-            Shape::Whole => 6443,
-            Shape::ControlPlane => 26443,
+    /// The addresses of Services.
+    pub fn services(&self) -> &'static str {
+        if self.variant.ipv6 { "fd00:10:96::/112" } else { "10.96.0.0/16" }
+    }
+
+    /// The first address of Services: the API server as pods see it.
+    pub fn api_service(&self) -> &'static str {
+        if self.variant.ipv6 { "fd00:10:96::1" } else { "10.96.0.1" }
+    }
+
+    /// The addresses of all nodes and pods.
+    pub fn pods(&self) -> &'static str {
+        if self.variant.ipv6 { "fd00:10:244::/48" } else { "10.244.0.0/16" }
+    }
+
+    /// The addresses of node N and its pods.
+    pub fn subnet(&self, node: u8) -> String {
+        if self.variant.ipv6 { format!("fd00:10:244:{node:x}::/64") } else { format!("10.244.{node}.0/24") }
+    }
+
+    /// The address of node N, which is also that of its bridge.
+    pub fn node_address(&self, node: u8) -> IpAddr {
+        if self.variant.ipv6 {
+            [0xfd00, 0x10, 0x244, node.into(), 0, 0, 0, 1].into()
+        } else {
+            [10, 244, node, 1].into()
         }
+    }
+
+    /// The address of the cluster's DNS.
+    pub fn dns_address(&self) -> IpAddr {
+        self.node_address(1)
     }
 
     /// etcd's ports on loopback, for clients and for peers. Not 2379: Debian's own etcd service has that one.
@@ -94,11 +126,6 @@ impl Layout {
 /// Returns a node's name.
 pub fn node_name(node: u8) -> String {
     format!("node{node}")
-}
-
-/// The address of node N, which is also that of its bridge.
-pub fn node_address(node: u8) -> String {
-    format!("10.244.{node}.1")
 }
 
 /// The bridge of node N. Linux allows 15 characters.

@@ -1,13 +1,14 @@
 //! `cargo xtask kubernetes`: a real Kubernetes on a plain Debian machine, without Docker and without an image registry;
 //! or, with `--context NAME`, a cluster that is there already.
 //!
-//! In reading order: [`layout`] has the paths, [`programs`] installs the binaries, [`processes`] runs them, the modules
-//! from [`certificates`] to [`storage`] are the components, and [`up`] and [`down`] combine them. Other commands call
-//! [`whole`] or [`existing`] and use the [`Access`] that they return.
+//! In reading order: [`variant`] has the choices, [`layout`] the paths, [`programs`] installs the binaries, [`processes`]
+//! runs them, the modules from [`certificates`] to [`storage`] are the components, and [`up`] and [`down`] combine them.
+//! Other commands call [`whole`] or [`existing`] and use the [`Access`] that they return.
 
 mod access;
 mod layout;
 pub mod programs;
+pub mod variant;
 
 mod processes;
 mod state;
@@ -26,6 +27,7 @@ mod status;
 mod up;
 
 use std::ffi::OsString;
+use std::net::IpAddr;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
@@ -49,6 +51,9 @@ pub struct Arguments {
 #[derive(Subcommand)]
 enum Act {
     /// Create a Kubernetes, or repair the existing one. Needs root; lists what it will install and change first.
+    ///
+    /// The variable `OTTLA_KUBERNETES` chooses a variant, with any of the words oldest, newest, ipv6 and slow, separated
+    /// by commas. A cluster of another variant is replaced.
     Up {
         /// The number of nodes, each in its own zone. Existing nodes are kept.
         #[arg(long, default_value_t = 1)]
@@ -164,8 +169,8 @@ pub fn control_plane_down() -> Result<()> {
 }
 
 /// Returns the address at which the pods of the local cluster reach this machine. Other machines cannot reach it.
-pub fn host_address() -> String {
-    layout::node_address(1)
+pub fn host_address() -> Result<IpAddr> {
+    Ok(Layout::new(Shape::Whole)?.node_address(1))
 }
 
 /// Returns name resolution for the local cluster, which must exist.

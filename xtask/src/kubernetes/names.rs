@@ -13,7 +13,6 @@ use anyhow::{Context, Result};
 use ottla_harness::cache;
 
 use super::layout::Layout;
-use super::network::dns_address;
 
 /// Bind-mounts each file over the machine's, then executes the program.
 const ENTER: &str = r#"while [ "$1" != -- ]; do mount --bind "$1" "$2" || exit 1; shift 2; done; shift; exec "$@""#;
@@ -32,7 +31,7 @@ impl Names {
     /// The names of the cluster in `layout`, by its DNS, as a pod sees them.
     pub fn of(layout: &Layout) -> Result<Self> {
         let resolver =
-            format!("nameserver {}\nsearch svc.cluster.local cluster.local\noptions ndots:5\n", dns_address());
+            format!("nameserver {}\nsearch svc.cluster.local cluster.local\noptions ndots:5\n", layout.dns_address());
         Self::write(&layout.run, &[("resolv.conf", "/etc/resolv.conf", &resolver)])
     }
 

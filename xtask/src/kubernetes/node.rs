@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use super::layout::{Layout, bridge, cgroup, node_address, node_name};
+use super::layout::{Layout, cgroup, node_name};
 use super::processes::{Process, Processes};
-use super::programs::{CONTAINERD, KUBERNETES, RUNC};
+use super::programs::{CONTAINERD, RUNC};
 use super::{network, sandbox};
 use crate::program;
 
@@ -39,7 +39,7 @@ pub fn start(layout: &Layout, processes: &Processes, node: u8) -> Result<()> {
     let arguments = vec!["--config".to_owned(), settings.display().to_string()];
     let mut process = Process::new(containerd_name(node), CONTAINERD.program("containerd")?, arguments);
     process.settings.push((settings, containerd_settings(layout, node)?));
-    process.settings.push((directory.join("cni/10-bridge.conflist"), pod_network(layout, node)));
+    process.settings.push((directory.join("cni/10-bridge.conflist"), network::of_pods(layout, node)));
     // It looks for its shim on the path.
     let path = std::env::var("PATH").unwrap_or_default();
     process.environment.push(("PATH".to_owned(), format!("{}:{path}", CONTAINERD.directory()?.join("bin").display())));
@@ -57,9 +57,9 @@ pub fn start(layout: &Layout, processes: &Processes, node: u8) -> Result<()> {
         format!("--kubeconfig={}", layout.kubeconfig(&kubelet_name(node)).display()),
         format!("--hostname-override={}", node_name(node)),
         format!("--root-dir={}", directory.join("kubelet").display()),
-        format!("--node-ip={}", node_address(node)),
+        format!("--node-ip={}", layout.node_address(node)),
     ];
-    let mut process = Process::new(kubelet_name(node), KUBERNETES.program("kubelet")?, arguments);
+    let mut process = Process::new(kubelet_name(node), layout.variant.kubernetes().program("kubelet")?, arguments);
     process.settings.push((settings, kubelet_settings(layout, node)));
     processes.ensure(&process)
 }
@@ -156,20 +156,6 @@ state = "{state}"
     ))
 }
 
-fn pod_network(layout: &Layout, node: u8) -> String {
-    format!(
-        r#"{{"cniVersion": "1.0.0", "name": "{network}", "plugins": [
-  {{"type": "bridge", "bridge": "{bridge}", "isGateway": true, "ipMasq": false, "hairpinMode": true,
-   "ipam": {{"type": "host-local", "dataDir": "{data}",
-            "ranges": [[{{"subnet": "10.244.{node}.0/24"}}]], "routes": [{{"dst": "0.0.0.0/0"}}]}}}}
-]}}
-"#,
-        network = cgroup(node),
-        bridge = bridge(node),
-        data = layout.node(node).join("addresses").display(),
-    )
-}
-
 /// Image garbage collection is off (100): our images come from archives, so they could not be pulled again. Each node
 /// has its own log directory, because a kubelet removes the logs of pods that it does not know. A changed Secret reaches
 /// a pod at the next sync, which by default takes up to a minute and a half.
@@ -180,17 +166,16 @@ fn kubelet_settings(layout: &Layout, node: u8) -> String {
          kind: KubeletConfiguration\n\
          authentication: {{anonymous: {{enabled: false}}, webhook: {{enabled: true}}, x509: {{clientCAFile: \"{ca}\"}}}}\n\
          authorization: {{mode: Webhook}}\n\
-         address: {address}\n\
+         address: \"{address}\"\n\
          healthzPort: 0\n\
          syncFrequency: 15s\n\
-         featureGates: {{ImageVolume: true}}\n\
+         {recent}\
          cgroupDriver: cgroupfs\n\
          cgroupRoot: /{cgroup}\n\
-         failCgroupV1: false\n\
          failSwapOn: false\n\
          makeIPTablesUtilChains: false\n\
          containerRuntimeEndpoint: \"unix://{socket}\"\n\
-         clusterDNS: [{dns}]\n\
+         clusterDNS: [\"{dns}\"]\n\
          clusterDomain: cluster.local\n\
          tlsCertFile: \"{certificate}\"\n\
          tlsPrivateKeyFile: \"{key}\"\n\
@@ -198,12 +183,13 @@ fn kubelet_settings(layout: &Layout, node: u8) -> String {
          imageGCHighThresholdPercent: 100\n\
          imageGCLowThresholdPercent: 99\n\
          evictionHard: {{memory.available: 100Mi, nodefs.available: 1Gi, imagefs.available: 1Gi}}\n",
+        recent = if layout.variant.oldest { "" } else { "featureGates: {ImageVolume: true}\nfailCgroupV1: false\n" },
         ca = file("ca.crt"),
-        address = node_address(node),
+        address = layout.node_address(node),
         cgroup = cgroup(node),
         logs = layout.node(node).join("logs").display(),
         socket = layout.containerd_socket(node).display(),
-        dns = network::dns_address(),
+        dns = layout.dns_address(),
         certificate = file(&format!("kubelet{node}.crt")),
         key = file(&format!("kubelet{node}.key")),
     )

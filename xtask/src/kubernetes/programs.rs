@@ -21,7 +21,7 @@ pub struct Family {
     name: &'static str,
     /// The version that go.mod requires.
     module_version: &'static str,
-    /// go.mod as it is committed.
+    /// go.mod as it is committed. It is empty if the family comes only from conda-forge.
     module: &'static str,
     /// go.sum as it is committed.
     sums: &'static str,
@@ -72,8 +72,18 @@ pub const KUBERNETES: Family = family!(
     // Without these `kubectl version` and version checks of charts see v0.0.0.
     stamps: "-X k8s.io/component-base/version.gitVersion=v1.36.3 \
              -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=36",
-    prebuilt: Some(Prebuilt { version: "1.34.3", packages: &["kubernetes-server", "kubernetes-node", "kubernetes-client"] }),
+    prebuilt: Some(Prebuilt { version: "1.34.3", packages: KUBERNETES_PACKAGES }),
 );
+/// The oldest Kubernetes that the chart accepts. No module for it is committed, so it cannot be compiled.
+pub const OLDEST_KUBERNETES: Family = Family {
+    module_version: "1.30.3",
+    module: "",
+    prebuilt: Some(Prebuilt { version: "1.30.3", packages: KUBERNETES_PACKAGES }),
+    ..KUBERNETES
+};
+/// The newest Kubernetes, which conda-forge lacks.
+pub const NEWEST_KUBERNETES: Family = Family { prebuilt: None, ..KUBERNETES };
+const KUBERNETES_PACKAGES: &[&str] = &["kubernetes-server", "kubernetes-node", "kubernetes-client"];
 /// containerd, its shim and ctr.
 pub const CONTAINERD: Family = family!("containerd", "2.4.2", 1.6);
 /// Debian's runc 1.1 is too old for containerd 2.4, which writes specifications of version 1.3.
@@ -95,18 +105,14 @@ pub const CERT_MANAGER: Family =
 /// kstatus and an interpreter for Argo CD's health checks, for `cargo xtask long gitops`.
 pub const GITOPS: Family = family!("gitops", "1.2.3", 1.0, main: include_str!("../../modules/gitops/main.go"));
 
-/// Everything that a cluster with nodes needs, the longest first.
-pub const ALL: [&Family; 6] = [&KUBERNETES, &CONTAINERD, &RUNC, &COREDNS, &LOCAL_PATH, &HELM];
-
 /// Set this variable to compile every family, which tests the newer versions.
 const COMPILE: &str = "OTTLA_COMPILE_KUBERNETES";
 
 impl Family {
-    /// The packages that this machine installs; `None` if it compiles the family, or has compiled it before.
+    /// The packages that this machine installs; `None` if it compiles the family.
     fn prebuilt(&self) -> Option<Prebuilt> {
         let is_possible = cfg!(target_arch = "x86_64") && program::find("micromamba").is_some();
-        let is_compiled = self.directory_of(self.module_version).is_ok_and(|folder| folder.exists());
-        self.prebuilt.filter(|_| is_possible && !is_compiled && std::env::var_os(COMPILE).is_none())
+        self.prebuilt.filter(|_| is_possible && std::env::var_os(COMPILE).is_none())
     }
 
     /// The version that this machine uses.
@@ -116,11 +122,7 @@ impl Family {
 
     /// Where the programs are, or will be.
     pub fn directory(&self) -> Result<PathBuf> {
-        self.directory_of(self.version())
-    }
-
-    fn directory_of(&self, version: &str) -> Result<PathBuf> {
-        Ok(cache::folder("kubernetes/programs")?.join(format!("{}-{version}", self.name)))
+        Ok(cache::folder("kubernetes/programs")?.join(format!("{}-{}", self.name, self.version())))
     }
 
     /// One program of the family, which [`ensure`] has put there.
@@ -154,6 +156,11 @@ impl fmt::Display for Family {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{} {}", self.name, self.version())
     }
+}
+
+/// Returns everything that a cluster with nodes needs, the longest first.
+pub fn all(kubernetes: &'static Family) -> [&'static Family; 6] {
+    [kubernetes, &CONTAINERD, &RUNC, &COREDNS, &LOCAL_PATH, &HELM]
 }
 
 /// Which of `families` are not in the cache.
@@ -195,8 +202,11 @@ fn provide(family: &Family) -> Result<()> {
     if family.is_built()? {
         return Ok(());
     }
-    // Choose the source first: clearing the folder would change the choice.
     let prebuilt = family.prebuilt();
+    anyhow::ensure!(
+        prebuilt.is_some() || !family.module.is_empty(),
+        "it comes only from conda-forge; install micromamba on x86-64, and unset {COMPILE}"
+    );
     // The recipe marks the programs as complete, so it is removed first and written last.
     if directory.exists() {
         fs::remove_dir_all(&directory).with_context(|| format!("clear {}", directory.display()))?;
@@ -270,7 +280,7 @@ mod tests {
 
     #[test]
     fn every_module_file_requires_the_version_that_is_shown() {
-        for family in ALL.into_iter().chain([&OPA, &CERT_MANAGER, &GITOPS]) {
+        for family in all(&KUBERNETES).into_iter().chain([&OPA, &CERT_MANAGER, &GITOPS]) {
             assert!(
                 family.module.split_whitespace().any(|word| word == format!("v{}", family.module_version)),
                 "xtask/modules/{}/go.mod does not require v{}",
@@ -279,5 +289,12 @@ mod tests {
             );
         }
         assert!(KUBERNETES.stamps.contains(KUBERNETES.module_version));
+    }
+
+    #[test]
+    fn the_oldest_kubernetes_is_the_oldest_that_the_chart_accepts() {
+        let chart = fs::read_to_string(crate::place::checkout().join("charts/ottla/Chart.yaml")).unwrap();
+        let (minor, _) = OLDEST_KUBERNETES.version().rsplit_once('.').unwrap();
+        assert!(chart.contains(&format!("kubeVersion: \">={minor}.0-0\"")), "{minor}");
     }
 }

@@ -6,6 +6,7 @@ use super::access::Access;
 use super::layout::{Layout, Shape};
 use super::processes::Processes;
 use super::state::State;
+use super::variant;
 
 /// Prints the state of both clusters.
 pub fn print() -> Result<()> {
@@ -18,6 +19,9 @@ pub fn print() -> Result<()> {
         match state.nodes {
             0 => println!("{title}:"),
             nodes => println!("{title}: {nodes} node{}", if nodes == 1 { "" } else { "s" }),
+        }
+        if !state.variant.words().is_empty() {
+            println!("  {}={}", variant::VARIABLE, state.variant.words().join(","));
         }
         let processes = Processes::of(&layout.run);
         for name in processes.names() {

@@ -1,7 +1,7 @@
 //! `up`: brings a cluster to readiness from any state, including the remains of a crash.
 //!
-//! A compatible cluster is repaired by starting what is not running. One of another version or from before a reboot, or
-//! one that does not come up, is recreated once.
+//! A compatible cluster is repaired by starting what is not running. One of another variant or version, one from before a
+//! reboot, or one that does not come up, is recreated once.
 
 use std::fs;
 use std::time::Duration;
@@ -11,8 +11,9 @@ use anyhow::{Context, Result, bail};
 use super::access::Access;
 use super::layout::{Layout, NODES_MAX, Shape, node_name};
 use super::processes::Processes;
-use super::programs::{self, Family, KUBERNETES};
+use super::programs::{self, Family};
 use super::state::{self, State};
+use super::variant::Variant;
 use super::{certificates, control_plane, down, network, node, storage};
 use crate::packages::{self, Package};
 use crate::{program, progress};
@@ -25,8 +26,8 @@ pub fn whole(nodes: u8) -> Result<Access> {
     if nodes == 0 || nodes > NODES_MAX {
         bail!("--nodes {nodes}: from 1 to {NODES_MAX} are possible on one machine");
     }
-    let layout = Layout::new(Shape::Whole)?;
-    announce(&layout, &packages::for_nodes(), &programs::ALL)?;
+    let layout = Layout::of(Shape::Whole, Variant::wanted()?)?;
+    announce(&layout, &packages::for_nodes(), &programs::all(layout.variant.kubernetes()))?;
     if !rustix::process::geteuid().is_root() {
         bail!("a Kubernetes with nodes makes bridges, mounts and control groups, which needs root: run this as root");
     }
@@ -37,15 +38,15 @@ pub fn whole(nodes: u8) -> Result<Access> {
 /// Gets the packages and programs of a cluster with nodes.
 pub fn prepare() -> Result<()> {
     packages::ensure(&packages::for_nodes())?;
-    programs::ensure(&programs::ALL)
+    programs::ensure(&programs::all(Variant::wanted()?.kubernetes()))
 }
 
 /// etcd and an API server alone: no root, no nodes, ready in seconds.
 pub fn control_plane_only() -> Result<Access> {
-    let layout = Layout::new(Shape::ControlPlane)?;
-    announce(&layout, packages::CONTROL_PLANE, &[&KUBERNETES])?;
+    let layout = Layout::of(Shape::ControlPlane, Variant::wanted()?)?;
+    announce(&layout, packages::CONTROL_PLANE, &[layout.variant.kubernetes()])?;
     packages::ensure(packages::CONTROL_PLANE)?;
-    programs::ensure(&[&KUBERNETES])?;
+    programs::ensure(&[layout.variant.kubernetes()])?;
     bring_up(&layout, 0)
 }
 
@@ -53,10 +54,11 @@ pub fn control_plane_only() -> Result<Access> {
 fn announce(layout: &Layout, packages: &[Package], families: &[&Family]) -> Result<()> {
     let missing_packages: Vec<&str> = packages::missing(packages).iter().map(|package| package.name).collect();
     let missing_programs = programs::missing(families)?;
-    if State::read(layout).is_some() && missing_packages.is_empty() && missing_programs.is_empty() {
+    let exists = State::read(layout).is_some_and(|state| state.variant == layout.variant);
+    if exists && missing_packages.is_empty() && missing_programs.is_empty() {
         return Ok(());
     }
-    println!("A local Kubernetes {}. This is what happens on this machine:", KUBERNETES.version());
+    println!("A local Kubernetes {}. This is what happens on this machine:", layout.variant.kubernetes().version());
     if missing_packages.is_empty() {
         println!("  - Debian packages: all there");
     } else {
@@ -70,9 +72,11 @@ fn announce(layout: &Layout, packages: &[Package], families: &[&Family]) -> Resu
     }
     match layout.shape {
         Shape::Whole => println!(
-            "  - needs root; makes bridges ottla-cniN (10.244.N.0/24), control groups ottla-nodeN, mounts, nftables rules\n    \
-             of kube-proxy (Services in 10.96.0.0/16), switches IP forwarding on; reachable from this machine only\n  \
+            "  - needs root; makes bridges ottla-cniN (in {}), control groups ottla-nodeN, mounts, nftables rules\n    \
+             of kube-proxy (Services in {}), switches IP forwarding on; reachable from this machine only\n  \
              - keeps everything in {}; `cargo xtask kubernetes down` undoes it all, packages and cache aside",
+            layout.pods(),
+            layout.services(),
             layout.run.display()
         ),
         Shape::ControlPlane => println!(
@@ -86,7 +90,7 @@ fn announce(layout: &Layout, packages: &[Package], families: &[&Family]) -> Resu
 fn bring_up(layout: &Layout, nodes: u8) -> Result<Access> {
     let _lock = state::lock(layout)?;
     let found = State::read(layout);
-    let now = State::now(nodes.max(found.as_ref().map_or(0, |found| found.nodes)))?;
+    let now = State::now(layout.variant, nodes.max(found.as_ref().map_or(0, |found| found.nodes)))?;
     let is_repairable = found.as_ref().is_some_and(|found| found.fits(&now));
     let leftovers = layout.run.exists() && !is_repairable;
     if leftovers {
@@ -117,7 +121,7 @@ fn bring_up(layout: &Layout, nodes: u8) -> Result<Access> {
 
 fn start(layout: &Layout, nodes: u8) -> Result<Access> {
     fs::create_dir_all(&layout.run).with_context(|| format!("make {}", layout.run.display()))?;
-    State::now(nodes)?.write(layout)?;
+    State::now(layout.variant, nodes)?.write(layout)?;
     let processes = Processes::of(&layout.run);
 
     let step = progress::step("certificates");
@@ -153,7 +157,7 @@ fn start(layout: &Layout, nodes: u8) -> Result<Access> {
         step.done();
     }
     let step = progress::step("names and Services");
-    wait_for_names(&processes)?;
+    wait_for_names(layout, &processes)?;
     step.done();
     Ok(access)
 }
@@ -184,11 +188,11 @@ fn wait_for_node(processes: &Processes, access: &Access, node: u8) -> Result<()>
     ]))
 }
 
-fn wait_for_names(processes: &Processes) -> Result<()> {
-    let address = format!("{}:8181", network::dns_address());
+fn wait_for_names(layout: &Layout, processes: &Processes) -> Result<()> {
+    let address = network::dns_readiness(layout);
     processes.wait("the cluster's DNS", &["coredns", "kube-proxy", "local-path"], NODE_TIMEOUT, || {
         use std::io::{Read, Write};
-        let mut connection = std::net::TcpStream::connect(&address)?;
+        let mut connection = std::net::TcpStream::connect(address)?;
         connection.set_read_timeout(Some(Duration::from_secs(2)))?;
         write!(connection, "GET /ready HTTP/1.0\r\n\r\n")?;
         let mut answer = String::new();
@@ -199,15 +203,10 @@ fn wait_for_names(processes: &Processes) -> Result<()> {
 
 /// Returns a hint for the most common failure: another program listens on one of our ports.
 fn port_conflict_hint(layout: &Layout, processes: &Processes) -> String {
-    let ports = [
-        ("etcd", "127.0.0.1".to_owned(), layout.etcd_ports().0),
-        ("apiserver", layout.api_address(), layout.api_port()),
-    ];
-    for (name, address, port) in ports {
-        if processes.alive(name).is_none() && std::net::TcpStream::connect((address.as_str(), port)).is_ok() {
-            return format!(
-                "{name} cannot listen on {address}:{port}: another program does (`ss -ltnp` tells which); end it"
-            );
+    let etcd = ([127, 0, 0, 1], layout.etcd_ports().0).into();
+    for (name, address) in [("etcd", etcd), ("apiserver", layout.api_address())] {
+        if processes.alive(name).is_none() && std::net::TcpStream::connect(address).is_ok() {
+            return format!("{name} cannot listen on {address}: another program does (`ss -ltnp` tells which); end it");
         }
     }
     "start the control plane".to_owned()

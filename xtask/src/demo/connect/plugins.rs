@@ -2,6 +2,7 @@
 //! cluster's bridge.
 
 use std::fs;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 
@@ -33,12 +34,13 @@ impl Mirror {
         // Otherwise a later run with another Maven would skip the plugins as complete.
         fs::remove_dir_all(folder.join("plugins")).context("remove the downloaded plugins")?;
 
-        let host = kubernetes::host_address();
-        let [port] = ports::free_on(&host)?;
+        let host = kubernetes::host_address()?;
+        let [port] = ports::free_on(&host.to_string())?;
+        let address = SocketAddr::new(host, port);
         let mut httpd = Command::new("busybox");
-        httpd.args(["httpd", "-f", "-p", &format!("{host}:{port}"), "-h"]).arg(folder.join("maven"));
+        httpd.args(["httpd", "-f", "-p", &address.to_string(), "-h"]).arg(folder.join("maven"));
         let server = Process::start("the Maven mirror", &mut httpd, &folder.join("httpd.log"))?;
-        let url = format!("http://{host}:{port}");
+        let url = format!("http://{address}");
         step.done_with(&url);
         Ok(Self { patch: patch(plugins, &url).to_string(), _server: server })
     }
