@@ -1,6 +1,8 @@
 //! Fake load balancers and routers for a namespace, on loopback addresses. Like real ones, they are configured only by
 //! the Services, Ingresses and Routes that the operator created, and report addresses in their statuses. Unlike real
 //! ones, they read these objects only once.
+//!
+//! They forward to a Service's cluster IP. On the slow variant of Kubernetes they forward to its pods, which they adopt late.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -10,6 +12,8 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::Namespace;
+use crate::backend::Backend;
+use crate::kubernetes::is_slow;
 use crate::proxy::{Backends, Proxy};
 
 /// The domain of the hosts that the router generates.
@@ -37,8 +41,9 @@ pub fn balance(namespace: &Namespace, count: usize) -> Result<Vec<Proxy>> {
     let mut proxies = Vec::new();
     for (name, spec) in await_objects(namespace, "services", count, |spec| spec["type"] == "LoadBalancer")? {
         let address = spec["loadBalancerIP"].as_str().map_or_else(|| Ok(new_address()), str::parse)?;
-        let backend = backend(&spec, &spec["ports"][0]["port"])?;
-        proxies.push(Proxy::start((address, backend.port()).into(), Backends::One(backend))?);
+        let port = &spec["ports"][0]["port"];
+        let backend = resolve(namespace, &json!(name), port)?;
+        proxies.push(Proxy::start((address, port_number(port)?).into(), Backends::One(backend))?);
         // Without this mode kube-proxy would intercept packets for the address.
         let status = json!({"loadBalancer": {"ingress": [{"ip": address, "ipMode": "Proxy"}]}});
         let patch = json!({"status": status}).to_string();
@@ -77,7 +82,7 @@ impl Router {
         Router::start(routes)
     }
 
-    fn start(routes: BTreeMap<String, SocketAddr>) -> Result<Router> {
+    fn start(routes: BTreeMap<String, Backend>) -> Result<Router> {
         let address = new_address();
         let hosts = routes.keys().map(|host| format!("{address} {host}\n")).collect::<Vec<_>>().concat();
         Ok(Router { hosts, _proxy: Proxy::start((address, 443).into(), Backends::ByName(routes))? })
@@ -101,12 +106,17 @@ fn await_objects(
     Ok(objects)
 }
 
-fn resolve(namespace: &Namespace, service: &Value, port: &Value) -> Result<SocketAddr> {
-    backend(&namespace.wait(&format!("service/{}", text(service)?), "there", Value::is_object)?["spec"], port)
+fn resolve(namespace: &Namespace, service: &Value, port: &Value) -> Result<Backend> {
+    let name = text(service)?;
+    if is_slow() {
+        return Ok(Backend::following(namespace.name(), &name));
+    }
+    let service = namespace.wait(&format!("service/{name}"), "there", Value::is_object)?;
+    Ok(Backend::fixed(SocketAddr::new(text(&service["spec"]["clusterIP"])?.parse()?, port_number(port)?)))
 }
 
-fn backend(service: &Value, port: &Value) -> Result<SocketAddr> {
-    Ok(format!("{}:{port}", text(&service["clusterIP"])?).parse()?)
+fn port_number(value: &Value) -> Result<u16> {
+    value.to_string().parse().with_context(|| format!("expected a port, got {value}"))
 }
 
 fn text(value: &Value) -> Result<String> {

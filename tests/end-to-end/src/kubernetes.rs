@@ -37,6 +37,12 @@ pub fn kubernetes() -> &'static Kubernetes {
     }
 }
 
+/// Returns whether the cluster is the slow variant of `cargo xtask kubernetes up`.
+#[must_use]
+pub fn is_slow() -> bool {
+    std::env::var("OTTLA_KUBERNETES").is_ok_and(|words| words.split(',').any(|word| word == "slow"))
+}
+
 /// Returns the root of the checkout.
 #[must_use]
 pub fn checkout() -> &'static Path {

@@ -3,11 +3,12 @@
 //!
 //! [`kubernetes`] is the cluster with the operator, set up once per run. [`namespace`] isolates one test, and runs the
 //! scripts of `tests/scenarios` ([`driver`]). [`load`] produces records during a test. [`edge`] provides the load
-//! balancers and routers that the local Kubernetes lacks, using [`proxy`]. [`strimzi`] reproduces a cluster that Strimzi
-//! runs, and [`pipeline`] keeps clients connected while it is adopted.
+//! balancers and routers that the local Kubernetes lacks, using [`proxy`] and [`backend`]. [`strimzi`] reproduces a
+//! cluster that Strimzi runs, and [`pipeline`] keeps clients connected while it is adopted.
 //!
 //! On a machine that cannot run Kubernetes, the tests fail; nothing is skipped.
 
+pub mod backend;
 pub mod driver;
 pub mod edge;
 pub mod kubernetes;

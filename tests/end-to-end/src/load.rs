@@ -66,7 +66,7 @@ pub fn writing(namespace: &Namespace, bootstrap: &str, act: impl FnOnce()) -> BT
     })
 }
 
-/// Waits until all nodes resolve. The cluster's DNS caches negative answers for a few seconds.
+/// Waits until all nodes resolve. The cluster's DNS caches negative answers for up to 30 s.
 pub fn await_names(namespace: &Namespace) {
     let deadline = Instant::now() + Duration::from_secs(60);
     for (pod, _) in pods(namespace).iter().filter(|(_, pod)| pod["spec"]["subdomain"].is_string()) {

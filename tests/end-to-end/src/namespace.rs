@@ -1,6 +1,7 @@
 //! A namespace for one test. It enforces the *restricted* Pod Security level, so pods admitted here are admitted
 //! anywhere. It is deleted if the test passes, and diagnosed and left for inspection if it fails.
 
+use std::net::SocketAddr;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -182,9 +183,8 @@ impl Namespace {
     /// # Errors
     /// When the pod does not answer.
     pub fn metrics(&self, pod: &str) -> Result<String> {
-        let pod = self.get(&format!("pod/{pod}"))?;
-        let address = pod["status"]["podIP"].as_str().context("the pod has no address")?;
-        Ok(ottla_harness::http::call(&format!("{address}:9404"), "GET", "/metrics", "", TIMEOUT)?.1)
+        let address = pod_address(&self.get(&format!("pod/{pod}"))?, 9404)?;
+        Ok(ottla_harness::http::call(&address.to_string(), "GET", "/metrics", "", TIMEOUT)?.1)
     }
 
     /// Writes records with librdkafka.
@@ -281,6 +281,14 @@ fn section(title: &str, output: Result<String>, is_relevant: impl Fn(&str) -> bo
         }
         Err(error) => format!("── {title}\n{error:#}\n"),
     }
+}
+
+/// Returns the address of a pod's port.
+///
+/// # Errors
+/// When the pod has no address yet.
+pub fn pod_address(pod: &Value, port: u16) -> Result<SocketAddr> {
+    Ok(SocketAddr::new(pod["status"]["podIP"].as_str().context("the pod has no address")?.parse()?, port))
 }
 
 /// Returns the condition of this type in a resource's status.

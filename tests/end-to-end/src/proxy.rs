@@ -10,19 +10,22 @@ use std::thread;
 use anyhow::{Context, Result};
 use rustls::server::Acceptor;
 
+use crate::backend::Backend;
+
 /// Where connections are forwarded to.
 #[derive(Clone, Debug)]
 pub enum Backends {
-    /// All to this address.
-    One(SocketAddr),
+    /// All to this backend.
+    One(Backend),
     /// By host name. Connections for other names are closed.
-    ByName(BTreeMap<String, SocketAddr>),
+    ByName(BTreeMap<String, Backend>),
 }
 
 /// A running proxy. It stops accepting connections when it is dropped.
 #[derive(Debug)]
 pub struct Proxy {
     address: SocketAddr,
+    backends: Backends,
     is_stopped: Arc<AtomicBool>,
 }
 
@@ -33,7 +36,7 @@ impl Proxy {
     /// When the address is in use.
     pub fn start(address: SocketAddr, backends: Backends) -> Result<Proxy> {
         let listener = TcpListener::bind(address).with_context(|| format!("listen on {address}"))?;
-        let proxy = Proxy { address: listener.local_addr()?, is_stopped: Arc::default() };
+        let proxy = Proxy { address: listener.local_addr()?, backends: backends.clone(), is_stopped: Arc::default() };
         let is_stopped = Arc::clone(&proxy.is_stopped);
         thread::spawn(move || {
             for client in listener.incoming().take_while(|_| !is_stopped.load(Ordering::SeqCst)).flatten() {
@@ -45,6 +48,15 @@ impl Proxy {
         });
         Ok(proxy)
     }
+
+    /// Returns whether every backend has an address for connections.
+    #[must_use]
+    pub fn is_serving(&self) -> bool {
+        match &self.backends {
+            Backends::One(backend) => backend.choose().is_some(),
+            Backends::ByName(routes) => routes.values().all(|backend| backend.choose().is_some()),
+        }
+    }
 }
 
 impl Drop for Proxy {
@@ -55,14 +67,16 @@ impl Drop for Proxy {
     }
 }
 
+/// Copies both ways until the connection ends. It is closed at once if its backend has no address.
 fn forward(client: &TcpStream, backends: &Backends) -> Result<()> {
-    let (address, hello) = match backends {
-        Backends::One(address) => (address, Vec::new()),
+    let (backend, hello) = match backends {
+        Backends::One(backend) => (backend, Vec::new()),
         Backends::ByName(routes) => {
             let (name, hello) = read_hello(client)?;
             (routes.get(&name).with_context(|| format!("no route for {name}"))?, hello)
         }
     };
+    let Some(address) = backend.choose() else { return Ok(()) };
     let mut backend = TcpStream::connect(address).with_context(|| format!("connect to {address}"))?;
     backend.write_all(&hello)?;
     let copy = |mut from: &TcpStream, mut to: &TcpStream| {
@@ -127,11 +141,12 @@ mod tests {
     fn bytes_reach_the_backend_of_their_host_name_unchanged() {
         let (any, names) = (SocketAddr::from(([127, 0, 0, 1], 0)), ["a.test", "b.test"]);
         let router =
-            Proxy::start(any, Backends::ByName(names.map(|name| (name.to_owned(), echo(name))).into())).unwrap();
+            Proxy::start(any, Backends::ByName(names.map(|name| (name.to_owned(), Backend::fixed(echo(name)))).into()))
+                .unwrap();
         for refused in [hello("c.test"), hello("127.0.0.1"), Vec::from("not TLS at all")] {
             assert!(exchange(&router, &refused).unwrap_or_default().is_empty());
         }
-        let balancer = Proxy::start(any, Backends::One(router.address)).unwrap();
+        let balancer = Proxy::start(any, Backends::One(Backend::fixed(router.address))).unwrap();
         for name in names {
             let sent = [hello(name), vec![7; 100_000]].concat();
             assert!(exchange(&balancer, &sent).unwrap() == [name.as_bytes(), &sent].concat(), "{name}");

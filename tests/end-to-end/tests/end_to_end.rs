@@ -11,7 +11,7 @@ use ottla_test_clients::Record;
 use ottla_test_end_to_end::Namespace;
 use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, OWN_OPERATOR, checkout, kubernetes, run};
 use ottla_test_end_to_end::load::kafka;
-use ottla_test_end_to_end::namespace::{CLUSTER, condition};
+use ottla_test_end_to_end::namespace::{CLUSTER, condition, pod_address};
 use ottla_test_kubernetes::console::Browser;
 use serde_json::{Value, json};
 
@@ -258,7 +258,7 @@ fn names_are_resolved_inside_the_brokers_image() {
     namespace.wait_ready("pod/alone").unwrap();
     namespace.produce(&format!("{name}:9092"), "my-topic", &records()).unwrap();
     let log = namespace.ask(&["logs", "alone"]).unwrap();
-    let address = namespace.get("pod/alone").unwrap()["status"]["podIP"].as_str().unwrap().to_owned();
-    assert!(log.contains(&format!("address={address}:9092")), "{log}");
+    let address = pod_address(&namespace.get("pod/alone").unwrap(), 9092).unwrap();
+    assert!(log.contains(&format!("address={address}")), "{log}");
     namespace.discard().unwrap();
 }

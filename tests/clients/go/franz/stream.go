@@ -14,8 +14,10 @@ import (
 )
 
 // resilient adds the options of a client that outlasts faults, and finds new leaders quickly.
+// A load balancer without a backend closes new connections, which the library would take for a wrong configuration.
 func resilient(options ...kgo.Opt) []kgo.Opt {
 	return append(options, kgo.MetadataMinAge(500*time.Millisecond), kgo.DialTimeout(3*time.Second), kgo.RequestTimeoutOverhead(3*time.Second),
+		kgo.AlwaysRetryEOF(),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelWarn, func() string { return time.Now().Format(time.TimeOnly) + " " })))
 }
 

@@ -92,11 +92,11 @@ impl Container {
     /// Adds a table of nftables with a rule for incoming packets and one for outgoing ones.
     pub(crate) fn filter(&self, table: &str, incoming: &str, outgoing: &str) -> Result<()> {
         let chain = |hook, rule| format!("chain {hook} {{\ntype filter hook {hook} priority 0\n{rule}\n}}\n");
-        self.nft(&format!("table ip {table} {{\n{}{}}}\n", chain("input", incoming), chain("output", outgoing)))
+        self.nft(&format!("table inet {table} {{\n{}{}}}\n", chain("input", incoming), chain("output", outgoing)))
     }
 
     pub(crate) fn remove_filter(&self, table: &str) -> Result<()> {
-        self.nft(&format!("delete table ip {table}\n"))
+        self.nft(&format!("delete table inet {table}\n"))
     }
 
     fn nft(&self, script: &str) -> Result<()> {

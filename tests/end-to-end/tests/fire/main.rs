@@ -5,7 +5,8 @@
 //! [`system`] sets it up on [`disks`], [`traffic`] runs the clients, and [`check`] compares their [`stream`]s. Each
 //! [`round`] has some [`faults`], which reach into [`containers`], and one of the [`changes`].
 //!
-//! `cargo xtask long fire` plays random rounds for `OTTLA_FIRE_MINUTES`, from `OTTLA_FIRE_SEED`.
+//! `cargo xtask long fire` plays random rounds for `OTTLA_FIRE_MINUTES`, from `OTTLA_FIRE_SEED`. `cargo xtask long roll`
+//! runs [`roll`], which has no faults and measures pauses with the same clients and checks.
 
 #![allow(clippy::unwrap_used, clippy::print_stdout)] // a failed test may panic anywhere, and rounds are logged
 
@@ -14,6 +15,7 @@ mod check;
 mod containers;
 mod disks;
 mod faults;
+mod roll;
 mod round;
 mod stream;
 mod system;

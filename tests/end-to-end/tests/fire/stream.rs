@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use ottla_test_clients::Record;
@@ -18,7 +19,15 @@ pub(crate) struct Stream {
     pub(crate) name: String,
     child: Child,
     log: Arc<Mutex<Log>>,
+    pauses: Arc<Mutex<Pauses>>,
     errors: PathBuf,
+}
+
+/// The times between consecutive records of each partition.
+#[derive(Debug, Default)]
+struct Pauses {
+    latest: [Option<Instant>; PARTITIONS],
+    longest: Duration,
 }
 
 impl Stream {
@@ -28,16 +37,19 @@ impl Stream {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(File::create(&errors)?);
         let mut child = command.spawn().with_context(|| format!("start {name}"))?;
         let (output, log) = (BufReader::new(child.stdout.take().unwrap()), Arc::<Mutex<Log>>::default());
-        let shared = Arc::clone(&log);
+        let pauses = Arc::<Mutex<Pauses>>::default();
+        let (shared, shared_pauses) = (Arc::clone(&log), Arc::clone(&pauses));
         thread::spawn(move || {
             for line in output.lines().map_while(Result::ok) {
                 let Record { key, value, partition, offset, .. } = serde_json::from_str(&line).unwrap();
                 let [key, value] = [key, value].map(|text| text.map(|text| text.parse().unwrap()));
                 let entry = Entry { offset, key: key.unwrap(), value };
-                shared.lock().unwrap()[usize::try_from(partition).unwrap()].push(entry);
+                let partition = usize::try_from(partition).unwrap();
+                shared_pauses.lock().unwrap().note(partition, Instant::now());
+                shared.lock().unwrap()[partition].push(entry);
             }
         });
-        Ok(Stream { name, child, log, errors })
+        Ok(Stream { name, child, log, pauses, errors })
     }
 
     pub(crate) fn take_input(&mut self) -> ChildStdin {
@@ -46,6 +58,11 @@ impl Stream {
 
     pub(crate) fn log(&self) -> Log {
         self.log.lock().unwrap().clone()
+    }
+
+    /// Returns the longest pause of any partition that has ended since the previous call.
+    pub(crate) fn take_longest_pause(&self) -> Duration {
+        std::mem::take(&mut self.pauses.lock().unwrap().longest)
     }
 
     /// Waits until every partition has got as far as the first `count` numbers.
@@ -59,11 +76,20 @@ impl Stream {
             let is_behind = latest.iter().any(|number| number.is_none_or(|number| number + PARTITIONS < count));
             Ok(is_behind.then(|| format!("{} is at {latest:?} of {count}", self.name)))
         });
-        waited.with_context(|| {
-            let errors = fs::read_to_string(&self.errors).unwrap_or_default();
-            let lines: Vec<&str> = errors.lines().collect();
-            format!("the client's last errors:\n{}\n", lines[lines.len().saturating_sub(15)..].join("\n"))
-        })
+        waited.with_context(|| self.last_errors())
+    }
+
+    pub(crate) fn last_errors(&self) -> String {
+        let errors = fs::read_to_string(&self.errors).unwrap_or_default();
+        let lines: Vec<&str> = errors.lines().collect();
+        format!("the last errors of {}:\n{}\n", self.name, lines[lines.len().saturating_sub(15)..].join("\n"))
+    }
+}
+
+impl Pauses {
+    fn note(&mut self, partition: usize, now: Instant) {
+        let previous = self.latest[partition].replace(now).unwrap_or(now);
+        self.longest = self.longest.max(now - previous);
     }
 }
 
@@ -73,4 +99,13 @@ impl Drop for Stream {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
+}
+
+#[test]
+fn a_pause_of_one_partition_is_not_hidden_by_the_others() {
+    let (mut pauses, start) = (Pauses::default(), Instant::now());
+    for (partition, seconds) in [(0, 10), (1, 11), (1, 12), (1, 13), (0, 14), (0, 15), (2, 30)] {
+        pauses.note(partition, start + Duration::from_secs(seconds));
+    }
+    assert_eq!(pauses.longest, Duration::from_secs(4));
 }

@@ -1,13 +1,14 @@
 //! The system under fire: the resources of `system.yaml`, their disks, and an S3 server. It also tells when they are whole.
 
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use anyhow::{Context, Result, ensure};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use ottla_harness::s3::{BUCKET, KEY_ID, S3Server, SECRET};
 use ottla_test_end_to_end::Namespace;
+use ottla_test_end_to_end::backend::Backend;
 use ottla_test_end_to_end::kubernetes::{kubernetes, run};
 use ottla_test_end_to_end::load::{await_names, kafka};
 use ottla_test_end_to_end::namespace::{CLUSTER, condition};
@@ -44,10 +45,10 @@ impl System {
         let (namespace, folder) = (Namespace::new("fire"), tempfile::tempdir()?);
         let (disks, store) = (Disks::new(&namespace)?, S3Server::start(&folder.path().join("store"))?);
         let address = r#"--output=jsonpath={.status.addresses[?(@.type=="InternalIP")].address}"#;
-        let bridge: Ipv4Addr = namespace.ask(&["get", "node/node1", address])?.parse()?;
-        let backend = Backends::One((Ipv4Addr::LOCALHOST, store.port).into());
+        let bridge: IpAddr = namespace.ask(&["get", "node/node1", address])?.parse()?;
+        let backend = Backends::One(Backend::fixed((Ipv4Addr::LOCALHOST, store.port).into()));
         let gateway = Proxy::start((bridge, store.port).into(), backend)?;
-        let endpoint = format!("http://{bridge}:{}", store.port);
+        let endpoint = format!("http://{}", SocketAddr::new(bridge, store.port));
         let settings = BTreeMap::from([
             ("storage.backend.class", "S3Storage"),
             ("storage.s3.bucket.name", BUCKET),

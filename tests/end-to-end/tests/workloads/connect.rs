@@ -2,6 +2,7 @@
 //! kubelet can cause. `cargo xtask demo connect` runs the database example.
 
 use std::fs;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -32,11 +33,12 @@ impl Download {
         let host = node["status"]["addresses"][0]["address"].as_str().unwrap();
         let ([port], folder, file) = (ports::free_on(host).unwrap(), tempfile::tempdir().unwrap(), archive(connector));
         std::os::unix::fs::symlink(&file, folder.path().join("plugin.tgz")).unwrap();
+        let address = SocketAddr::new(host.parse().unwrap(), port);
         let mut httpd = Command::new("busybox");
-        httpd.args(["httpd", "-f", "-p", &format!("{host}:{port}")]).current_dir(&folder);
+        httpd.args(["httpd", "-f", "-p", &address.to_string()]).current_dir(&folder);
         let server = Process::start("httpd", &mut httpd, &folder.path().join("log")).unwrap();
         let checksum = run(Command::new("sha512sum").arg(file)).unwrap()[..128].to_owned();
-        Download { url: format!("http://{host}:{port}/plugin.tgz"), checksum, _server: (server, folder) }
+        Download { url: format!("http://{address}/plugin.tgz"), checksum, _server: (server, folder) }
     }
 }
 

@@ -74,6 +74,12 @@ fn finish_build(namespace: &Namespace, name: &str) {
     assert!(set["spec"]["template"]["spec"]["containers"][0]["image"].as_str().unwrap().ends_with(DIGEST));
 }
 
+/// Returns whether the API server has image volumes, which are on by default from Kubernetes 1.35.
+fn keeps_image_volumes(namespace: &Namespace) -> bool {
+    let version: Value = serde_json::from_str(&namespace.run(&["get", "--raw", "/version"])).unwrap();
+    35 <= version["minor"].as_str().unwrap().parse::<u32>().unwrap()
+}
+
 fn check(file: &Path, name: &str) {
     let namespace = Namespace::new(name);
     let resources = documents(file);
@@ -89,8 +95,7 @@ fn check(file: &Path, name: &str) {
         let target = format!("{}/{name}", kind.plural());
         if kind == Kind::KafkaConnector {
             namespace.says(&target, "NotReady", "KafkaConnect ");
-        } else if resource["spec"]["plugins"].is_array() {
-            // The Kubernetes of the tests has no image volumes.
+        } else if resource["spec"]["plugins"].is_array() && !keeps_image_volumes(&namespace) {
             let refused = namespace.says(&target, "NotReady", "image volumes");
             assert_eq!(refused["status"]["conditions"][0]["reason"], "ImageVolumesUnavailable");
         } else if Kind::WORKERS.contains(&kind) {
