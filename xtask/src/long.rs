@@ -9,6 +9,7 @@ mod fire;
 mod hostile;
 mod http;
 mod install;
+mod kubernetes;
 mod programs;
 mod results;
 mod services;
@@ -77,6 +78,10 @@ enum Run {
     },
     /// Break pods, disks, the network, the store and the operator on the local Kubernetes, under checked load.
     Fire(fire::Arguments),
+    /// Roll three brokers behind slow DNS and load balancers, and measure the longest pause of two producers.
+    Roll,
+    /// Run the tests with an API server, the demo and the end-to-end tests on a variant of the local Kubernetes.
+    Kubernetes(kubernetes::Arguments),
     /// Replace the nodes of Apache Kafka with ours and back, with a kill at every step, while Java clients run.
     Adoption {
         /// Only the clusters whose names start with this, such as 4_3 or 4_4_separate.
@@ -202,6 +207,8 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::OddValues => odd_values()?,
         Run::Cluster { minutes, seed } => cluster(*minutes, *seed)?,
         Run::Fire(arguments) => fire::run(arguments)?,
+        Run::Roll => kubernetes::roll()?,
+        Run::Kubernetes(arguments) => kubernetes::tests(arguments)?,
         Run::Adoption { only, trips } => adoption::run(only, *trips)?,
         Run::Ecosystem => ecosystem()?,
         Run::Connect { scenarios, only, seed } => connect(scenarios, only.as_deref(), *seed)?,

@@ -4,9 +4,9 @@
 //! A full run keeps all cores busy (docs/decisions/0041-the-time-of-ci.md). It compiles all [`binaries`] once, and then
 //! runs them as [`job`]s in parallel [`lanes`]. It continues after a failure, and ends with a [`report`].
 
-mod binaries;
+pub mod binaries;
 mod changes;
-mod job;
+pub mod job;
 mod lanes;
 mod quick;
 mod report;

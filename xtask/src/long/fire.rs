@@ -1,9 +1,10 @@
-//! `cargo xtask long fire`: the long tests of `tests/end-to-end/tests/fire`.
+//! `cargo xtask long fire`: the long tests of `tests/end-to-end/tests/fire`, on the slow variant of Kubernetes.
 
 use anyhow::Result;
 
 use super::hostile::results;
 use super::{Finding, cargo, now};
+use crate::kubernetes::variant::{self, Variant};
 use crate::{build, packages};
 
 /// The arguments of `fire`.
@@ -21,8 +22,9 @@ pub(super) fn run(Arguments { minutes, seed }: &Arguments) -> Result<Finding> {
     packages::ensure(packages::CLIENTS)?;
     let seed = seed.unwrap_or_else(now);
     let mut command = cargo(&["test", "--package", "ottla-test-end-to-end", "--test", "fire", "--"]);
-    command.args(["--ignored", "--nocapture", "--test-threads=1"]);
+    command.args(["long_", "--ignored", "--nocapture", "--test-threads=1"]);
     command.env("OTTLA_FIRE_MINUTES", minutes.to_string()).env("OTTLA_FIRE_SEED", seed.to_string());
+    command.env(variant::VARIABLE, Variant { slow: true, ..Variant::wanted()? }.words().join(","));
     let (figures, failure) = results(&mut command, "fire")?;
     let profile = std::env::var_os(build::PROGRAMS).map_or_else(build::profile, |_| "test".to_owned());
     let seeds = format!("{seed}, {minutes} min, profile {profile}");

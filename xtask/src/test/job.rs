@@ -103,6 +103,14 @@ impl Job {
         let words: Vec<&str> = self.name.split([' ', '-']).filter(|word| !word.is_empty()).collect();
         let log = logs.join(format!("{}.log", words.join("-")));
         let file = File::create(&log).with_context(|| format!("create {}", log.display()))?;
+        let mut command = self.command()?;
+        command.stdout(file.try_clone().context("share the log")?).stderr(file);
+        let child = command.spawn().with_context(|| format!("start {}", self.name))?;
+        Ok(Running { name: self.name.clone(), child, log, began: Instant::now() })
+    }
+
+    /// Returns the command that starts the process.
+    pub fn command(&self) -> Result<Command> {
         let mut words = self.wrapper.iter().map(OsStr::new).chain([self.program.as_os_str()]);
         let mut command = Command::new(words.next().expect("there is at least the program"));
         // With GOGC, Go's programs, from kubectl to the API server, spend less time collecting garbage.
@@ -113,10 +121,8 @@ impl Job {
             command.env(build::PROGRAMS, XTASK.parent().context("this program is in a directory")?);
         }
         // Tests call this program directly. Through cargo, they would wait for its lock and compile it again.
-        command.env("OTTLA_XTASK", &*XTASK).current_dir(&self.directory);
-        command.stdin(Stdio::null()).stdout(file.try_clone().context("share the log")?).stderr(file);
-        let child = command.spawn().with_context(|| format!("start {}", self.name))?;
-        Ok(Running { name: self.name.clone(), child, log, began: Instant::now() })
+        command.env("OTTLA_XTASK", &*XTASK).current_dir(&self.directory).stdin(Stdio::null());
+        Ok(command)
     }
 }
 
