@@ -60,11 +60,9 @@ impl<F: Files> Controller<F> {
 
     /// Periodically moves leaderships back to the preferred replicas.
     fn balance_leaders(&mut self, config: &BrokerConfig, now: Now) {
-        let is_due = |leading: &Leading| leading.balance_at.is_some_and(|at| at <= now.instant);
-        if !self.leading.as_ref().is_some_and(is_due) {
-            return;
-        }
-        let Some(decision) = self.decide(config, |context, _| decide_balance_leaders(context)) else { return };
+        let is_due = |leading: &&Leading| leading.balance_at.is_some_and(|at| at <= now.instant);
+        let Some(leading) = self.leading.as_ref().filter(is_due) else { return };
+        let decision = decide_balance_leaders(self.context(leading, config), &leading.sessions, now.instant);
         if !decision.records.is_empty() {
             tracing::info!(partitions = decision.records.len(), "moving leaderships back to the preferred replicas");
         }

@@ -19,6 +19,8 @@ pub struct Sessions {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Session {
     epoch: BrokerEpoch,
+    /// When this leadership first saw the registration.
+    begin: Instant,
     /// When the session expires without another heartbeat.
     expiry: Instant,
     metadata_offset: Offset,
@@ -28,7 +30,7 @@ impl Sessions {
     /// Creates the sessions for a new leadership. `timeout` is `broker.session.timeout.ms`.
     pub fn begin(image: &Image, timeout: Duration, now: Instant) -> Sessions {
         let unfenced = image.cluster.brokers.values().filter(|broker| !broker.fenced);
-        let session = |epoch| Session { epoch, expiry: now + timeout, metadata_offset: Offset::NONE };
+        let session = |epoch| Session { epoch, begin: now, expiry: now + timeout, metadata_offset: Offset::NONE };
         let brokers = unfenced.map(|broker| (broker.id, session(broker.epoch))).collect();
         Sessions { brokers, used_percents: BTreeMap::new(), timeout }
     }
@@ -44,7 +46,8 @@ impl Sessions {
         now: Instant,
     ) {
         if image.cluster.broker(broker).is_some_and(|known| known.epoch == epoch) {
-            self.brokers.insert(broker, Session { epoch, expiry: now + self.timeout, metadata_offset });
+            let begin = self.brokers.get(&broker).filter(|last| last.epoch == epoch).map_or(now, |last| last.begin);
+            self.brokers.insert(broker, Session { epoch, begin, expiry: now + self.timeout, metadata_offset });
         }
     }
 
@@ -73,6 +76,11 @@ impl Sessions {
     /// Returns whether a broker has sent a heartbeat during this leadership.
     pub fn has_heartbeat(&self, broker: NodeId) -> bool {
         self.brokers.get(&broker).is_some_and(|session| session.metadata_offset != Offset::NONE)
+    }
+
+    /// Returns whether a broker's session is at least this old.
+    pub fn has_lasted(&self, broker: NodeId, time: Duration, now: Instant) -> bool {
+        self.brokers.get(&broker).is_some_and(|session| session.begin + time <= now)
     }
 
     /// Removes the session of a broker that was fenced or has left.

@@ -9,6 +9,18 @@ mod show;
 
 use controller::Controller;
 
+#[test]
+fn a_broker_gets_its_leaderships_back_only_when_clients_have_had_time_to_find_it() {
+    let mut controller = Controller::new();
+    let restart = "activate, register 1, heartbeat 1, register 2, heartbeat 2, create-topic t assign=1+2, after 60000ms, \
+                   heartbeat 2, fence-stale, register 1 life=2, heartbeat 1, in-sync t-0 isr=1+2";
+    restart.split(", ").for_each(|command| drop(controller.perform(command)));
+    for (pause, leader) in [("after 34999ms", 2), ("after 1ms", 1)] {
+        [pause, "heartbeat 1", "heartbeat 2", "balance"].iter().for_each(|command| drop(controller.perform(command)));
+        assert_eq!(controller.partition("t").leader.map(|id| id.0), Some(leader));
+    }
+}
+
 /// Random reassignments, interleaved with random ISR changes.
 #[test]
 fn reassignments_end_with_the_wanted_replicas_whatever_came_between() {

@@ -2,15 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use ottla_vocabulary::PartitionIndex;
+use ottla_vocabulary::{Duration, Instant, PartitionIndex};
 use ottla_wire::ErrorCode;
 
 use super::leadership::{Election, PartitionChange};
 use super::{Context, Decision, Record, Refusal};
+use crate::Sessions;
 use crate::image::{Partition, Topic};
 
 /// The maximum number of elections in one automatic round. The next round handles the rest.
 pub const ELECTIONS_MAX: usize = 1000;
+/// The time for which a broker runs before it gets its leaderships back. DNS caches and load balancers need about 30 s to find
+/// a new pod.
+const SETTLING: Duration = Duration::from_secs(35);
 
 /// The results of elections, by topic.
 pub type Elections = Vec<(String, Vec<(PartitionIndex, Result<(), Refusal>)>)>;
@@ -79,9 +83,16 @@ pub fn elect_leader(
     })
 }
 
-/// Moves leaderships back to the preferred replicas. The reply is whether another round is needed.
-pub fn decide_balance_leaders(context: Context<'_>) -> Decision<bool> {
-    let imbalanced = context.image.topics.partitions().filter(|(_, _, partition)| !partition.has_preferred_leader());
+/// Moves leaderships back to the preferred replicas, unless their brokers have only just started. The reply is whether
+/// another round is needed.
+pub fn decide_balance_leaders(context: Context<'_>, sessions: &Sessions, now: Instant) -> Decision<bool> {
+    // A user who asks for more frequent checks wants leaderships back sooner.
+    let settling = SETTLING.min(context.config.replication.leader_rebalance_interval);
+    let is_due = |partition: &Partition| {
+        let has_settled = |preferred| sessions.has_lasted(preferred, settling, now);
+        !partition.has_preferred_leader() && partition.preferred_leader().is_some_and(has_settled)
+    };
+    let imbalanced = context.image.topics.partitions().filter(|(_, _, partition)| is_due(partition));
     let made = imbalanced
         .filter_map(|(topic, index, partition)| elected(context, topic, index, partition, Election::Preferred));
     let records: Vec<Record> = made.take(ELECTIONS_MAX).collect();

@@ -425,7 +425,8 @@ impl Controller {
     }
 
     fn balance(&mut self) -> Vec<String> {
-        let more = self.decide(|context, _, _| elect::decide_balance_leaders(context));
+        let now = self.now;
+        let more = self.decide(|context, sessions, _| elect::decide_balance_leaders(context, sessions, now));
         if more { vec!["more is left".to_owned()] } else { vec![] }
     }
 
