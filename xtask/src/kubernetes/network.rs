@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::json;
 
 use super::layout::{Layout, bridge, cgroup};
@@ -23,6 +23,9 @@ use crate::program;
 
 /// Creates the nodes' bridges. This must precede the kubelet, which looks up its address only once.
 pub fn prepare(layout: &Layout, nodes: u8) -> Result<()> {
+    if layout.variant.ipv6 {
+        check_ipv6()?;
+    }
     remember_settings(layout)?;
     for setting in settings(layout) {
         if fs::read_to_string(setting).is_ok_and(|now| now.trim() != "1") {
@@ -44,6 +47,20 @@ pub fn prepare(layout: &Layout, nodes: u8) -> Result<()> {
         // A packet needs a route before kube-proxy's rules see it, and many machines have no default route for IPv6.
         program::run(ip().args(["route", "replace", layout.services(), "dev", &bridge(1)]))?;
     }
+    Ok(())
+}
+
+/// Checks that this machine has IPv6, and keeps its own routes when it starts to forward.
+fn check_ipv6() -> Result<()> {
+    let is_enabled =
+        fs::read_to_string("/proc/sys/net/ipv6/conf/default/disable_ipv6").is_ok_and(|it| it.trim() == "0");
+    ensure!(is_enabled, "the variant ipv6 needs a kernel with IPv6, and net.ipv6.conf.default.disable_ipv6=0");
+    let learned = program::output(ip().args(["-6", "route", "show", "default", "proto", "ra"]))?;
+    ensure!(
+        learned.trim().is_empty(),
+        "the variant ipv6 switches on forwarding, under which Linux would drop this machine's route `{}`; use another machine",
+        learned.trim()
+    );
     Ok(())
 }
 
@@ -132,7 +149,9 @@ pub fn remove(layout: &Layout) -> Result<()> {
     }
     for (setting, value) in remembered_settings(layout) {
         // A setting can vanish with its kernel module; then there is nothing to put back.
-        let _ = fs::write(setting, value);
+        if fs::read_to_string(&setting).is_ok_and(|now| now.trim() != value) {
+            let _ = fs::write(setting, value);
+        }
     }
     Ok(())
 }

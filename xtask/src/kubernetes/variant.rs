@@ -1,5 +1,5 @@
-//! The ways in which a local Kubernetes can differ from the usual one. `up` reads them from [`VARIABLE`], which also
-//! reaches the calls that tests make. All other commands use the variant of the cluster that exists.
+//! The ways in which a local Kubernetes can differ from the usual one. The commands that start one read them from
+//! [`VARIABLE`], which also reaches the calls that tests make. The others use the variant of the cluster that exists.
 
 use anyhow::{Result, bail, ensure};
 use serde::{Deserialize, Serialize};

@@ -25,8 +25,11 @@ pub(super) fn run(Arguments { minutes, seed }: &Arguments) -> Result<Finding> {
     command.args(["long_", "--ignored", "--nocapture", "--test-threads=1"]);
     command.env("OTTLA_FIRE_MINUTES", minutes.to_string()).env("OTTLA_FIRE_SEED", seed.to_string());
     command.env(variant::VARIABLE, Variant { slow: true, ..Variant::wanted()? }.words().join(","));
-    let (figures, failure) = results(&mut command, "fire")?;
+    let ran = results(&mut command, "fire");
+    // The other tests would replace the slow cluster, and then leave theirs running.
+    crate::kubernetes::down()?;
+    let (figures, failure) = ran?;
     let profile = std::env::var_os(build::PROGRAMS).map_or_else(build::profile, |_| "test".to_owned());
-    let seeds = format!("{seed}, {minutes} min, profile {profile}");
+    let seeds = format!("{seed}, {minutes} min, slow, profile {profile}");
     Ok(Finding { name: "fire", seeds, figures: figures.join("; "), failure })
 }

@@ -53,18 +53,16 @@ pub(super) fn tests(Arguments { variant, only, names }: &Arguments) -> Result<Fi
         tally.run(&job.name, &mut command)
     };
     if is_chosen("api-server") {
-        start(*variant, &["--control-plane-only"])?;
-        with_api_server.into_iter().try_for_each(&mut test)?;
-        kubernetes::control_plane_down()?;
+        let ran = start(*variant, &["--control-plane-only"])
+            .and_then(|()| with_api_server.into_iter().try_for_each(&mut test));
+        ran.and(kubernetes::control_plane_down())?;
     }
     let has_demo = is_chosen("demo") && names.is_empty();
     if has_demo || is_chosen("end-to-end") {
-        start_with_nodes(*variant)?;
-        end_to_end.into_iter().filter(|_| is_chosen("end-to-end")).try_for_each(&mut test)?;
-        if has_demo {
-            tally.run_demo(*variant)?;
-        }
-        kubernetes::down()?;
+        let mut binaries = end_to_end.into_iter().filter(|_| is_chosen("end-to-end"));
+        let ran = start_with_nodes(*variant).and_then(|()| binaries.try_for_each(&mut test));
+        let ran = ran.and_then(|()| if has_demo { tally.run_demo(*variant) } else { Ok(()) });
+        ran.and(kubernetes::down())?;
     }
     let Tally { passed, failed, failures } = tally;
     ensure!(0 < passed || !failures.is_empty(), "no test has a name that contains one of {names:?}");
@@ -82,8 +80,9 @@ pub(super) fn tests(Arguments { variant, only, names }: &Arguments) -> Result<Fi
 pub(super) fn roll() -> Result<Finding> {
     let variant = Variant { slow: true, ..Variant::wanted()? };
     let binary = compile()?.find(|binary| binary.target == "--test fire").context("find the test binary fire")?;
-    start_with_nodes(variant)?;
-    let ran = results(on(variant, &Job::test(binary))?.args(["roll::", "--ignored", "--nocapture"]), "roll");
+    let mut command = on(variant, &Job::test(binary))?;
+    let ran =
+        start_with_nodes(variant).and_then(|()| results(command.args(["roll::", "--ignored", "--nocapture"]), "roll"));
     kubernetes::down()?;
     let (figures, failure) = ran?;
     let profile = std::env::var(build::PROFILE).unwrap_or_else(|_| "test".to_owned());
@@ -96,7 +95,9 @@ impl Tally {
         let words: Vec<&str> = name.split([' ', '-']).filter(|word| !word.is_empty()).collect();
         let (lines, failure) = listen(command, &words.join("-"), name, |line| line.starts_with("test result: "))?;
         self.passed += lines.iter().map(|line| count(line, "passed;")).sum::<usize>();
-        self.failed += lines.iter().map(|line| count(line, "failed;")).sum::<usize>();
+        // A binary that is killed prints no result.
+        let failed: usize = lines.iter().map(|line| count(line, "failed;")).sum();
+        self.failed += failed.max(usize::from(failure.is_some()));
         self.failures.extend(failure);
         Ok(())
     }

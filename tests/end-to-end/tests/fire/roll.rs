@@ -62,7 +62,7 @@ fn producers_pause_only_if_the_operator_does_not_wait() {
     }
     println!("result: {records} records were read exactly once");
     assert!(is_silent(old_address), "{old_address} answers, although its pod is gone");
-    assert!(hasty.iter().any(|pause| PAUSE_MAX < *pause), "a roll without waiting paused only for {hasty:?}");
+    assert!(hasty.iter().all(|pause| PAUSE_MAX < *pause), "a roll without waiting paused only for {hasty:?}");
     assert!(settled.iter().all(|pause| *pause <= PAUSE_MAX), "the producers paused for {settled:?}\n{errors}");
     namespace.discard().unwrap();
 }
@@ -71,6 +71,8 @@ fn producers_pause_only_if_the_operator_does_not_wait() {
 fn create(namespace: &Namespace) -> Result<Vec<Proxy>> {
     for mut document in documents(&checkout().join("deploy/examples/kafka-three-brokers.yaml")) {
         if document["kind"] == "Kafka" {
+            // Leaderships also return to restarted brokers during the roll.
+            document["spec"]["kafka"]["config"]["leader.imbalance.check.interval.seconds"] = json!(SETTLING_SECONDS);
             document["spec"]["kafka"]["listeners"] = json!([
                 {"name": LISTENERS[0], "port": 9092, "type": "internal", "tls": false},
                 {"name": LISTENERS[1], "port": 9094, "type": "loadbalancer", "tls": false},
