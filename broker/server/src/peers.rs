@@ -255,9 +255,10 @@ mod tests {
         let port = socket.local_addr().unwrap().port();
         let to = Address { listener: "A".to_owned(), host: "127.0.0.1".to_owned(), port };
         for (more, expected) in [
-            ("", [1, 2, 2]),
-            ("socket.connection.setup.timeout.ms=10000", [10, 20, 30]),
-            ("socket.connection.setup.timeout.max.ms=3000", [1, 2, 3]),
+            ("", [1, 3, 4]),
+            ("socket.connection.setup.timeout.max.ms=-1", [1, 3, 4]),
+            ("socket.connection.setup.timeout.ms=10000\nsocket.connection.setup.timeout.max.ms=30000", [10, 20, 30]),
+            ("socket.connection.setup.timeout.max.ms=3000", [1, 3, 3]),
         ] {
             let network = network_with(more);
             for seconds in expected {

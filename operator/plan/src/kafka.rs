@@ -93,14 +93,7 @@ pub(crate) fn plan(
     settings: &Settings,
     now: Timestamp,
 ) -> Plan {
-    if kafka.annotation(names::PAUSE) == Some("true") {
-        let mut plan = Plan { status: status::paused(kafka, now), ..suspended::plan(kafka, inquiry, settings) };
-        evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now).report(&mut plan, kafka, now);
-        return plan;
-    }
-    if let Some(mut plan) = hibernation::plan(kafka, pools, inquiry, settings, now) {
-        // The pods that wake will lack their labels. The status already says why they are down.
-        evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now);
+    if let Some(plan) = plan_on_hold(kafka, pools, inquiry, settings, now) {
         return plan;
     }
     let (cluster, mut decided, mut findings) = validate_and_decide(kafka, pools, inquiry, settings, now);
@@ -157,6 +150,25 @@ pub(crate) fn plan(
         balancing: cluster.balancing.clone(),
         ..decided
     })
+}
+
+/// Plans for a cluster that is paused, hibernates or wakes. Returns `None` for any other.
+fn plan_on_hold(
+    kafka: &Kafka,
+    pools: &[&KafkaNodePool],
+    inquiry: &Inquiry<'_>,
+    settings: &Settings,
+    now: Timestamp,
+) -> Option<Plan> {
+    if kafka.annotation(names::PAUSE) == Some("true") {
+        let mut plan = Plan { status: status::paused(kafka, now), ..suspended::plan(kafka, inquiry, settings) };
+        evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now).report(&mut plan, kafka, now);
+        return Some(plan);
+    }
+    let mut plan = hibernation::plan(kafka, pools, inquiry, settings, now)?;
+    // The pods that wake will lack their labels. The status already says why they are down.
+    evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now);
+    Some(plan)
 }
 
 /// Runs all rules. The plan must not be carried out if the findings include a refusal.

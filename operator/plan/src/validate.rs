@@ -26,7 +26,7 @@ pub mod unread;
 mod upkeep;
 mod users;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use ottla_crds::{CustomResource, Fault, Kafka, KafkaNodePool, Kind, Path, Problem};
@@ -48,7 +48,7 @@ use crate::finding::{Findings, Reason, Subject};
 use crate::fingerprint;
 use crate::founding;
 use crate::metadata_version;
-use crate::model::{Cluster, TopicController};
+use crate::model::{Cluster, Listener, TopicController};
 use crate::names::{self, Keys};
 use crate::object::ObjectKind;
 use crate::ownership;
@@ -175,10 +175,7 @@ fn read(
     founding::await_withdrawal(kafka, &mut pools, world);
     let mut listeners = listeners::read(&part, &pools, world, findings);
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
-    let mut config = config::read(&part.field("config"), broker_count, &listeners, findings);
-    config::move_to_listeners(&part.field("config"), &mut config, &mut listeners, findings);
-    exporter::read(&spec.field("kafkaExporter"), kafka.name(), world, &mut config, findings);
-    tiered::read(&part.field("tieredStorage"), &mut config, findings);
+    let config = shared_config(&name, spec, broker_count, &mut listeners, world, findings);
     check_versions(kafka, &part, world, findings);
     Some(Cluster {
         namespace: kafka.namespace().to_owned(),
@@ -228,6 +225,23 @@ fn read(
         departing: Vec::new(),
         name,
     })
+}
+
+/// Reads the configuration that all nodes share, and moves the keys for single listeners to those.
+fn shared_config(
+    name: &str,
+    spec: &Place<'_>,
+    broker_count: usize,
+    listeners: &mut [Listener],
+    world: &World,
+    findings: &mut Findings,
+) -> BTreeMap<String, String> {
+    let part = spec.field("kafka");
+    let mut config = config::read(&part.field("config"), broker_count, listeners, findings);
+    config::move_to_listeners(&part.field("config"), &mut config, listeners, findings);
+    exporter::read(&spec.field("kafkaExporter"), name, world, &mut config, findings);
+    tiered::read(&part.field("tieredStorage"), &mut config, findings);
+    config
 }
 
 /// Enters `spec.kafka`, which is required.

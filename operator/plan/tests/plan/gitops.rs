@@ -94,7 +94,8 @@ fn only_what_a_user_must_correct_counts_as_failed() {
     let (waits, fails) = (("InProgress", "Progressing".to_owned()), ("Failed", "Degraded".to_owned()));
     let now = Timestamp(0);
     assert_eq!(planned(|topic: &KafkaTopic| topics::topic_failed(topic, "why", now)), waits);
-    assert_eq!(planned(|topic: &KafkaTopic| topics::topic_unserved(topic, "why", now)), fails);
+    assert_eq!(planned(|topic: &KafkaTopic| topics::topic_unserved(topic, "why", now)), waits);
+    assert_eq!(planned(|topic: &KafkaTopic| topics::topic_rejected(topic, "why", now)), fails);
     for (reason, expected) in [("MissingKubernetesResource", &waits), ("InvalidResourceException", &fails)] {
         assert_eq!(planned(|access: &KafkaAccess| binding::binding_failed(access, reason, "why", now)), *expected);
     }

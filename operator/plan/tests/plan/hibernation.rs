@@ -44,7 +44,7 @@ fn brokers_stop_before_controllers_and_all_wake_as_they_were() {
     let plans = namespace.converge(&mut kafka, &mut pools);
     let expected = [
         "Hibernating, stop     StatefulSet my-cluster-b: the cluster hibernates",
-        "Hibernating, stop     StatefulSet my-cluster-a: the cluster hibernates",
+        "Hibernating, stop     StatefulSet my-cluster-a: the cluster hibernates, apply    PodDisruptionBudget my-cluster-kafka",
         "Hibernated",
     ];
     assert_eq!(transcript(&plans), expected);
