@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_vocabulary::NodeId;
 
 use super::{Broker, ClusterFacts, Topic};
-use crate::report::{Finding, Kind, Severity};
+use crate::report::{Finding, Kind, Seen, Severity};
 use crate::words::subject;
 
 /// A weakness: the test that finds it in a topic and describes the topic, and the words about it.
@@ -66,10 +66,11 @@ pub(super) fn inspect(facts: &ClusterFacts) -> Vec<Finding> {
         let texts = [what, rule.why.to_owned(), rule.remedy.to_owned()];
         (!weak.is_empty()).then(|| Finding::new(Kind::WeakSettings, Severity::Note, texts).with(weak))
     });
-    findings.chain(single_rack(&brokers.value)).collect()
+    findings.chain(single_rack(brokers)).collect()
 }
 
-fn single_rack(brokers: &BTreeMap<NodeId, Broker>) -> Option<Finding> {
+fn single_rack(seen: &Seen<BTreeMap<NodeId, Broker>>) -> Option<Finding> {
+    let brokers = &seen.value;
     let racks: BTreeSet<Option<&str>> = brokers.values().map(|broker| broker.rack.as_deref()).collect();
     let rack = racks.first().copied().flatten().filter(|_| racks.len() == 1 && 1 < brokers.len())?;
     let texts = [
@@ -77,7 +78,8 @@ fn single_rack(brokers: &BTreeMap<NodeId, Broker>) -> Option<Finding> {
         "The loss of that rack takes every partition offline.".to_owned(),
         "Move some brokers to other racks; `ottla balance` then spreads the replicas.".to_owned(),
     ];
-    Some(Finding::new(Kind::WeakSettings, Severity::Note, texts))
+    let facts = brokers.keys().map(|id| seen.fact(format!("broker {id}: rack {rack}")));
+    Some(Finding::new(Kind::WeakSettings, Severity::Note, texts).with(facts))
 }
 
 fn factor(topic: &Topic) -> usize {
