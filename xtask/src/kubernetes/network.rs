@@ -35,7 +35,10 @@ pub fn prepare(layout: &Layout, nodes: u8) -> Result<()> {
     for node in 1..=nodes {
         let bridge = bridge(node);
         if !PathBuf::from("/sys/class/net").join(&bridge).exists() {
-            program::run(ip().args(["link", "add", &bridge, "type", "bridge"]))?;
+            // A bridge without a hardware address takes the lowest of its ports. Whenever that changed, pods on IPv6 would
+            // keep sending to the former one.
+            let address = format!("02:00:0a:f4:00:{node:02x}");
+            program::run(ip().args(["link", "add", &bridge, "address", &address, "type", "bridge"]))?;
         }
         // Without `nodad`, nothing can listen on an IPv6 address until the kernel has searched for duplicates.
         let (bits, options) = if layout.variant.ipv6 { (64, Some("nodad")) } else { (24, None) };
