@@ -16,8 +16,10 @@ use crate::{build, kubernetes, packages};
 const API_SERVER: &str = "ottla-test-kubernetes";
 const END_TO_END: &str = "ottla-test-end-to-end";
 
-/// The tests that need features which the oldest Kubernetes lacks: mutating admission policies, and image volumes.
-const TOO_NEW: [&str; 2] = ["admission::", "a_worker_runs_a_connector_with_plugins_from_an_image"];
+/// The tests that need features which the oldest Kubernetes lacks: mutating admission policies, and image volumes. The
+/// stand-in for Strimzi mounts Kafka's jars from an image.
+const TOO_NEW: [&str; 3] =
+    ["admission::", "a_worker_runs_a_connector_with_plugins_from_an_image", "a_strimzi_cluster_is_adopted"];
 
 /// The arguments of `kubernetes`.
 #[derive(clap::Args)]
