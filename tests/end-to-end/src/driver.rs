@@ -12,8 +12,9 @@ use crate::namespace::condition;
 
 impl Driver for Namespace {
     fn apply(&self, documents: &[Value]) -> Result<()> {
-        let documents: Vec<String> = documents.iter().map(Value::to_string).collect();
-        Namespace::apply(self, &documents.join("\n---\n"))
+        // Older versions of kubectl read a stream that begins with `{` as JSON, and reject the separators.
+        let documents: Vec<String> = documents.iter().map(|document| format!("---\n{document}\n")).collect();
+        Namespace::apply(self, &documents.concat())
     }
 
     fn delete(&self, resource: &str) -> Result<()> {

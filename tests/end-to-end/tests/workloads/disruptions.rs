@@ -64,7 +64,7 @@ fn each_rack_has_a_broker_and_restarts_drained_machines_and_new_disks_lose_nothi
                 && condition(pod, "Ready").is_some_and(|ready| ready["status"] == "True")
         };
         namespace.wait(&format!("pod/{first}"), "another and ready", is_another).unwrap();
-        check_evictions_wait(&namespace, &format!("{CLUSTER}-dual-role-1"));
+        check_evictions_wait(&namespace, bootstrap, &format!("{CLUSTER}-dual-role-1"));
         namespace.wait_ready(&kafka()).unwrap();
         assert_ne!(namespace.get(&claim).unwrap()["metadata"]["uid"], disk);
 
@@ -76,23 +76,28 @@ fn each_rack_has_a_broker_and_restarts_drained_machines_and_new_disks_lose_nothi
 
 /// Fills a topic that a broker with a new disk cannot copy while it is throttled.
 fn throttle_catching_up(namespace: &Namespace, bootstrap: &str) {
-    let config = json!({"min.insync.replicas": 2, THROTTLED: "*"});
     let topic = json!({
         "apiVersion": "kafka.strimzi.io/v1", "kind": "KafkaTopic",
         "metadata": {"name": "bulk", "labels": {"strimzi.io/cluster": CLUSTER}},
-        "spec": {"partitions": 1, "replicas": 3, "config": config},
+        "spec": {"partitions": 1, "replicas": 3, "config": {"min.insync.replicas": 2}},
     });
     namespace.apply(&topic.to_string()).unwrap();
     namespace.wait_ready("kafkatopic/bulk").unwrap();
     let record = Record { value: Some("x".repeat(500_000)), ..Record::default() };
     namespace.produce(bootstrap, "bulk", &vec![record; 12]).unwrap();
-    let change = "--alter --entity-type brokers --entity-default --add-config leader.replication.throttled.rate=1";
-    let arguments: Vec<&str> = ["--bootstrap-server", bootstrap].into_iter().chain(change.split(' ')).collect();
+    configure(namespace, bootstrap, "brokers --entity-default --add-config leader.replication.throttled.rate=1");
+    configure(namespace, bootstrap, &format!("topics --entity-name bulk --add-config {THROTTLED}=*"));
+}
+
+/// Changes the settings of an entity type. The operator leaves throttles to Kafka's tools.
+fn configure(namespace: &Namespace, bootstrap: &str, change: &str) {
+    let start = ["--bootstrap-server", bootstrap, "--alter", "--entity-type"];
+    let arguments: Vec<&str> = start.into_iter().chain(change.split(' ')).collect();
     namespace.kafka_tool("kafka.admin.ConfigCommand", &arguments).unwrap();
 }
 
 /// Checks that a pod cannot be evicted until the throttle is lifted, and that the status says why.
-fn check_evictions_wait(namespace: &Namespace, pod: &str) {
+fn check_evictions_wait(namespace: &Namespace, bootstrap: &str, pod: &str) {
     let evict = || {
         let path = format!("/api/v1/namespaces/{}/pods/{pod}/eviction?dryRun=All", namespace.name());
         let eviction = json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}});
@@ -105,7 +110,7 @@ fn check_evictions_wait(namespace: &Namespace, pod: &str) {
     };
     namespace.wait(&kafka(), "blocking evictions", names_topic).unwrap();
     assert!(is_refused(), "{:?}", evict());
-    namespace.patch("kafkatopic/bulk", &json!({"spec": {"config": {THROTTLED: null}}})).unwrap();
+    configure(namespace, bootstrap, &format!("topics --entity-name bulk --delete-config {THROTTLED}"));
     namespace.wait(&format!("pod/{pod}"), "evictable", |_| evict().is_ok()).unwrap();
 }
 
