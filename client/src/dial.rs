@@ -13,7 +13,7 @@ use futures::future::{self, Either};
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::net::{TcpStream, lookup_host};
 
-/// How long the attempts may stay silent before another one is made.
+/// The time for which the attempts may stay silent before another one is made.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 
 /// Connects to `host:port`. The caller limits the time.

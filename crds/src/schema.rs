@@ -56,7 +56,7 @@ pub struct Field {
     pub name: String,
     /// Whether it is required. This is set only if every Strimzi version required it.
     pub required: bool,
-    /// Whether the API server validates only the first level of its fields. [`Schema::check`] validates all levels.
+    /// True if the API server validates only the first level of its fields. [`Schema::check`] validates all levels.
     pub is_shallow: bool,
     /// Its allowed values.
     pub schema: Schema,

@@ -54,7 +54,7 @@ pub(crate) struct Lease<'a> {
     renewals: RefCell<VecDeque<i64>>,
 }
 
-/// Whether a store deletes young objects.
+/// A store's response to the deletion of young objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Deletions {
     Allowed,
@@ -65,7 +65,7 @@ pub(crate) enum Deletions {
 struct Listed {
     time: i64,
     name: String,
-    /// Whether its run has ended its lease.
+    /// True if its run has ended its lease.
     has_ended: bool,
 }
 

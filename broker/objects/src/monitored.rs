@@ -12,9 +12,9 @@ use tokio::time::Instant;
 
 use crate::redact::redact;
 
-/// How long requests must keep failing before that is reported. Shorter outages do no harm.
+/// The time for which requests must keep failing before that is reported. Shorter outages do no harm.
 const FAILING_MIN: Duration = Duration::from_secs(3 * 60);
-/// How long the same error is reported. Errors differ in their keys and durations, and each change rewrites a status.
+/// The time for which the same error is reported. Errors differ in their keys and durations, and each change rewrites a status.
 const REPORT_AGE_MAX: Duration = Duration::from_secs(10 * 60);
 /// The longest reported error, which has to fit into a condition.
 const REPORT_CHARS_MAX: usize = 1000;

@@ -25,7 +25,7 @@ use crate::platform;
 use crate::question::Inquiry;
 use crate::world::{self, World};
 
-/// How long a new broker waits for its address, from the creation of the Service or route.
+/// The time that a new broker waits for its address, from the creation of the Service or route.
 const GRACE_MS: i64 = 60_000;
 /// The same for a load balancer, which some clouds take minutes to create.
 const BALANCER_GRACE_MS: i64 = 300_000;

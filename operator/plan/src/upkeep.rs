@@ -50,7 +50,7 @@ pub struct Upkeep {
     pub draining: BTreeSet<NodeId>,
     /// Those of them that are told to take no new replicas. Old metadata versions cannot express this.
     pub cordoned: BTreeSet<NodeId>,
-    /// Whether the operator is restarting a node, or lets one settle before the next. A dead node or a restart that waits
+    /// True while the operator restarts a node, or lets one settle before the next. A dead node or a restart that waits
     /// for replicas is not a roll.
     pub is_rolling: bool,
     /// The broker that the operator is restarting.

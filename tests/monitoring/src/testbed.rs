@@ -38,7 +38,7 @@ pub(crate) struct Testbed {
     pub(crate) pods: Pods,
     /// The alerts that have fired.
     pub(crate) fired: BTreeSet<String>,
-    /// Whether Prometheus discovers the pods. It always discovers the operator.
+    /// True if Prometheus discovers the pods. It always discovers the operator.
     pub(crate) discovers_pods: bool,
     server: &'static Kubectl,
     namespace: String,

@@ -19,7 +19,7 @@ pub struct Sessions {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Session {
     epoch: BrokerEpoch,
-    /// When this leadership first saw the registration.
+    /// The time at which this leadership first saw the registration.
     begin: Instant,
     /// When the session expires without another heartbeat.
     expiry: Instant,

@@ -25,7 +25,7 @@ pub(crate) struct Present {
     is_paused: bool,
     is_template: bool,
     wants_backups: bool,
-    /// Whether it has a phase, which Strimzi does not write.
+    /// True if it has a phase, which Strimzi does not write.
     is_ours: bool,
     conditions: Vec<Condition>,
 }
