@@ -23,7 +23,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, bail};
 use ottla_harness::java::{self, Jars};
 
-use self::programs::{BRIDGE, BROKER, CLI, CONNECT, OPERATOR};
+use self::programs::{BROKER, CLI, CONNECT, ignored_tests};
 use crate::{demo, packages, place, program, progress};
 
 /// The arguments of `cargo xtask long`.
@@ -320,9 +320,8 @@ fn keycloak() -> Result<Finding> {
 
 fn stores() -> Result<Finding> {
     packages::ensure(packages::CLIENTS)?;
-    programs::ensure(&[BROKER])?;
-    let mut command =
-        cargo(&["test", "--package", "ottla-test-cluster", "--test", "tiered", "--", "clouds::", "--ignored"]);
+    let mut command = ignored_tests("ottla-test-cluster", "--test tiered")?;
+    command.arg("clouds::");
     let (figures, failure) = listen(&mut command, "stores", "object stores", |line| line.starts_with("test result"))?;
     Ok(Finding { name: "stores", seeds: "two stores".to_owned(), figures: figures.join(", "), failure })
 }
@@ -371,8 +370,7 @@ fn connect(scenarios: &[String], only: Option<&str>, seed: Option<u64>) -> Resul
 
 fn monitoring() -> Result<Finding> {
     packages::unpack_prometheus()?;
-    programs::ensure(&[BROKER, OPERATOR, CONNECT, BRIDGE, CLI])?;
-    let mut command = cargo(&["test", "--package", "ottla-test-monitoring", "--", "--ignored", "--nocapture"]);
+    let mut command = ignored_tests("ottla-test-monitoring", "--lib")?;
     let (figures, failure) =
         listen(&mut command, "monitoring", "dashboards and alerts", |line| line.contains(" alerts fired"))?;
     Ok(Finding { name: "monitoring", seeds: "both spellings".to_owned(), figures: figures.join(", "), failure })

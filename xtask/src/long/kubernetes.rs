@@ -4,9 +4,10 @@
 
 use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 
 use super::hostile::results;
+use super::programs::ignored_tests;
 use super::{Finding, listen};
 use crate::kubernetes::variant::{self, Variant};
 use crate::test::binaries::{self, Binary};
@@ -81,10 +82,10 @@ pub(super) fn tests(Arguments { variant, only, names }: &Arguments) -> Result<Fi
 
 pub(super) fn roll() -> Result<Finding> {
     let variant = Variant { slow: true, ..Variant::wanted()? };
-    let binary = compile()?.find(|binary| binary.target == "--test fire").context("find the test binary fire")?;
-    let mut command = on(variant, &Job::test(binary))?;
-    let ran =
-        start_with_nodes(variant).and_then(|()| results(command.args(["roll::", "--ignored", "--nocapture"]), "roll"));
+    packages::ensure(&[packages::CLIENTS, packages::CONNECT_IMAGE].concat())?;
+    let mut command = ignored_tests(END_TO_END, "--test fire")?;
+    command.arg("roll::").env(variant::VARIABLE, variant.words().join(","));
+    let ran = start_with_nodes(variant).and_then(|()| results(&mut command, "roll"));
     kubernetes::down()?;
     let (figures, failure) = ran?;
     let profile = std::env::var(build::PROFILE).unwrap_or_else(|_| "test".to_owned());

@@ -1,8 +1,12 @@
-//! Builds the programs that the tests of a long run start.
+//! Builds the tests of a long run, and the programs that they start.
 
-use anyhow::Result;
+use std::process::Command;
+
+use anyhow::{Context, Result};
 
 use super::cargo;
+use crate::test::binaries;
+use crate::test::job::Job;
 use crate::{program, progress};
 
 /// One of Ottla's binaries.
@@ -14,9 +18,7 @@ pub(super) struct Program {
 }
 
 pub(super) const BROKER: Program = Program { package: "ottla-server", variable: "OTTLA_BROKER" };
-pub(super) const OPERATOR: Program = Program { package: "ottla-operator", variable: "OTTLA_OPERATOR" };
 pub(super) const CONNECT: Program = Program { package: "ottla-connect", variable: "OTTLA_CONNECT" };
-pub(super) const BRIDGE: Program = Program { package: "ottla-bridge", variable: "OTTLA_BRIDGE" };
 pub(super) const CLI: Program = Program { package: "ottla-cli", variable: "OTTLA" };
 
 /// Builds the programs whose variables are not set.
@@ -31,4 +33,17 @@ pub(super) fn ensure(programs: &[Program]) -> Result<()> {
     program::run(cargo(&["test", "--quiet", "--no-run"]).args(selection))?;
     step.done();
     Ok(())
+}
+
+/// Returns the command for the ignored tests of one binary, such as `--test fire`.
+///
+/// It compiles the workspace with all programs as `cargo xtask test` does, and so compiles nothing after that. A
+/// selection of packages would have other features, and compile the dependencies again.
+pub(super) fn ignored_tests(package: &str, target: &str) -> Result<Command> {
+    let mut binaries = binaries::compile(&["--workspace"])?.binaries.into_iter();
+    let binary = binaries.find(|binary| binary.package == package && binary.target == target);
+    let binary = binary.with_context(|| format!("find the tests {target} of {package}"))?;
+    let mut command = Job::test(binary).without_time_limit().command()?;
+    command.args(["--ignored", "--nocapture"]);
+    Ok(command)
 }

@@ -5,6 +5,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use super::hostile::results;
+use super::programs::ignored_tests;
 use super::{Finding, cargo};
 use crate::kubernetes::programs::{self, CERT_MANAGER, Family, GITOPS, OPA};
 use crate::{packages, program, progress};
@@ -35,11 +36,9 @@ pub(super) fn cert_manager() -> Result<Finding> {
 
 pub(super) fn gitops() -> Result<Finding> {
     programs::ensure(&[&GITOPS])?;
-    let packages = ["ottla-server", "ottla-operator", "ottla-bridge", "ottla-registry", "ottla-test-kubernetes"];
-    let mut command = build(&packages, &["connect"], "health::")?;
+    let mut command = ignored_tests("ottla-test-kubernetes", "--test connect")?;
     command.env("OTTLA_GITOPS_JUDGE", GITOPS.program("gitops")?).env("OTTLA_ARGO_CD", GITOPS.sources(ARGO_CD)?);
-    command.env("OTTLA_XTASK", std::env::current_exe().context("find xtask's own file")?);
-    finding("gitops", &GITOPS, &mut command)
+    finding("gitops", &GITOPS, command.arg("health::"))
 }
 
 /// Builds the programs and some test binaries of `packages`. Returns the command for the ignored tests that match `filter`.

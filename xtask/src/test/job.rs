@@ -96,6 +96,11 @@ impl Job {
         Job { wrapper: AT_LOWEST_PRIORITY, ..self }
     }
 
+    /// Lets the job take as long as it needs.
+    pub fn without_time_limit(self) -> Job {
+        Job { wrapper: &[], ..self }
+    }
+
     /// Starts the process.
     pub fn start(&self) -> Result<Running> {
         let logs = place::target().join("test-logs");
