@@ -142,6 +142,29 @@ pub enum ClientError {
     Batch(#[from] BatchError),
 }
 
+/// The protocol of a port that is no plaintext Kafka listener. It is the cause inside a [`ClientError::Broken`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum OtherProtocol {
+    /// The peer answered with a TLS record.
+    #[error("this port speaks TLS, and the client is not configured for it")]
+    Tls,
+    /// The peer answered with an HTTP status line.
+    #[error("this port speaks HTTP, not Kafka's protocol")]
+    Http,
+}
+
+impl OtherProtocol {
+    /// Recognizes the first bytes of a response, which a broker would use for its length.
+    pub(crate) fn recognize(bytes: [u8; 4]) -> Option<OtherProtocol> {
+        match &bytes {
+            // An alert or a handshake, and the major version.
+            [21 | 22, 3, ..] => Some(OtherProtocol::Tls),
+            b"HTTP" => Some(OtherProtocol::Http),
+            _ => None,
+        }
+    }
+}
+
 impl ClientError {
     /// Returns the error for an empty list of addresses.
     pub(crate) fn no_address() -> ClientError {

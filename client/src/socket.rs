@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::admin::Settings;
 use crate::dial::dial;
-use crate::error::ClientError;
+use crate::error::{ClientError, OtherProtocol};
 use crate::tokens::{AccessToken, TokenSource};
 use crate::traffic::Counted;
 use ottla_wire::exchange::{Asked, Exchange, ReadError};
@@ -313,6 +313,9 @@ impl Socket {
         let length = self.stream.read_u32().await? as usize;
         let most = self.answer_bytes_max;
         if most < length {
+            if let Some(other) = OtherProtocol::recognize((length as u32).to_be_bytes()) {
+                return Err(std::io::Error::new(std::io::ErrorKind::InvalidData, other));
+            }
             let text = format!("the response has {length} bytes, and the limit is {most}");
             return Err(std::io::Error::new(std::io::ErrorKind::InvalidData, text));
         }
