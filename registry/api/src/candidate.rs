@@ -18,6 +18,10 @@ use crate::scope::Numbered;
 /// The metadata property that repeats a version's number.
 pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
 
+/// The keys by which a file of Avro or JSON Schema is recognized in the place of a request.
+const SCHEMA_KEYS: [&str; 8] = ["type", "fields", "$schema", "$ref", "properties", "oneOf", "anyOf", "allOf"];
+const WRAPPING: &str = "the schema's text belongs in the field \"schema\", as a string: jq -Rs '{schema: .}' FILE";
+
 /// The body of a request to register, look up or check a schema.
 #[derive(Clone)]
 pub(crate) struct Submission {
@@ -52,7 +56,17 @@ pub(crate) type Contract = (Option<Metadata>, Option<RuleSet>);
 
 impl Submission {
     pub(crate) fn parse(bytes: &[u8]) -> Result<Submission, Failure> {
-        let mut body = Body::parse(bytes)?;
+        let mut body = Body::parse(bytes).map_err(|mut failure| {
+            // A file of Protobuf, or of a primitive type or a union of Avro.
+            if bytes.trim_ascii_start().first().is_some_and(|first| *first != b'{') {
+                failure.message = format!("{}; {WRAPPING}", failure.message);
+            }
+            failure
+        })?;
+        // Without this check, a subject with a version would take the file as a request to change nothing.
+        if !body.0.contains_key("schema") && SCHEMA_KEYS.iter().any(|key| body.0.contains_key(*key)) {
+            return Err(Code::InvalidSchema.because(format!("Empty schema: the body is a schema itself; {WRAPPING}")));
+        }
         for name in ["schemaTagsToAdd", "schemaTagsToRemove", "propagateSchemaTags"] {
             if body.0.get(name).is_some_and(|value| *value == Value::Bool(true) || value.get(0).is_some()) {
                 let message =
