@@ -9,6 +9,8 @@
 //! No object is ever changed, so the bucket may be immutable.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{DirBuilder, File};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -24,6 +26,9 @@ use serde::de::DeserializeOwned;
 
 use crate::lease::{self, Deletions};
 use crate::{PARALLEL, Progress, shown};
+
+/// The file by which `FileSystemStorage` tells a store from an empty mount point.
+const DIRECTORY_MARKER: &str = "ottla-store";
 
 /// The numbers of the chunks that backups list, by their run.
 type Needed = BTreeMap<String, BTreeSet<u64>>;
@@ -62,6 +67,33 @@ impl Store {
             anyhow::Ok(Store { objects: ottla_objects::open(&config)?, config, warnings })
         };
         open().with_context(|| format!("cannot use the store's settings in {}", file.display()))
+    }
+
+    /// Opens the store in a directory.
+    pub fn open_directory(root: &Path) -> Result<Store> {
+        ensure!(
+            root.join(DIRECTORY_MARKER).exists(),
+            "{} holds no backups: it lacks the file {DIRECTORY_MARKER}",
+            root.display()
+        );
+        let root = std::path::absolute(root)?;
+        let root = root.to_str().with_context(|| format!("the path {} must be UTF-8", root.display()))?;
+        let properties =
+            Properties::from_iter([("storage.backend.class", "FileSystemStorage"), ("storage.root", root)]);
+        let config = StoreConfig::read(&properties, "", &mut Warnings::new())?;
+        Ok(Store { objects: ottla_objects::open(&config)?, config, warnings: Vec::new() })
+    }
+
+    /// Makes a directory a store, and returns whether it was none. Only its owner may read a new directory, because backups
+    /// are not encrypted.
+    pub fn create_directory(root: &Path) -> Result<bool> {
+        let marker = root.join(DIRECTORY_MARKER);
+        if marker.exists() {
+            return Ok(false);
+        }
+        let created =
+            DirBuilder::new().recursive(true).mode(0o700).create(root).and_then(|()| File::create(&marker)?.sync_all());
+        created.map(|()| true).with_context(|| format!("cannot create {}", marker.display()))
     }
 
     /// Returns the clusters that have a backup.
