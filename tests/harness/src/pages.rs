@@ -8,6 +8,17 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
+/// Our programs, and the folders of their packages.
+const PROGRAMS: [(&str, &str); 7] = [
+    ("ottla", "cli"),
+    ("ottla-broker", "broker/server"),
+    ("ottla-operator", "operator/process"),
+    ("ottla-connect", "connect/program"),
+    ("ottla-bridge", "bridge/server"),
+    ("ottla-registry", "registry/server"),
+    ("ottla-console", "console/server"),
+];
+
 /// A fenced code block.
 #[derive(Debug)]
 pub struct Block {
@@ -32,15 +43,75 @@ fn read(page: &str) -> Result<String> {
 /// # Errors
 /// Fails if git cannot list the pages, or if one cannot be read.
 pub fn blocks() -> Result<Vec<Block>> {
+    Ok(pages()?.iter().flat_map(|(page, text)| blocks_of(page, text)).collect())
+}
+
+/// Returns the path and the text of each page.
+fn pages() -> Result<Vec<(String, String)>> {
     let mut git = Command::new("git");
     git.args(["ls-files", "--cached", "--others", "--exclude-standard", "--", "*.md"]).current_dir(checkout());
     let listed = git.output().context("start git")?;
     ensure!(listed.status.success(), "git cannot list the pages: {}", String::from_utf8_lossy(&listed.stderr));
-    let mut blocks = Vec::new();
-    for page in String::from_utf8_lossy(&listed.stdout).lines().filter(|page| checkout().join(page).is_file()) {
-        blocks.extend(blocks_of(page, &read(page)?));
+    let listed = String::from_utf8_lossy(&listed.stdout);
+    listed
+        .lines()
+        .filter(|page| checkout().join(page).is_file())
+        .map(|page| Ok((page.to_owned(), read(page)?)))
+        .collect()
+}
+
+/// Returns the README and the pages of the manual. Decisions are left out, because they also describe rejected designs.
+fn manual() -> Result<Vec<(String, String)>> {
+    let mut pages = pages()?;
+    pages
+        .retain(|(page, _)| page == "README.md" || (page.starts_with("docs/") && !page.starts_with("docs/decisions/")));
+    Ok(pages)
+}
+
+/// Returns the words of each call of `program` that stands between backticks.
+fn mentions(text: &str, program: &str) -> Vec<Vec<String>> {
+    let spans = text.lines().flat_map(|line| line.split('`').skip(1).step_by(2));
+    spans.filter(|span| span.starts_with(&format!("{program} "))).map(arguments).collect()
+}
+
+/// Like [`check_commands`], for the command lines in the manual's prose. A line ends before an ellipsis or `COMMAND`.
+///
+/// # Errors
+/// Fails if `parse` rejects a command line.
+pub fn check_mentions<E: Display>(program: &str, parse: impl Fn(Vec<String>) -> Result<(), E>) -> Result<()> {
+    let mut rejected = Vec::new();
+    for (page, text) in manual()? {
+        for words in mentions(&text, program) {
+            let line = words.join(" ");
+            let words = words.into_iter().take_while(|word| word != "…" && word != "COMMAND").collect();
+            rejected.extend(parse(words).err().map(|error| format!("{page}: {line}\n{error}")));
+        }
     }
-    Ok(blocks)
+    ensure!(rejected.is_empty(), "{}", rejected.join("\n"));
+    Ok(())
+}
+
+/// Checks that each of our programs that the manual runs is installed by the same page, or by docs/install.md.
+///
+/// # Errors
+/// Fails with the pages that run another program.
+pub fn check_installed() -> Result<()> {
+    let (installation, mut missing) = (read("docs/install.md")?, Vec::new());
+    for (page, text) in manual()? {
+        for (program, folder) in PROGRAMS {
+            let is_installed = [&text, &installation]
+                .iter()
+                .any(|text| text.contains(&format!("cargo install --locked --path {folder}")));
+            let is_run = !mentions(&text, program).is_empty()
+                || blocks_of(&page, &text).iter().any(|block| !block.commands(program).is_empty());
+            if is_run && !is_installed {
+                missing
+                    .push(format!("{page} runs {program}; use a command of `ottla`, or show how to install {folder}"));
+            }
+        }
+    }
+    ensure!(missing.is_empty(), "{}", missing.join("\n"));
+    Ok(())
 }
 
 /// Passes every documented command line of `program` to `parse`, with the program as its first word.
