@@ -1,6 +1,8 @@
 //! `ottla acls`: lists, adds and removes access rules. The options are those of Kafka's script.
 
-use anyhow::{Context, Result};
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use ottla_advice::access::rule_text;
 use ottla_client::Admin;
@@ -11,6 +13,7 @@ use serde_json::{Value, json};
 
 use crate::help::Examples;
 use crate::output::{Output, Table};
+use crate::owners;
 
 pub(crate) const EXAMPLES: Examples = &[
     (
@@ -28,20 +31,33 @@ const COLUMNS: &str = "principal permission operation resource-type pattern-type
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// List the rules (the default).
-    List {
-        /// Only the rules that name this principal, such as `User:alice`.
-        #[arg(long)]
-        principal: Option<String>,
-    },
-    /// Add a rule for each operation.
+    #[command(alias = "ls")]
+    List(List),
+    /// Add a rule for each resource and operation.
+    #[command(alias = "create")]
     Add(Rules),
     /// Remove exactly these rules.
+    #[command(aliases = ["delete", "rm"])]
     Remove(Rules),
 }
 
-/// Rules that differ only in their operation.
+/// Options of `ottla acls list`.
+#[derive(Debug, Default, Args)]
+pub(crate) struct List {
+    /// Only the rules that name this principal, such as `User:alice`.
+    #[arg(long)]
+    principal: Option<String>,
+    /// Only the rules that apply to this topic, by its name, a prefix or `*`.
+    #[arg(long, value_name = "NAME")]
+    topic: Option<String>,
+    /// Only the rules that apply to this group.
+    #[arg(long, value_name = "ID", conflicts_with = "topic")]
+    group: Option<String>,
+}
+
+/// Rules that differ only in their resource and operation.
 #[derive(Debug, Args)]
-#[command(group(ArgGroup::new("who").required(true)), group(ArgGroup::new("what").required(true)))]
+#[command(group(ArgGroup::new("who").required(true)), group(ArgGroup::new("what").required(true).multiple(true)))]
 pub(crate) struct Rules {
     /// The principal that is allowed, such as `User:alice` or `User:*`.
     #[arg(long, group = "who", value_name = "PRINCIPAL")]
@@ -53,8 +69,15 @@ pub(crate) struct Rules {
     #[arg(long, aliases = ["allow-host", "deny-host"], default_value = "*")]
     host: String,
     /// An operation, such as Read, Write or All. May be repeated.
-    #[arg(long, required = true, value_parser = operation)]
+    #[arg(long, required_unless_present_any = ["producer", "consumer"], value_delimiter = ',', value_parser = operation)]
+    #[arg(conflicts_with_all = ["producer", "consumer"])]
     operation: Vec<Operation>,
+    /// The operations of a producer: Write, Describe and Create on the topic, and Write and Describe on a transactional id.
+    #[arg(long, requires = "topic")]
+    producer: bool,
+    /// The operations of a consumer: Read and Describe on the topic, and Read on the group.
+    #[arg(long, requires = "topic", requires = "group")]
+    consumer: bool,
     /// A topic, or `*` for all.
     #[arg(long, group = "what", value_name = "NAME")]
     topic: Option<String>,
@@ -74,7 +97,7 @@ pub(crate) struct Rules {
     #[arg(long, group = "what")]
     whole_cluster: bool,
     /// How the name is matched.
-    #[arg(long, value_enum, value_name = "TYPE", default_value_t = Matching::Literal)]
+    #[arg(long, value_enum, ignore_case = true, value_name = "TYPE", default_value_t = Matching::Literal)]
     resource_pattern_type: Matching,
 }
 
@@ -85,21 +108,26 @@ enum Matching {
 }
 
 /// Runs a subcommand.
-pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
-    let (rules, results, done) = match action.unwrap_or(Action::List { principal: None }) {
-        Action::List { principal } => {
-            let mut rules = admin.acls(&Filter { principal, ..ALL }).await?;
+pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
+    let (rules, results, done) = match action.unwrap_or(Action::List(List::default())) {
+        Action::List(List { principal, topic, group }) => {
+            let mut filter = Filter { principal, ..ALL };
+            let named = topic.map(|name| (ResourceType::Topic, name)).or(group.map(|id| (ResourceType::Group, id)));
+            if let Some((resource_type, name)) = named {
+                filter = Filter { resource_type, name: Some(name), pattern_type: PatternType::Match, ..filter };
+            }
+            let mut rules = admin.acls(&filter).await?;
             rules.sort_by(|one, other| (&one.principal, one).cmp(&(&other.principal, other)));
             output.table(&Table::new(COLUMNS, rules.iter().map(row)), "there are no such rules");
             return Ok(());
         }
         Action::Add(rules) => {
-            let rules = rules.each();
+            let rules = rules.each()?;
             let results = admin.create_acls(&rules).await?;
             (rules, results, "added")
         }
         Action::Remove(rules) => {
-            let rules = rules.each();
+            let rules = rules.each()?;
             for rule in &rules {
                 let found = admin.acls(&exactly(rule)).await?;
                 found.first().with_context(|| format!("there is no such rule: {}", rule_text(rule)))?;
@@ -113,11 +141,14 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
         result.with_context(|| format!("the rule was not {done}: {text}"))?;
         output.done(&format!("{done} the rule: {text}"), &json!({done: text}));
     }
+    if let Some(rule) = rules.first() {
+        owners::note_user(state, admin, &rule.principal).await;
+    }
     Ok(())
 }
 
 impl Rules {
-    fn each(self) -> Vec<Rule> {
+    fn each(self) -> Result<Vec<Rule>> {
         let named = [
             (ResourceType::Topic, self.topic),
             (ResourceType::Group, self.group),
@@ -126,20 +157,43 @@ impl Rules {
             (ResourceType::User, self.user_principal),
             (ResourceType::Cluster, self.whole_cluster.then(|| CLUSTER_NAME.to_owned())),
         ];
-        let named = named.into_iter().find_map(|(kind, name)| Some((kind, name?)));
-        let (resource_type, name) = named.expect("one resource is required");
         let is_prefix = self.resource_pattern_type == Matching::Prefixed;
         let pattern_type = if is_prefix { PatternType::Prefixed } else { PatternType::Literal };
         let permission = if self.allow_principal.is_some() { Permission::Allow } else { Permission::Deny };
         let principal = self.allow_principal.or(self.deny_principal).expect("one principal is required");
-        let (pattern, host) = (Pattern { resource_type, pattern_type, name }, self.host);
-        let rule = Rule { pattern, principal, host, operation: Operation::All, permission };
-        self.operation.into_iter().map(|operation| Rule { operation, ..rule.clone() }).collect()
+        let mut rules = Vec::new();
+        for (resource_type, name) in named.into_iter().filter_map(|(kind, name)| Some((kind, name?))) {
+            let mut operations = self.operation.clone();
+            operations.extend(of_roles(resource_type, self.producer, self.consumer));
+            ensure!(
+                !operations.is_empty(),
+                "--producer and --consumer have no operation on a {resource_type:?}; use --operation"
+            );
+            let pattern = Pattern { resource_type, pattern_type, name };
+            let (principal, host) = (principal.clone(), self.host.clone());
+            let rule = Rule { pattern, principal, host, operation: Operation::All, permission };
+            rules.extend(operations.into_iter().map(|operation| Rule { operation, ..rule.clone() }));
+        }
+        Ok(rules)
+    }
+}
+
+/// Returns the operations that `--producer` and `--consumer` stand for in Kafka's script.
+fn of_roles(resource_type: ResourceType, is_producer: bool, is_consumer: bool) -> Vec<Operation> {
+    use Operation::{Create, Describe, Read, Write};
+    match (resource_type, is_producer, is_consumer) {
+        (ResourceType::Topic, true, true) => vec![Read, Write, Describe, Create],
+        (ResourceType::Topic, true, false) => vec![Write, Describe, Create],
+        (ResourceType::Topic, false, true) => vec![Read, Describe],
+        (ResourceType::TransactionalId, true, _) => vec![Write, Describe],
+        (ResourceType::Group, _, true) => vec![Read],
+        _ => Vec::new(),
     }
 }
 
 fn operation(name: &str) -> Result<Operation, &'static str> {
-    Operation::named(name).ok_or("must be an operation, such as Read, Write, Describe, AlterConfigs or All")
+    let operation = Operation::named(&name.replace(['_', '-'], ""));
+    operation.ok_or("must be an operation, such as Read, Write, Describe, AlterConfigs or All")
 }
 
 fn row(Rule { pattern, principal, host, operation, permission }: &Rule) -> Value {

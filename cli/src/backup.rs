@@ -78,8 +78,8 @@ pub(crate) struct RestoreArguments {
 
 #[derive(Debug, Args)]
 struct StoreOptions {
-    /// A properties file that describes the store with the keys of tiered storage, such as storage.backend.class.
-    #[arg(long, global = true, value_name = "FILE", env = "OTTLA_BACKUP_STORE")]
+    /// A directory, or a properties file that describes the store with the keys of tiered storage.
+    #[arg(long, global = true, value_name = "PATH", env = "OTTLA_BACKUP_STORE")]
     store: Option<PathBuf>,
     #[command(flatten)]
     output: Output,
@@ -92,6 +92,7 @@ pub(crate) fn run(state: &Path, Arguments { action, options }: Arguments) -> Res
             let transaction_wait = transaction_wait.unwrap_or(create::TRANSACTION_WAIT);
             let (cluster, wanted) =
                 (cluster(state, &target)?, create::Options { keep, is_full: full, transaction_wait });
+            options.prepare_directory()?;
             let outcome = options.with_store(Unit::Items("offsets"), async |store, progress| {
                 create::create(&cluster, store, wanted, progress).await
             });
@@ -127,13 +128,45 @@ pub(crate) fn run_restore(state: &Path, arguments: RestoreArguments) -> Result<(
     let outcome = options
         .with_store(Unit::Bytes, async |store, progress| restore::restore(&cluster, store, &wanted, progress).await);
     options.report(&outcome?);
+    options
+        .output
+        .remark("the empty topic __ottla_restore-… keeps this restore from being repeated; you may delete it");
     Ok(())
 }
 
 impl StoreOptions {
+    /// Returns the path of `--store`, and whether it names a directory.
+    fn path(&self) -> Result<(&Path, bool)> {
+        let path =
+            self.store.as_deref().context("--store must name a directory, or a file with the store's settings")?;
+        let text = path.to_string_lossy();
+        ensure!(
+            !text.contains("://"),
+            "--store takes no URL; name a file with storage.backend.class and the bucket's keys"
+        );
+        ensure!(
+            path.exists() || text.ends_with('/'),
+            "--store {text} does not exist; name a file with the store's settings, or end a new directory with /"
+        );
+        Ok((path, path.is_dir() || text.ends_with('/')))
+    }
+
+    /// Makes the directory of `--store` a store, unless it is one. The note reveals a volume that is not mounted.
+    fn prepare_directory(&self) -> Result<()> {
+        if let (path, true) = self.path()?
+            && Store::create_directory(path)?
+        {
+            print_error(&format!("note: {} is a new store", path.display()));
+        }
+        Ok(())
+    }
+
     /// Opens the store, and works on it with a progress bar.
     fn with_store<T>(&self, unit: Unit, work: impl AsyncFnOnce(&Store, Progress<'_>) -> Result<T>) -> Result<T> {
-        let store = Store::open(self.store.as_deref().context("--store must name a file with the store's settings")?)?;
+        let store = match self.path()? {
+            (directory, true) => Store::open_directory(directory)?,
+            (file, false) => Store::open(file)?,
+        };
         warn(&store.warnings);
         let bar = output::progress(Some(0), unit);
         let progress = |done, total| {

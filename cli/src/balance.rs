@@ -7,7 +7,6 @@ mod job;
 mod proposal;
 
 use std::collections::BTreeSet;
-use std::io::{IsTerminal, Write};
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -21,7 +20,7 @@ use ottla_vocabulary::{NodeId, TopicName};
 use self::proposal::Proposal;
 use crate::help::Examples;
 use crate::output::{Output, cell, nodes};
-use crate::print::{print_error, print_line};
+use crate::print::{confirm, print_line};
 use crate::{Administration, values};
 
 pub(crate) const EXAMPLES: Examples = &[
@@ -193,14 +192,7 @@ fn check_brokers(mode: &Mode, world: &World) -> Result<()> {
 
 /// Asks for approval, if there is a person to ask.
 fn ask() -> Result<bool> {
-    if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
-        return Ok(false);
-    }
-    print_error("");
-    write!(std::io::stderr(), "Carry out this proposal? [y/N] ").context("cannot ask for approval")?;
-    let mut answer = String::new();
-    std::io::stdin().read_line(&mut answer).context("cannot read the answer")?;
-    Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
+    Ok(confirm("\nCarry out this proposal?")? == Some(true))
 }
 
 fn goal(name: &str) -> Result<Goal> {

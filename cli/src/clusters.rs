@@ -13,6 +13,8 @@ use ottla_plan::{names, topics::topic_name};
 use serde_json::Value;
 
 use crate::login;
+use crate::overrides::{self, Override};
+use crate::print::one_line;
 
 /// Reads the view of the clusters in a folder.
 ///
@@ -31,14 +33,20 @@ pub(crate) const HEADING: &str = "Cluster";
 pub(crate) struct Target {
     /// The bootstrap brokers [default: those of the cluster that `ottla up` runs here].
     #[arg(long, short, global = true, value_name = "HOST:PORT,…", value_delimiter = ',')]
-    #[arg(env = "OTTLA_BOOTSTRAP_SERVER", help_heading = HEADING)]
+    #[arg(env = "OTTLA_BOOTSTRAP_SERVER", help_heading = HEADING, value_parser = address)]
+    #[arg(aliases = ["brokers", "bootstrap-servers"])]
     bootstrap_server: Vec<String>,
     /// The local cluster to use, if several are running.
     #[arg(long, global = true, value_name = "NAME", help_heading = HEADING, conflicts_with = "bootstrap_server")]
     cluster: Option<String>,
     /// A properties file with TLS and SASL settings, as used by Kafka's own tools.
     #[arg(long, global = true, value_name = "FILE", env = "OTTLA_COMMAND_CONFIG", help_heading = HEADING)]
+    #[arg(aliases = ["consumer.config", "producer.config"])]
     command_config: Option<PathBuf>,
+    /// A setting for TLS or SASL, with its name in Java, kcat or rpk. It overrides the file; may be repeated.
+    #[arg(long = "command-property", short = 'X', global = true, value_name = "KEY=VALUE", help_heading = HEADING)]
+    #[arg(aliases = ["consumer-property", "producer-property"], value_parser = Override::parse)]
+    overrides: Vec<Override>,
 }
 
 impl Target {
@@ -49,19 +57,16 @@ impl Target {
     /// # Errors
     /// If the cluster is ambiguous or has no open listener, or the properties file is invalid.
     pub(crate) fn connection(&self, state: &Path, topic: &str) -> Result<(Vec<String>, Settings)> {
-        let (named, settings) = match &self.command_config {
-            Some(file) => login::read(file)?,
-            None => Default::default(),
-        };
+        let (named, settings) = login::read(self.command_config.as_deref(), &self.overrides)?;
         self.check_unambiguous(!named.is_empty())?;
-        let addresses = match (self.bootstrap_server.is_empty(), named.is_empty()) {
+        let addresses = match (!self.has_bootstrap_server(), named.is_empty()) {
             (false, _) => self.bootstrap_server.clone(),
-            (true, false) => named,
+            (true, false) => named.iter().flat_map(|one| address(one)).collect(),
             (true, true) => {
                 let elsewhere =
                     |error| anyhow!("{error:#}\nhint: for any other cluster, give --bootstrap-server HOST:PORT");
                 let kafka = self.cluster(state, topic).map_err(elsewhere)?;
-                if self.command_config.is_none() {
+                if !self.is_explicit() {
                     return operator_connection(state, &kafka);
                 }
                 let first = addresses(&kafka).into_iter().next();
@@ -70,6 +75,11 @@ impl Target {
             }
         };
         Ok((addresses, settings))
+    }
+
+    /// Returns whether `--bootstrap-server` applies. It may come from the environment, so an address in `-X` replaces it.
+    fn has_bootstrap_server(&self) -> bool {
+        !self.bootstrap_server.is_empty() && !self.overrides.iter().any(Override::is_address)
     }
 
     /// Fails if `--cluster` and an address may mean different clusters.
@@ -83,9 +93,9 @@ impl Target {
         }
     }
 
-    /// Returns whether the options name a cluster by its address or by a properties file.
+    /// Returns whether the options name a cluster by its address or by client properties.
     pub(crate) fn is_explicit(&self) -> bool {
-        !self.bootstrap_server.is_empty() || self.command_config.is_some()
+        !self.bootstrap_server.is_empty() || self.command_config.is_some() || !self.overrides.is_empty()
     }
 
     /// Returns whether `--cluster` is given.
@@ -100,8 +110,9 @@ impl Target {
     pub(crate) fn client_properties(&self, state: &Path) -> Result<Properties> {
         let mut properties =
             self.command_config.as_deref().map(ottla_http::program::load).transpose()?.unwrap_or_default();
+        overrides::apply(&self.overrides, &mut properties)?;
         self.check_unambiguous(properties.contains("bootstrap.servers"))?;
-        if !self.bootstrap_server.is_empty() {
+        if self.has_bootstrap_server() {
             properties.set("bootstrap.servers", self.bootstrap_server.join(","));
         } else if !properties.contains("bootstrap.servers") {
             properties.set("bootstrap.servers", self.connection(state, "")?.0.join(","));
@@ -172,6 +183,14 @@ pub(crate) fn full_name(view: &View, kafka: &Kafka) -> String {
     }
 }
 
+/// Parses a broker's address. As in Java, a listener's name before it is ignored; as in kcat, the port defaults to 9092.
+fn address(text: &str) -> Result<String, Infallible> {
+    let text = text.trim();
+    let text = text.split_once("://").map_or(text, |(_, rest)| rest).trim_end_matches('/');
+    let lacks_port = !text.is_empty() && (text.ends_with(']') || !text.contains(':'));
+    Ok(if lacks_port { format!("{text}:9092") } else { text.to_owned() })
+}
+
 /// Parses a key separator. A tab is hard to type, so `\t` stands for one.
 ///
 /// # Errors
@@ -220,7 +239,7 @@ pub(crate) fn readiness<R: Resource>(resource: &R) -> (String, Option<String>) {
     if find("Ready").is_some() {
         return ("Ready".to_owned(), None);
     }
-    let text = |value: &Value| value.as_str().map(str::to_owned);
+    let text = |value: &Value| value.as_str().map(|text| one_line(text).into_owned());
     // Topics use Kubernetes' `Ready=False`; others use Strimzi's `NotReady`, which is `Unknown` while they only need time.
     let refused = conditions.iter().find(|one| one["type"] == "Ready" && one["status"] == "False");
     let unready = conditions.iter().find(|one| one["type"] == "NotReady" && one["status"] != "False");
@@ -250,7 +269,9 @@ pub(crate) fn warnings(view: &View) -> Vec<String> {
 fn warnings_of<R: Resource>(resource: &R) -> Vec<String> {
     let warnings = conditions(resource).iter().filter(|condition| condition["type"] == "Warning");
     let texts = warnings.filter_map(|condition| condition["message"].as_str());
-    texts.map(|text| format!("warning about {}: {text}", resource.name_and_status().0)).collect()
+    texts
+        .map(|text| one_line(&format!("warning about {}: {text}", resource.name_and_status().0)).into_owned())
+        .collect()
 }
 
 /// Returns the bootstrap address of each listener of a cluster.

@@ -1,5 +1,7 @@
 //! `ottla configs`: shows and changes the configuration of topics, brokers, loggers, groups and subscriptions to client metrics.
 
+use std::path::Path;
+
 use anyhow::{Context, Result, bail};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use ottla_client::admin::configs::{Config, Origin, ResourceType};
@@ -9,6 +11,7 @@ use serde_json::{Value, json};
 
 use crate::help::Examples;
 use crate::output::{Output, Table, cell};
+use crate::owners;
 use crate::print::print_line;
 use crate::values::Changes;
 
@@ -18,7 +21,7 @@ pub(crate) const EXAMPLES: Examples = &[
         "Explain one setting and where its value comes from",
         "ottla configs describe --topic orders retention.ms --verbose",
     ),
-    ("Keep records for a week", "ottla configs alter --topic orders --add-config retention.ms=604800000"),
+    ("Keep records for a week", "ottla configs alter --topic orders --add-config retention.ms=7d"),
     ("Go back to the brokers' default", "ottla configs alter --topic orders --delete-config retention.ms"),
     (
         "Change all brokers while they run",
@@ -142,28 +145,39 @@ impl Resource {
 }
 
 /// Runs a subcommand.
-pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
+pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.expect("an action is required") {
         Action::Describe(options) => describe(admin, &options, output).await?,
         Action::Alter { resource, changes } => {
-            let ((kind, name), values) = (resource.named()?, changes.by_key()?);
-            let change = |value: &Option<String>| value.clone().map_or(ConfigChange::Delete, ConfigChange::Set);
-            let operations = values.iter().map(|(key, value)| (key.clone(), change(value))).collect();
-            let subject = subject(kind, &name);
-            let altered = admin.alter_config((kind, &name), &operations, changes.effect()).await;
-            altered.with_context(|| format!("cannot change {subject}"))?;
-            let hidden = |key: &str, value: String| if is_sensitive(key) { HIDDEN.to_owned() } else { value };
-            let values =
-                values.into_iter().map(|(key, value)| (key.clone(), value.map(|value| hidden(&key, value)))).collect();
-            output.done(
-                &changes.sentence(&subject, &values),
-                &json!({"type": word(kind), "name": name, "changes": values}),
-            );
+            let (kind, name) = resource.named()?;
+            alter(state, admin, (kind, &name), &changes, output).await?;
         }
         Action::List { entity_type } => {
             let names = admin.config_resources(entity_type.resource_type()?).await?;
             output.table(&Table::new("name", names.iter().map(|name| json!([name]))), "there are none");
         }
+    }
+    Ok(())
+}
+
+/// Changes the settings of a resource, and reports it.
+pub(crate) async fn alter(
+    state: &Path,
+    admin: &mut Admin,
+    (kind, name): (ResourceType, &str),
+    changes: &Changes,
+    output: Output,
+) -> Result<()> {
+    let (values, subject) = (changes.by_key()?, subject(kind, name));
+    let change = |value: &Option<String>| value.clone().map_or(ConfigChange::Delete, ConfigChange::Set);
+    let operations = values.iter().map(|(key, value)| (key.clone(), change(value))).collect();
+    let altered = admin.alter_config((kind, name), &operations, changes.effect()).await;
+    altered.with_context(|| format!("cannot change {subject}"))?;
+    let hidden = |key: &str, value: String| if is_sensitive(key) { HIDDEN.to_owned() } else { value };
+    let values = values.into_iter().map(|(key, value)| (key.clone(), value.map(|value| hidden(&key, value)))).collect();
+    output.done(&changes.sentence(&subject, &values), &json!({"type": word(kind), "name": name, "changes": values}));
+    if kind == ResourceType::Topic {
+        owners::note_topic(state, admin, name, "reverts settings that differ from its spec.config").await;
     }
     Ok(())
 }

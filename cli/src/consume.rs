@@ -1,30 +1,39 @@
 //! `ottla consume`: prints the records of a topic, one per line.
 
-use std::collections::BTreeMap;
-use std::io::{BufWriter, ErrorKind, Write};
+mod format;
+mod printer;
+mod start;
+
+use std::io::{BufWriter, IsTerminal, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use clap::{Args, ValueEnum};
+use indicatif::ProgressBar;
 use ottla_client::{
-    Admin, ClientError, Consumer, ConsumerSettings, Edge, GroupConsumer, GroupProtocol, GroupSettings, Isolation,
-    OffsetQuery, Record, Start,
+    Admin, Consumer, ConsumerSettings, Edge, GroupConsumer, GroupProtocol, GroupSettings, Isolation, OffsetQuery,
+    Offsets, Record, Start,
 };
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_vocabulary::Timestamp;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use serde_json::{Value, json};
+use rustix::fs::{FileType, fstat};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clusters::{self, Target};
 use crate::help::Examples;
-use crate::output::{Output, bytes, cell};
+use crate::output::{Output, Unit, count, progress};
 use crate::print::print_error;
 use crate::topics;
 use crate::values::{self, OneTopic};
+use format::Format;
+use printer::{Field, Layout, Printer};
+pub(crate) use start::Position;
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Print everything that is there, and end", "ottla consume orders --end"),
+    ("Print the last five records", "ottla consume orders --end --last 5"),
+    ("Lay out each record as with kcat", r"ottla consume orders --end -f '%p:%o %k=%s\n'"),
     ("Print the last ten minutes with details", "ottla consume orders --end --since 10m --print timestamp,key,headers"),
     ("Leave out aborted and open transactions", "ottla consume orders --end --isolation-level read_committed"),
     (
@@ -34,6 +43,9 @@ pub(crate) const EXAMPLES: Examples = &[
     ("The same with the newer group protocol", "ottla consume orders --group audit --group-protocol consumer -n 2"),
 ];
 
+/// How often a member with `--end` looks at its positions. No record announces that it was assigned an exhausted partition.
+const END_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+
 /// Options of `ottla consume`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
@@ -41,8 +53,8 @@ pub(crate) struct Arguments {
     topic: OneTopic,
     #[command(flatten)]
     target: Target,
-    /// Exit at the current end of the topic instead of waiting for more records.
-    #[arg(long, short = 'e', conflicts_with_all = ["group", "new"])]
+    /// Exit at the current end of the topic instead of waiting for more records. A group commits first.
+    #[arg(long, short = 'e', conflicts_with = "new")]
     end: bool,
     /// Begin with the oldest record (the default, unlike in Kafka's script).
     #[arg(long, group = "start")]
@@ -53,14 +65,17 @@ pub(crate) struct Arguments {
     /// Begin at a time, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m.
     #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = values::time_or_ago)]
     since: Option<Timestamp>,
-    /// Begin at this offset of the partition.
-    #[arg(long, group = "start", requires = "partition", conflicts_with = "group")]
-    offset: Option<i64>,
+    /// Begin at this offset in each partition: a number, -COUNT before the end, `beginning` or `end`.
+    #[arg(long, group = "start", conflicts_with = "group", allow_negative_numbers = true, value_parser = Position::parse)]
+    offset: Option<Position>,
+    /// Begin with the last COUNT records of the topic. Timestamps decide between partitions.
+    #[arg(long, alias = "tail", group = "start", conflicts_with = "group", value_name = "COUNT")]
+    last: Option<usize>,
     /// Only this partition.
     #[arg(long, short, value_name = "NUMBER", conflicts_with = "group")]
     partition: Option<i32>,
     /// Consume as a member of this group, starting at its committed offsets.
-    #[arg(long, short, value_name = "NAME")]
+    #[arg(long, short, short_alias = 'G', value_name = "NAME")]
     group: Option<String>,
     /// The protocol of the group.
     #[arg(long, value_enum, value_name = "PROTOCOL", default_value = "classic", requires = "group")]
@@ -69,7 +84,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_enum, value_name = "LEVEL", default_value = "read_uncommitted")]
     isolation_level: IsolationLevel,
     /// Exit after this many records.
-    #[arg(long, short = 'n', visible_alias = "max-messages", value_name = "COUNT")]
+    #[arg(long, short = 'n', short_alias = 'c', visible_alias = "max-messages", alias = "num", value_name = "COUNT")]
     count: Option<usize>,
     /// Exit when no record has arrived for this long.
     #[arg(long, value_name = "MILLISECONDS")]
@@ -80,6 +95,13 @@ pub(crate) struct Arguments {
     /// Print these before the value, separated by tabs.
     #[arg(long, value_enum, value_name = "FIELD,…", value_delimiter = ',')]
     print: Vec<Field>,
+    /// Print records in this format: %s value, %k key, %t topic, %p partition, %o offset, %T timestamp, %h headers, \n.
+    #[arg(id = "layout", long = "format", short = 'f', value_name = "FORMAT", value_parser = Format::parse)]
+    #[arg(conflicts_with_all = ["key_separator", "print"])]
+    format: Option<Format>,
+    /// Show no notes and no progress on a terminal.
+    #[arg(long, short)]
+    quiet: bool,
     #[command(flatten)]
     output: Output,
 }
@@ -110,16 +132,6 @@ enum Protocol {
     Consumer,
 }
 
-/// A part of a record that can be printed before its value.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum Field {
-    Partition,
-    Offset,
-    Timestamp,
-    Headers,
-    Key,
-}
-
 /// Prints records until the limit is reached or the output is closed.
 ///
 /// # Errors
@@ -127,22 +139,59 @@ enum Field {
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let (addresses, connection) = arguments.target.connection(state, arguments.topic.name())?;
     let settings = ConsumerSettings { connection, isolation: arguments.isolation_level.into(), ..Default::default() };
+    let is_file = fstat(std::io::stdout()).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode).is_file());
+    // Elsewhere a counter would mix with the records, or with what the reader of the pipe prints.
+    let is_counted = is_file && arguments.is_watched();
     let mut printer = Printer {
         output: BufWriter::new(std::io::stdout().lock()),
-        separator: arguments.key_separator.as_deref(),
-        fields: &arguments.print,
-        is_json: arguments.output.is_json(),
+        layout: arguments.layout()?,
+        is_terminal: std::io::stdout().is_terminal(),
         left: arguments.count.unwrap_or(usize::MAX),
+        printed: if is_counted { progress(None, Unit::Items("records")) } else { ProgressBar::hidden() },
     };
     clusters::runtime()?.block_on(async {
         match &arguments.group {
-            Some(group) => share((&addresses, settings), group, arguments, &mut printer).await,
+            Some(group) => Box::pin(share((&addresses, settings), group, arguments, &mut printer)).await,
             None => tokio::select! {
-                done = read((&addresses, settings), arguments, &mut printer) => done,
+                done = Box::pin(read((&addresses, settings), arguments, &mut printer)) => done,
                 () = reader_leaves() => Ok(()),
             },
         }
-    })
+    })?;
+    printer.printed.finish_and_clear();
+    if is_counted {
+        print_error(&format!(
+            "read {} from {}",
+            count(printer.printed.position() as usize, "record"),
+            arguments.topic.name()
+        ));
+    }
+    Ok(())
+}
+
+impl Arguments {
+    fn layout(&self) -> Result<Layout<'_>> {
+        ensure!(self.format.is_none() || !self.output.is_json(), "--format cannot be combined with --output json");
+        Ok(match &self.format {
+            Some(format) => Layout::Format(format),
+            None if self.output.is_json() => Layout::Json,
+            None => Layout::Line(&self.print, self.key_separator.as_deref()),
+        })
+    }
+
+    fn position(&self) -> Position {
+        let given = self.offset.or(self.since.map(Position::Time)).or(self.last.map(Position::Last));
+        given.unwrap_or(Position::Edge(if self.new { Edge::End } else { Edge::Beginning }))
+    }
+
+    fn stops_at_end(&self) -> bool {
+        self.end || self.offset == Some(Position::Whole)
+    }
+
+    /// Returns whether a person sees standard error, and wants notes there.
+    fn is_watched(&self) -> bool {
+        !self.quiet && std::io::stderr().is_terminal()
+    }
 }
 
 /// Prints records as a member of a group. Then commits the offsets of the printed records and leaves the group.
@@ -153,10 +202,21 @@ async fn share<W: Write>(
     printer: &mut Printer<'_, W>,
 ) -> Result<()> {
     let mut terminated = signal(SignalKind::terminate())?;
-    let topic = arguments.topic.name();
-    // Otherwise a member would wait silently for a misspelled topic.
-    if Admin::connect(addresses, consumer.connection.clone()).await?.topic(topic).await?.is_none() {
+    let (topic, mut admin) = (arguments.topic.name(), Admin::connect(addresses, consumer.connection.clone()).await?);
+    let mut goal = None;
+    if arguments.end {
+        let partitions = topics::select(&mut admin, topic, &[]).await?;
+        let firsts = admin.offsets(&partitions, OffsetQuery::Edge(Edge::Beginning)).await?;
+        let mut ends = admin.visible_offsets(&partitions, OffsetQuery::Edge(Edge::End), consumer.isolation).await?;
+        ends.retain(|name, end| firsts.get(name).is_none_or(|first| first < end));
+        goal = Some(Goal { admin, ends });
+    } else if admin.topic(topic).await?.is_none() {
+        // Otherwise a member would wait silently for a misspelled topic.
         print_error(&format!("there is no topic {topic} yet; waiting for it"));
+    }
+    if arguments.is_watched() {
+        let until = if arguments.end { "up to its end" } else { "until Ctrl-C" };
+        printer.printed.suspend(|| print_error(&format!("joining group {group}, and reading {topic} {until}")));
     }
     let protocol = match arguments.group_protocol {
         Protocol::Classic => GroupProtocol::Classic,
@@ -164,27 +224,35 @@ async fn share<W: Write>(
     };
     let settings = GroupSettings { consumer, protocol, ..GroupSettings::default() };
     let mut member = GroupConsumer::join(addresses, settings, group, &[topic]);
+    let interrupted = || if arguments.end { Err(anyhow!("interrupted before the end of {topic}")) } else { Ok(()) };
     let outcome = tokio::select! {
-        outcome = print_all(&mut member, arguments, printer) => outcome,
-        _ = tokio::signal::ctrl_c() => Ok(()),
-        _ = terminated.recv() => Ok(()),
+        outcome = print_all(&mut member, goal, arguments, printer) => outcome,
+        _ = tokio::signal::ctrl_c() => interrupted(),
+        _ = terminated.recv() => interrupted(),
         () = reader_leaves() => Ok(()),
     };
     let left = tokio::select! {
-        left = member.leave() => left,
+        left = member.leave() => left.map_err(Into::into),
         // A second Ctrl-C stops waiting for an unreachable broker.
-        _ = tokio::signal::ctrl_c() => Ok(()),
+        _ = tokio::signal::ctrl_c() => Err(anyhow!("interrupted; the offsets may not be committed")),
     };
-    outcome.and(left.map_err(Into::into))
+    outcome.and(left)
 }
 
 async fn print_all<W: Write>(
     member: &mut GroupConsumer,
+    mut goal: Option<Goal>,
     arguments: &Arguments,
     printer: &mut Printer<'_, W>,
 ) -> Result<()> {
     while 0 < printer.left {
-        let Some(records) = in_time(arguments, member.next()).await? else { break };
+        let next = async {
+            match &mut goal {
+                Some(goal) => goal.next(member).await,
+                None => Ok(Some(member.next().await?)),
+            }
+        };
+        let Some(records) = in_time(arguments, next).await?.flatten() else { break };
         let printed = printer.print(&records);
         if let Some(unprinted) = records.get(*printed.as_ref().unwrap_or(&0)) {
             member.stop_before(unprinted);
@@ -194,15 +262,54 @@ async fn print_all<W: Write>(
     Ok(())
 }
 
+/// The offsets up to which a member reads with `--end`.
+struct Goal {
+    admin: Admin,
+    /// The ends of the partitions that had records at the start.
+    ends: Offsets,
+}
+
+impl Goal {
+    /// Waits for the member's next records. Returns `None` once it has read its partitions up to their ends.
+    async fn next(&mut self, member: &mut GroupConsumer) -> Result<Option<Vec<Record>>> {
+        while !self.is_reached(member).await? {
+            if let Ok(records) = tokio::time::timeout(END_CHECK_INTERVAL, member.next()).await {
+                return Ok(Some(records?));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn is_reached(&mut self, member: &GroupConsumer) -> Result<bool> {
+        let (own, membership) = (member.assignment(), member.membership());
+        let positions = match own.is_empty() {
+            false => member.positions(),
+            // The other members have all partitions, so their commits count.
+            true if 0 < membership.generation => self.admin.group_offsets(&membership.group).await?,
+            true => return Ok(false),
+        };
+        let mut awaited = self.ends.iter().filter(|(name, _)| own.is_empty() || own.contains(*name));
+        Ok(awaited.all(|(name, end)| positions.get(name).is_some_and(|position| end <= position)))
+    }
+}
+
 async fn read<W: Write>(
     (addresses, settings): (&[String], ConsumerSettings),
     arguments: &Arguments,
     printer: &mut Printer<'_, W>,
 ) -> Result<()> {
     let mut consumer = open(addresses, settings, arguments).await?;
-    let ends = if arguments.end { Some(consumer.end_offsets().await?) } else { None };
-    while 0 < printer.left && ends.as_ref().is_none_or(|ends| !consumer.has_reached(ends)) {
-        let Some(records) = in_time(arguments, consumer.next()).await? else { break };
+    let is_end_needed = arguments.stops_at_end() || arguments.is_watched();
+    let mut ends = if is_end_needed { Some(consumer.end_offsets().await?) } else { None };
+    while 0 < printer.left {
+        if ends.take_if(|ends| consumer.has_reached(ends)).is_some() {
+            if arguments.stops_at_end() {
+                break;
+            }
+            let note = format!("at the end of {}; waiting for new records until Ctrl-C", arguments.topic.name());
+            printer.printed.suspend(|| print_error(&note));
+        }
+        let Some(records) = in_time(arguments, async { Ok(consumer.next().await?) }).await? else { break };
         printer.print(&records)?;
     }
     Ok(())
@@ -210,40 +317,24 @@ async fn read<W: Write>(
 
 /// Returns a consumer positioned according to the options.
 async fn open(addresses: &[String], settings: ConsumerSettings, arguments: &Arguments) -> Result<Consumer> {
-    let (topic, edge) = (arguments.topic.name(), if arguments.new { Edge::End } else { Edge::Beginning });
-    if arguments.partition.is_none() && arguments.since.is_none() {
+    let (topic, position) = (arguments.topic.name(), arguments.position());
+    if let (Position::Edge(edge), None) = (position, arguments.partition) {
         return Ok(Consumer::read_topic(addresses, settings, topic, edge).await?);
     }
     let mut admin = Admin::connect(addresses, settings.connection.clone()).await?;
     let partitions = topics::select(&mut admin, topic, arguments.partition.as_slice()).await?;
-    let mut starts = partitions.iter().map(|name| (name.clone(), Start::Edge(edge))).collect::<BTreeMap<_, _>>();
-    if let Some(time) = arguments.since {
-        // Get the end offsets first, so that a record written in the meantime is not skipped.
-        let mut offsets = admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await?;
-        offsets.extend(admin.offsets(&partitions, OffsetQuery::Time(time)).await?);
-        starts.extend(offsets.into_iter().map(|(name, offset)| (name, Start::At(offset))));
-    }
-    if let Some(offset) = arguments.offset {
-        let [first, end] = [Edge::Beginning, Edge::End].map(OffsetQuery::Edge);
-        let (first, end) = (admin.offsets(&partitions, first).await?, admin.offsets(&partitions, end).await?);
-        for (first, end) in first.values().zip(end.values()) {
-            ensure!(
-                (first.0..=end.0).contains(&offset),
-                "--offset must be from {first} to {end} in this partition (got {offset})"
-            );
-        }
-        starts.values_mut().for_each(|start| *start = Start::At(Offset(offset)));
-    }
+    let offsets = Box::pin(start::find(&mut admin, (addresses, &settings), &partitions, position)).await?;
+    let starts = offsets.into_iter().map(|(name, offset)| (name, Start::At(offset))).collect();
     Ok(Consumer::read(addresses, settings, starts).await?)
 }
 
-/// Waits for the next records. Returns `None` when `--timeout-ms` has passed.
-async fn in_time(
-    arguments: &Arguments,
-    next: impl Future<Output = Result<Vec<Record>, ClientError>>,
-) -> Result<Option<Vec<Record>>, ClientError> {
+/// Waits for the next records. Returns `None` when `--timeout-ms` has passed, which is an error before a requested end.
+async fn in_time<T>(arguments: &Arguments, next: impl Future<Output = Result<T>>) -> Result<Option<T>> {
     let timeout = arguments.timeout_ms.map_or(Duration::MAX, Duration::from_millis);
-    tokio::time::timeout(timeout, next).await.ok().transpose()
+    match tokio::time::timeout(timeout, next).await {
+        Err(_) if !arguments.stops_at_end() => Ok(None),
+        next => next.ok().context("--timeout-ms has passed before the end of the topic was reached")?.map(Some),
+    }
 }
 
 /// Waits until the reader of standard output, such as `head`, has exited. A write would detect that too, but there may
@@ -256,94 +347,5 @@ async fn reader_leaves() {
         if poll(&mut one, Some(&Timespec::default())).is_ok() && one[0].revents().contains(PollFlags::ERR) {
             return;
         }
-    }
-}
-
-struct Printer<'a, W> {
-    output: W,
-    separator: Option<&'a str>,
-    fields: &'a [Field],
-    is_json: bool,
-    /// The number of records still to print.
-    left: usize,
-}
-
-impl<W: Write> Printer<'_, W> {
-    /// Prints records up to the limit, and returns how many were printed.
-    fn print(&mut self, records: &[Record]) -> Result<usize> {
-        let wanted = &records[..records.len().min(self.left)];
-        match wanted.iter().try_for_each(|record| self.write(record)).and_then(|()| self.output.flush()) {
-            Err(error) if error.kind() == ErrorKind::BrokenPipe => {
-                self.left = 0;
-                Ok(0)
-            }
-            written => {
-                self.left -= wanted.len();
-                Ok(written.map(|()| wanted.len())?)
-            }
-        }
-    }
-
-    fn write(&mut self, record: &Record) -> std::io::Result<()> {
-        if self.is_json {
-            return writeln!(self.output, "{}", as_json(record));
-        }
-        for field in self.fields {
-            let header = |one: &ottla_client::Header| {
-                format!("{}={}", cell(&bytes(Some(&one.name))), cell(&bytes(one.value.as_deref())))
-            };
-            let value = match field {
-                Field::Partition => json!(record.partition),
-                Field::Offset => json!(record.offset.0),
-                Field::Timestamp => values::shown(record.timestamp),
-                Field::Headers => record.headers.iter().map(header).collect(),
-                Field::Key => bytes(record.key.as_deref()),
-            };
-            write!(self.output, "{}\t", cell(&value))?;
-        }
-        if let Some(separator) = self.separator {
-            self.output.write_all(record.key.as_deref().unwrap_or_default())?;
-            self.output.write_all(separator.as_bytes())?;
-        }
-        self.output.write_all(record.value.as_deref().unwrap_or_default())?;
-        self.output.write_all(b"\n")
-    }
-}
-
-fn as_json(record: &Record) -> Value {
-    let headers = record.headers.iter();
-    let headers =
-        headers.map(|header| json!({"key": bytes(Some(&header.name)), "value": bytes(header.value.as_deref())}));
-    json!({
-        "topic": &*record.topic,
-        "partition": record.partition,
-        "offset": record.offset.0,
-        "timestamp": values::shown(record.timestamp),
-        "key": bytes(record.key.as_deref()),
-        "value": bytes(record.value.as_deref()),
-        "headers": headers.collect::<Value>(),
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn no_more_records_are_printed_than_were_asked_for() {
-        let record = |value: &str| Record {
-            topic: "t".into(),
-            partition: 0,
-            offset: Offset(0),
-            timestamp: Timestamp(0),
-            key: None,
-            value: Some(value.into()),
-            headers: Vec::new(),
-        };
-        let mut printer = Printer { output: Vec::new(), separator: Some(":"), fields: &[], is_json: false, left: 3 };
-        assert_eq!(printer.print(&[record("a"), record("b")]).unwrap(), 2);
-        assert_eq!(printer.print(&[record("c"), record("d")]).unwrap(), 1);
-        assert_eq!(printer.left, 0);
-        assert_eq!(printer.output, b":a\n:b\n:c\n");
     }
 }

@@ -33,9 +33,10 @@ pub(crate) const EXAMPLES: Examples = &[
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// List the groups (the default).
+    #[command(alias = "ls")]
     List {
         /// Only groups in one of these states, such as Stable or Empty.
-        #[arg(long, value_delimiter = ',')]
+        #[arg(long, value_delimiter = ',', num_args = 0..=1)]
         state: Vec<String>,
     },
     /// Show the offsets and the lag of groups, or their members.
@@ -44,14 +45,16 @@ pub(crate) enum Action {
     #[command(visible_alias = "reset")]
     ResetOffsets(reset::Reset),
     /// Delete a group's offsets for a topic.
+    #[command(alias = "offset-delete")]
     DeleteOffsets {
         #[command(flatten)]
         group: OneGroup,
         /// The topic, or some of its partitions as `orders:0,2`; may be repeated.
-        #[arg(long, required = true)]
+        #[arg(long, short, required = true)]
         topic: Vec<String>,
     },
     /// Delete a group that has no members, with its offsets.
+    #[command(alias = "rm")]
     Delete(OneGroup),
 }
 
@@ -61,7 +64,7 @@ pub(crate) struct OneGroup {
     /// The group. `--group GROUP` works too.
     #[arg(value_name = "GROUP", required_unless_present = "group", conflicts_with = "group")]
     name: Option<String>,
-    #[arg(long, hide = true)]
+    #[arg(long, short, hide = true)]
     group: Option<String>,
 }
 
@@ -77,11 +80,14 @@ pub(crate) struct Describe {
     /// The groups. `--group GROUP` works too.
     #[arg(value_name = "GROUP", required_unless_present_any = ["group", "all_groups"])]
     names: Vec<String>,
-    #[arg(long, hide = true)]
+    #[arg(long, short, hide = true)]
     group: Vec<String>,
     /// All consumer groups.
     #[arg(long, conflicts_with_all = ["names", "group"])]
     all_groups: bool,
+    /// Show the offsets and the lag (the default).
+    #[arg(long, conflicts_with_all = ["members", "state"])]
+    offsets: bool,
     /// Show the members instead of the offsets.
     #[arg(long)]
     members: bool,

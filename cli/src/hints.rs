@@ -1,6 +1,20 @@
 //! Hints for broker and connection errors whose messages do not say what to do next.
 
+use std::io::ErrorKind;
+
+use ottla_client::error::OtherProtocol;
 use ottla_client::{ClientError, ErrorCode};
+
+use crate::print::one_line;
+
+/// Returns an error with its causes. A broker's message may quote a value, whose line breaks must not pose as our lines.
+pub(crate) fn message(error: &anyhow::Error) -> String {
+    let text = |cause: &(dyn std::error::Error + 'static)| match cause.is::<ClientError>() {
+        true => one_line(&cause.to_string()).into_owned(),
+        false => cause.to_string(),
+    };
+    error.chain().map(text).collect::<Vec<_>>().join(": ")
+}
 
 /// Returns the next step after an error, if there is a usual one.
 pub(crate) fn after(error: &anyhow::Error) -> Option<&'static str> {
@@ -11,6 +25,24 @@ fn of_client(error: &ClientError) -> Option<&'static str> {
     Some(match error {
         ClientError::Partition { reason, .. } | ClientError::MustAbort(reason) => return of_client(reason),
         ClientError::Refused { request, code, .. } => return of_code(request, *code),
+        ClientError::Unreachable { error, .. }
+            if [ErrorKind::InvalidData, ErrorKind::UnexpectedEof, ErrorKind::ConnectionReset]
+                .contains(&error.kind()) =>
+        {
+            "check that this listener uses TLS, and that the trust store has its authority"
+        }
+        ClientError::Broken { error, .. }
+            if let Some(other) = error.get_ref().and_then(|cause| cause.downcast_ref()) =>
+        {
+            match other {
+                OtherProtocol::Tls => {
+                    "name its authority with -X ssl.ca.location=FILE, or give its settings with --command-config FILE"
+                }
+                OtherProtocol::Http => {
+                    "use the port of a Kafka listener, often 9092, and not that of a bridge, a registry or metrics"
+                }
+            }
+        }
         ClientError::Unreachable { .. } => {
             "check the address, that the broker runs, and that this machine can reach the addresses that the brokers advertise"
         }
@@ -18,7 +50,7 @@ fn of_client(error: &ClientError) -> Option<&'static str> {
             "if this listener asks for TLS or a login, give its settings with --command-config FILE"
         }
         ClientError::Timeout { .. } => "a change may have been made all the same; look before you repeat it",
-        ClientError::Login { .. } => "check sasl.mechanism and sasl.jaas.config in the file of --command-config",
+        ClientError::Login { .. } => "check the mechanism, the user and the password in --command-config or -X",
         ClientError::NoCommonVersion { .. } | ClientError::TooOld { .. } => {
             "this needs newer brokers, or a feature that is off; `ottla features` shows the features"
         }

@@ -9,8 +9,10 @@ use ottla_client::{Login, SaslMechanism, Settings, Tls};
 use ottla_config::Properties;
 use ottla_config::jaas::LoginModule;
 
+use crate::overrides::{self, Override};
+
 /// The supported keys.
-const KEYS: [&str; 9] = [
+const KEYS: [&str; 10] = [
     "bootstrap.servers",
     "client.id",
     "security.protocol",
@@ -18,18 +20,25 @@ const KEYS: [&str; 9] = [
     "ssl.truststore.location",
     "ssl.keystore.type",
     "ssl.keystore.location",
+    "ssl.keystore.key.location",
     "sasl.mechanism",
     "sasl.jaas.config",
 ];
 
-/// Returns the bootstrap addresses in a file, if any, and its connection settings.
+/// Returns the bootstrap addresses in a file and in `-X`, if any, and their connection settings.
 ///
 /// # Errors
 /// If the file cannot be read or is invalid. The error names the key.
-pub(crate) fn read(file: &Path) -> Result<(Vec<String>, Settings)> {
+pub(crate) fn read(file: Option<&Path>, overrides: &[Override]) -> Result<(Vec<String>, Settings)> {
+    let mut properties = file.map(load).transpose()?.unwrap_or_default();
+    overrides::apply(overrides, &mut properties)?;
+    let sources = file.map(|file| file.display().to_string()).into_iter().chain(overrides.first().map(|_| "-X".into()));
+    settings(&properties).with_context(|| sources.collect::<Vec<_>>().join(" with "))
+}
+
+fn load(file: &Path) -> Result<Properties> {
     let text = std::fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?;
-    let properties = Properties::parse(&text).with_context(|| format!("read {}", file.display()))?;
-    settings(&properties).with_context(|| file.display().to_string())
+    Properties::parse(&text).with_context(|| format!("read {}", file.display()))
 }
 
 fn settings(properties: &Properties) -> Result<(Vec<String>, Settings)> {
@@ -51,7 +60,12 @@ fn settings(properties: &Properties) -> Result<(Vec<String>, Settings)> {
     if is_encrypted {
         let trusted = pem(properties, "ssl.truststore")?
             .context("ssl.truststore.location is missing: it names the authorities of the brokers")?;
-        settings.tls = Some(Tls::new(&trusted, pem(properties, "ssl.keystore")?.as_deref())?);
+        let mut identity = pem(properties, "ssl.keystore")?;
+        if let Some(key) = properties.get("ssl.keystore.key.location") {
+            let key = std::fs::read(key).with_context(|| format!("read {key}"))?;
+            identity = Some([identity.unwrap_or_default(), key].join(&b'\n'));
+        }
+        settings.tls = Some(Tls::new(&trusted, identity.as_deref())?);
     }
     if is_login {
         settings.login = Some(login(properties)?);

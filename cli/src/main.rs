@@ -18,6 +18,7 @@ mod dump_log;
 mod features;
 mod get;
 mod groups;
+mod habits;
 mod help;
 mod hints;
 mod kubectl;
@@ -25,6 +26,8 @@ mod log_dirs;
 mod login;
 mod logs;
 mod output;
+mod overrides;
+mod owners;
 mod perf;
 mod print;
 mod produce;
@@ -38,11 +41,11 @@ mod status;
 mod tokens;
 mod topics;
 mod transactions;
+mod units;
 mod up;
 mod values;
 mod why;
 
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -97,18 +100,21 @@ enum Command {
     /// Print the records of a topic.
     Consume(consume::Arguments),
     /// List, describe, create and delete topics.
+    #[command(alias = "topic")]
     Topics(Administration<topics::Action>),
     /// Show consumer groups and their lag, and reset their offsets.
-    #[command(alias = "consumer-groups")]
+    #[command(aliases = ["group", "consumer-groups"])]
     Groups(Administration<groups::Action>),
     /// Show and change the settings of topics, brokers and groups.
-    #[command(subcommand_required = true, arg_required_else_help = true)]
+    #[command(alias = "config", subcommand_required = true, arg_required_else_help = true)]
     Configs(Administration<configs::Action>),
     /// Show and change the limits of users, client ids and addresses.
     Quotas(Administration<quotas::Action>),
     /// List, add and remove access rules (ACLs).
+    #[command(alias = "acl")]
     Acls(Administration<acls::Action>),
     /// List and revoke delegation tokens.
+    #[command(alias = "delegation-tokens")]
     Tokens(Administration<tokens::Action>),
     /// Show transactions and producers, and abort hanging transactions.
     Transactions(Administration<transactions::Action>),
@@ -171,6 +177,15 @@ impl<Action: Subcommand> Administration<Action> {
             run(&mut admin, self.action, self.output).await
         })
     }
+
+    /// Like [`Administration::run`], for a command that looks up the resources of a local cluster.
+    fn run_beside_operator(
+        self,
+        state: &Path,
+        run: impl AsyncFnOnce(&Path, &mut Admin, Option<Action>, Output) -> Result<()>,
+    ) -> Result<()> {
+        self.run(state, async |admin, action, output| run(state, admin, action, output).await)
+    }
 }
 
 fn main() -> ExitCode {
@@ -185,11 +200,11 @@ fn main() -> ExitCode {
         Command::Down(arguments) => down::run(&state, &arguments),
         Command::Produce(arguments) => produce::run(&state, &arguments),
         Command::Consume(arguments) => consume::run(&state, &arguments),
-        Command::Topics(arguments) => arguments.run(&state, topics::run),
+        Command::Topics(arguments) => arguments.run_beside_operator(&state, topics::run),
         Command::Groups(arguments) => arguments.run(&state, groups::run),
-        Command::Configs(arguments) => arguments.run(&state, configs::run),
-        Command::Quotas(arguments) => arguments.run(&state, quotas::run),
-        Command::Acls(arguments) => arguments.run(&state, acls::run),
+        Command::Configs(arguments) => arguments.run_beside_operator(&state, configs::run),
+        Command::Quotas(arguments) => arguments.run_beside_operator(&state, quotas::run),
+        Command::Acls(arguments) => arguments.run_beside_operator(&state, acls::run),
         Command::Tokens(arguments) => arguments.run(&state, tokens::run),
         Command::Transactions(arguments) => arguments.run(&state, transactions::run),
         Command::Balance(arguments) => balance::run(&state, arguments),
@@ -214,24 +229,18 @@ fn main() -> ExitCode {
         Command::Registry(arguments) => return ottla_registry::run(arguments),
         Command::Connect(arguments) => return ottla_connect::run(*arguments),
     };
-    let Err(error) = done else { return ExitCode::SUCCESS };
-    print::print_error(&format!("ottla: {error:#}"));
+    let Err(error) = done.and_then(|()| print::check_written()) else { return ExitCode::SUCCESS };
+    print::print_error(&format!("ottla: {}", hints::message(&error)));
     if let Some(hint) = hints::after(&error) {
         print::print_error(&format!("hint: {hint}"));
     }
     ExitCode::FAILURE
 }
 
-/// Parses the command line, in our syntax or that of Kafka's scripts. Returns the `--state` folder and the command.
+/// Parses the command line, in our syntax or that of another tool. Returns the `--state` folder and the command.
 /// Exits on a usage error or a request for help.
 fn parse() -> (PathBuf, Command) {
-    let (mut program, words) = (program(), std::env::args_os().collect::<Vec<OsString>>());
-    let matches =
-        program.try_get_matches_from_mut(&words).or_else(|error| match help::with_action_first(&program, &words) {
-            Some(words) => program.try_get_matches_from_mut(words),
-            None => Err(error),
-        });
-    let matches = matches.unwrap_or_else(|error| error.exit());
+    let matches = habits::parse(&mut program(), std::env::args_os().collect()).unwrap_or_else(|error| error.exit());
     let Arguments { command } = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     (state::folder(&matches), command)
 }
@@ -272,6 +281,13 @@ fn program() -> clap::Command {
 
 #[cfg(test)]
 mod tests {
+    use clap::error::ErrorKind;
+    use ottla_harness::pages;
+
+    fn parse(words: Vec<String>) -> Result<(), clap::Error> {
+        super::habits::parse(&mut super::program(), words.into_iter().map(Into::into).collect()).map(drop)
+    }
+
     #[test]
     fn the_definition_of_the_command_line_is_consistent() {
         super::program().debug_assert();
@@ -279,7 +295,20 @@ mod tests {
 
     #[test]
     fn the_command_lines_in_the_pages_parse() {
-        let parse = |words: Vec<String>| super::program().try_get_matches_from(words).map(drop);
-        ottla_harness::pages::check_commands("ottla", parse).unwrap();
+        pages::check_commands("ottla", parse).unwrap();
+    }
+
+    #[test]
+    fn the_commands_and_options_in_the_prose_of_the_pages_exist() {
+        // Prose has placeholders, and leaves out required options.
+        let is_unknown =
+            |error: &clap::Error| [ErrorKind::UnknownArgument, ErrorKind::InvalidSubcommand].contains(&error.kind());
+        let check = |words| parse(words).err().filter(is_unknown).map_or(Ok(()), Err);
+        pages::check_mentions("ottla", check).unwrap();
+    }
+
+    #[test]
+    fn the_pages_run_only_programs_that_they_or_the_installation_page_install() {
+        pages::check_installed().unwrap();
     }
 }

@@ -1,7 +1,6 @@
 //! Command output: a table for people, or the same rows as JSON for programs. Results go to standard output, and
 //! remarks and progress to standard error, so that a pipe gets only the results.
 
-use std::fmt::Write;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -11,7 +10,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
-use crate::print::{print_error, print_line};
+use crate::print::{one_line, print_error, print_line};
 
 /// The option that chooses the format.
 #[derive(Clone, Copy, Debug, Args)]
@@ -46,7 +45,7 @@ impl Output {
     pub(crate) fn table(self, table: &Table, if_empty: &str) {
         match self.format {
             Format::Json => print_line(&format!("{:#}", table.json())),
-            Format::Text if table.is_empty() => print_error(if_empty),
+            Format::Text if table.is_empty() => print_error(&one_line(if_empty)),
             Format::Text => print_line(&table.text()),
         }
     }
@@ -58,7 +57,7 @@ impl Output {
 
     /// Reports a change that was made: as a sentence, or as one line of JSON.
     pub(crate) fn done(self, sentence: &str, details: &Value) {
-        print_line(&if self.is_json() { details.to_string() } else { sentence.to_owned() });
+        print_line(&if self.is_json() { details.to_string() } else { one_line(sentence).into_owned() });
     }
 
     /// Prints a remark to standard error, unless the output is JSON.
@@ -99,7 +98,7 @@ impl Table {
 pub(crate) fn aligned(heads: Vec<String>, rows: impl Iterator<Item = Vec<String>>) -> String {
     let mut table = comfy_table::Table::new();
     table.load_style(presets::NOTHING).set_header(heads);
-    table.add_rows(rows);
+    table.add_rows(rows.map(|row| row.iter().map(|text| one_line(text).into_owned()).collect::<Vec<_>>()));
     for column in table.column_iter_mut() {
         column.set_padding((0, 2));
     }
@@ -111,14 +110,7 @@ pub(crate) fn aligned(heads: Vec<String>, rows: impl Iterator<Item = Vec<String>
 pub(crate) fn cell(value: &Value) -> String {
     let text = match value {
         Value::Null => String::new(),
-        Value::String(text) => text.chars().fold(String::new(), |mut shown, character| {
-            let _ = if character.is_control() {
-                write!(shown, "{}", character.escape_default())
-            } else {
-                shown.write_char(character)
-            };
-            shown
-        }),
+        Value::String(text) => one_line(text).into_owned(),
         Value::Bool(is_so) => if *is_so { "yes" } else { "no" }.to_owned(),
         Value::Number(number) => {
             number.as_f64().filter(|_| number.is_f64()).map_or(number.to_string(), |n| n.to_string())

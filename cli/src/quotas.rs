@@ -1,6 +1,7 @@
 //! `ottla quotas`: shows and changes the limits of users, client ids and addresses.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
@@ -11,6 +12,8 @@ use serde_json::json;
 
 use crate::help::Examples;
 use crate::output::{Output, Table};
+use crate::owners;
+use crate::print::one_line;
 use crate::values::Changes;
 
 pub(crate) const EXAMPLES: Examples = &[
@@ -88,7 +91,7 @@ impl Entity {
 }
 
 /// Runs a subcommand.
-pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
+pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.unwrap_or(Action::Describe(Entity::default())) {
         Action::Describe(filter) => {
             let (filter, mut quotas) = (filter.parts(), admin.quotas().await?);
@@ -118,9 +121,12 @@ pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Outpu
             let subject = format!("the quotas of {}", subject.collect::<Vec<_>>().join(" with "));
             let request = BTreeMap::from([(entity.clone(), values.clone())]);
             if let Some(error) = admin.alter_quotas(&request, changes.effect()).await?.into_values().next() {
-                bail!("cannot change {subject}: {error}\nhint: {KEYS}");
+                bail!("{}\nhint: {KEYS}", one_line(&format!("cannot change {subject}: {error}")));
             }
             output.done(&changes.sentence(&subject, &texts), &json!({"entity": entity, "changes": values}));
+            if let (Some(Some(user)), 1) = (entity.get(USER), entity.len()) {
+                owners::note_user(state, admin, user).await;
+            }
         }
     }
     Ok(())

@@ -1,10 +1,12 @@
 //! `ottla topics`: lists, describes, creates, grows and deletes topics, and shows and trims their logs.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, Subcommand};
+use ottla_client::admin::configs::ResourceType;
 use ottla_client::admin::members::PartitionName;
 use ottla_client::{Admin, ConfigSource, Edge, ErrorCode, NewTopic, OffsetQuery, Partition, Topic};
 use ottla_vocabulary::{NodeId, Offset, Timestamp};
@@ -12,14 +14,17 @@ use serde_json::json;
 
 use crate::help::Examples;
 use crate::output::{Output, Table, cell, count, nodes};
-use crate::values::{self, OneTopic};
+use crate::print::confirm;
+use crate::values::{self, Changes, OneTopic};
+use crate::{configs, owners};
 
 pub(crate) const EXAMPLES: Examples = &[
-    ("Create a topic", "ottla topics create orders --partitions 3 --config retention.ms=86400000"),
+    ("Create a topic", "ottla topics create orders --partitions 3 --config retention.ms=1d"),
     ("List all topics", "ottla topics list"),
     ("Show leaders and replicas", "ottla topics describe orders"),
     ("Find partitions that lack a replica", "ottla topics describe --under-replicated-partitions"),
     ("Add partitions", "ottla topics alter orders --partitions 6"),
+    ("Change a setting", "ottla topics alter orders --config retention.bytes=10GiB"),
     ("Show where each partition begins and ends", "ottla topics offsets orders"),
     ("Give the partitions back to their preferred leaders", "ottla topics elect-leaders"),
     ("Delete old records", "ottla topics delete-records orders --before-time 2026-03-01"),
@@ -31,6 +36,7 @@ pub(crate) const EXAMPLES: Examples = &[
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// List the topics (the default).
+    #[command(alias = "ls")]
     List {
         /// Omit internal topics.
         #[arg(long)]
@@ -40,22 +46,12 @@ pub(crate) enum Action {
     Describe(Describe),
     /// Create a topic.
     Create(Create),
-    /// Add partitions to a topic. This changes which partition a key maps to.
-    Alter {
-        #[command(flatten)]
-        topic: OneTopic,
-        /// The new number of partitions.
-        #[arg(long, value_name = "COUNT")]
-        partitions: i32,
-    },
+    /// Add partitions to a topic, or change its settings.
+    #[command(alias = "alter-config")]
+    Alter(Alter),
     /// Delete a topic with all its records.
-    Delete {
-        #[command(flatten)]
-        topic: OneTopic,
-        /// Succeed if there is no such topic.
-        #[arg(long)]
-        if_exists: bool,
-    },
+    #[command(alias = "rm")]
+    Delete(Delete),
     /// Show the first and the next offset of each partition.
     Offsets {
         #[command(flatten)]
@@ -80,7 +76,7 @@ pub(crate) struct Describe {
     /// The topics; all if none is named. `--topic TOPIC` works too.
     #[arg(value_name = "TOPIC")]
     names: Vec<String>,
-    #[arg(long, hide = true)]
+    #[arg(long, short, hide = true)]
     topic: Vec<String>,
     /// Only partitions with a replica that is not in sync.
     #[arg(long)]
@@ -96,17 +92,46 @@ pub(crate) struct Create {
     #[command(flatten)]
     topic: OneTopic,
     /// The number of partitions [default: the brokers' num.partitions].
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(i32).range(1..))]
+    #[arg(long, short, value_name = "COUNT", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
     /// The number of replicas of each partition [default: the brokers' default.replication.factor].
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(i16).range(1..))]
+    #[arg(long, short, alias = "replicas", value_name = "COUNT", value_parser = clap::value_parser!(i16).range(1..))]
     replication_factor: Option<i16>,
-    /// A setting of the topic; may be repeated.
-    #[arg(long, value_name = "KEY=VALUE")]
+    /// A setting of the topic, such as retention.ms=7d or segment.bytes=256MiB; may be repeated.
+    #[arg(long, short, alias = "topic-config", value_name = "KEY=VALUE")]
     config: Vec<String>,
     /// Succeed if the topic exists, and leave it as it is.
     #[arg(long)]
     if_not_exists: bool,
+}
+
+/// Options of `ottla topics alter`.
+#[derive(Debug, Args)]
+pub(crate) struct Alter {
+    #[command(flatten)]
+    topic: OneTopic,
+    /// The new number of partitions. This changes which partition a key maps to.
+    #[arg(long, short, value_name = "COUNT", required_unless_present_any = ["config", "delete_config"])]
+    partitions: Option<i32>,
+    /// A setting to set, such as retention.ms=7d; may be repeated.
+    #[arg(long, short, aliases = ["add-config", "set"], short_alias = 's', value_name = "KEY=VALUE")]
+    config: Vec<String>,
+    /// Settings to remove, separated by commas.
+    #[arg(long, alias = "delete", short = 'd', value_name = "KEY", value_delimiter = ',')]
+    delete_config: Vec<String>,
+}
+
+/// Options of `ottla topics delete`.
+#[derive(Debug, Args)]
+pub(crate) struct Delete {
+    #[command(flatten)]
+    topic: OneTopic,
+    /// Succeed if there is no such topic.
+    #[arg(long)]
+    if_exists: bool,
+    /// Do not ask on a terminal, even if a KafkaTopic defines the topic.
+    #[arg(long, short)]
+    yes: bool,
 }
 
 /// Options of `ottla topics delete-records`.
@@ -129,33 +154,13 @@ pub(crate) struct DeleteRecords {
 }
 
 /// Runs a subcommand.
-pub(crate) async fn run(admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
+pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.unwrap_or(Action::List { exclude_internal: false }) {
         Action::List { exclude_internal } => list(admin, exclude_internal, output).await,
         Action::Describe(options) => describe(admin, options, output).await,
         Action::Create(options) => create(admin, options, output).await,
-        Action::Alter { topic, partitions } => {
-            let name = topic.name();
-            admin.create_partitions(name, partitions).await.with_context(|| format!("cannot grow topic {name}"))?;
-            await_partitions(admin, name, partitions as usize).await;
-            output.done(
-                &format!("topic {name} has {partitions} partitions now"),
-                &json!({"topic": name, "partitions": partitions}),
-            );
-            Ok(())
-        }
-        Action::Delete { topic, if_exists } => {
-            let name = topic.name();
-            let is_deleted = match admin.delete_topic(name).await {
-                Err(error) if error.is_unknown_topic() && if_exists => false,
-                Err(error) if error.is_unknown_topic() => return Err(missing(name)),
-                deleted => deleted.map(|()| true).with_context(|| format!("cannot delete topic {name}"))?,
-            };
-            let sentence =
-                if is_deleted { format!("deleted topic {name}") } else { format!("there is no topic {name}") };
-            output.done(&sentence, &json!({"topic": name, "deleted": is_deleted}));
-            Ok(())
-        }
+        Action::Alter(options) => alter(state, admin, options, output).await,
+        Action::Delete(options) => delete(state, admin, options, output).await,
         Action::Offsets { topic, time } => offsets(admin, topic.name(), time, output).await,
         Action::DeleteRecords(options) => delete_records(admin, options, output).await,
         Action::ElectLeaders { names } => elect_leaders(admin, &names, output).await,
@@ -243,6 +248,40 @@ async fn create(admin: &mut Admin, options: Create, output: Output) -> Result<()
     await_partitions(admin, name, 1).await;
     let sentence = if is_created { format!("created topic {name}") } else { format!("topic {name} exists already") };
     output.done(&sentence, &json!({"topic": name, "created": is_created}));
+    Ok(())
+}
+
+async fn alter(state: &Path, admin: &mut Admin, options: Alter, output: Output) -> Result<()> {
+    let Alter { topic, partitions, config, delete_config } = options;
+    let name = topic.name();
+    // Settings come first: they can be changed back if the partitions are refused.
+    if !config.is_empty() || !delete_config.is_empty() {
+        configs::alter(state, admin, (ResourceType::Topic, name), &Changes::new(config, delete_config), output).await?;
+    }
+    if let Some(partitions) = partitions {
+        admin.create_partitions(name, partitions).await.with_context(|| format!("cannot grow topic {name}"))?;
+        await_partitions(admin, name, partitions as usize).await;
+        let sentence = format!("topic {name} has {partitions} partitions now");
+        output.done(&sentence, &json!({"topic": name, "partitions": partitions}));
+        owners::note_topic(state, admin, name, "reports an error while it asks for fewer partitions").await;
+    }
+    Ok(())
+}
+
+async fn delete(state: &Path, admin: &mut Admin, options: Delete, output: Output) -> Result<()> {
+    let name = options.topic.name();
+    // Other topics are deleted without a question, because scripts run on terminals too.
+    let is_owned = owners::note_topic(state, admin, name, "creates it again, without its records").await;
+    if is_owned && !options.yes && confirm(&format!("Delete topic {name} with all its records?"))? == Some(false) {
+        bail!("topic {name} was not deleted");
+    }
+    let is_deleted = match admin.delete_topic(name).await {
+        Err(error) if error.is_unknown_topic() && options.if_exists => false,
+        Err(error) if error.is_unknown_topic() => return Err(missing(name)),
+        deleted => deleted.map(|()| true).with_context(|| format!("cannot delete topic {name}"))?,
+    };
+    let sentence = if is_deleted { format!("deleted topic {name}") } else { format!("there is no topic {name}") };
+    output.done(&sentence, &json!({"topic": name, "deleted": is_deleted}));
     Ok(())
 }
 

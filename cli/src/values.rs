@@ -16,10 +16,10 @@ use serde_json::{Value, json};
 /// One topic, given as an argument or with the option of Kafka's scripts.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct OneTopic {
-    /// The topic. `--topic TOPIC` works too.
+    /// The topic. `--topic TOPIC` and `-t TOPIC` work too.
     #[arg(id = "name", value_name = "TOPIC", required_unless_present = "topic", conflicts_with = "topic")]
     name: Option<String>,
-    #[arg(long, hide = true)]
+    #[arg(long, short, hide = true)]
     topic: Option<String>,
 }
 
@@ -45,6 +45,11 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
+    /// Returns changes that are applied.
+    pub(crate) fn new(add_config: Vec<String>, delete_config: Vec<String>) -> Changes {
+        Changes { add_config, delete_config, dry_run: false }
+    }
+
     /// Returns the new value of each key, or `None` for a key that is removed.
     pub(crate) fn by_key(&self) -> Result<BTreeMap<String, Option<String>>> {
         let mut changes: BTreeMap<_, _> = settings(&self.add_config)?.into_iter().map(|(k, v)| (k, Some(v))).collect();
@@ -93,7 +98,7 @@ pub(crate) fn settings(lists: &[String]) -> Result<BTreeMap<String, String>> {
     }
     let unbracketed =
         |value: String| value.strip_prefix('[').and_then(|v| v.strip_suffix(']')).map_or(value.clone(), Into::into);
-    Ok(settings.into_iter().map(|(key, value)| (key, unbracketed(value))).collect())
+    Ok(settings.into_iter().map(|(key, value)| (key.clone(), crate::units::plain(&key, unbracketed(value)))).collect())
 }
 
 /// Reads a date, or a date and time. Without an offset it is in UTC, as in Kafka's scripts.

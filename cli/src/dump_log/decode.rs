@@ -104,7 +104,7 @@ impl<W: Write> Printer<W> {
 
     fn line(&mut self, prefix: &str, fields: Vec<(&str, Value)>) -> std::io::Result<()> {
         if self.output.is_json() {
-            return writeln!(self.writer, "{}", Value::from_iter(fields));
+            return writeln!(self.writer, "{}", crate::print::escaped(&Value::from_iter(fields).to_string()));
         }
         let fields: Vec<String> = fields.iter().map(|(name, value)| format!("{name}: {}", cell(value))).collect();
         writeln!(self.writer, "{prefix}{}", fields.join(" "))

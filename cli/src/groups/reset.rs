@@ -66,7 +66,8 @@ struct Destination {
 /// Shows the new offsets, and commits them with `--execute`.
 pub(super) async fn run(admin: &mut Admin, options: &Reset, output: Output) -> Result<()> {
     let id = options.group.name();
-    let is_share = admin.group(id).await?.as_ref().is_some_and(Group::is_share);
+    let group = admin.group(id).await?;
+    let is_share = group.as_ref().is_some_and(Group::is_share);
     let (current, to) = (admin.offsets_of_group(id, is_share).await?, options.to.read()?);
     let partitions = match &to {
         reset::Destination::Each(offsets) => offsets.keys().cloned().collect(),
@@ -90,6 +91,9 @@ pub(super) async fn run(admin: &mut Admin, options: &Reset, output: Output) -> R
         json!([id, partition.0, partition.1, old, new.0, old.map(|old| new.0 - old), end.0 - new.0])
     });
     output.table(&Table::new("group topic partition current-offset new-offset change new-lag", rows), "");
+    if group.is_none() && current.is_empty() {
+        crate::print::print_error(&format!("note: the group {id} is new; `ottla groups` lists the existing ones"));
+    }
     if resets.iter().any(|one| one.is_clamped) {
         output.remark("offsets outside of a partition were moved to its nearer end");
     }

@@ -11,6 +11,7 @@ mod balance;
 mod dump_log;
 mod examples;
 mod groups;
+mod habits;
 mod local;
 mod reassign;
 mod records;
