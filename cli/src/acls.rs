@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use ottla_advice::access::rule_text;
 use ottla_client::Admin;
@@ -122,6 +122,7 @@ pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>,
             return Ok(());
         }
         Action::Add(rules) => {
+            rules.refuse_lists()?;
             let rules = rules.each()?;
             let results = admin.create_acls(&rules).await?;
             (rules, results, "added")
@@ -148,6 +149,23 @@ pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>,
 }
 
 impl Rules {
+    /// Refuses rpk's lists with commas. As one name they would match nothing, and a rule that denies would deny nothing.
+    fn refuse_lists(&self) -> Result<()> {
+        let principal = self.allow_principal.as_ref().or(self.deny_principal.as_ref());
+        // The name in a certificate has commas of its own.
+        let lists = [
+            ("the principal", principal, ",User:"),
+            ("--topic", self.topic.as_ref(), ","),
+            ("--host", Some(&self.host), ","),
+        ];
+        for (option, value, separator) in lists {
+            if let Some(value) = value.filter(|value| value.contains(separator)) {
+                bail!("{option} must be one name, and is {value:?}; run the command once for each");
+            }
+        }
+        Ok(())
+    }
+
     fn each(self) -> Result<Vec<Rule>> {
         let named = [
             (ResourceType::Topic, self.topic),

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use ottla_client::{Settings, Tls};
 use ottla_config::Properties;
@@ -12,6 +12,7 @@ use ottla_local::{View, folder};
 use ottla_plan::{names, topics::topic_name};
 use serde_json::Value;
 
+use crate::address::{self, Address};
 use crate::login;
 use crate::overrides::{self, Override};
 use crate::print::one_line;
@@ -33,9 +34,9 @@ pub(crate) const HEADING: &str = "Cluster";
 pub(crate) struct Target {
     /// The bootstrap brokers [default: those of the cluster that `ottla up` runs here].
     #[arg(long, short, global = true, value_name = "HOST:PORT,…", value_delimiter = ',')]
-    #[arg(env = "OTTLA_BOOTSTRAP_SERVER", help_heading = HEADING, value_parser = address)]
+    #[arg(env = "OTTLA_BOOTSTRAP_SERVER", help_heading = HEADING, value_parser = Address::parse)]
     #[arg(aliases = ["brokers", "bootstrap-servers"])]
-    bootstrap_server: Vec<String>,
+    bootstrap_server: Vec<Address>,
     /// The local cluster to use, if several are running.
     #[arg(long, global = true, value_name = "NAME", help_heading = HEADING, conflicts_with = "bootstrap_server")]
     cluster: Option<String>,
@@ -45,7 +46,7 @@ pub(crate) struct Target {
     command_config: Option<PathBuf>,
     /// A setting for TLS or SASL, with its name in Java, kcat or rpk. It overrides the file; may be repeated.
     #[arg(long = "command-property", short = 'X', global = true, value_name = "KEY=VALUE", help_heading = HEADING)]
-    #[arg(aliases = ["consumer-property", "producer-property"], value_parser = Override::parse)]
+    #[arg(aliases = ["consumer-property", "producer-property"], value_parser = overrides::Parser)]
     overrides: Vec<Override>,
 }
 
@@ -59,10 +60,9 @@ impl Target {
     pub(crate) fn connection(&self, state: &Path, topic: &str) -> Result<(Vec<String>, Settings)> {
         let (named, settings) = login::read(self.command_config.as_deref(), &self.overrides)?;
         self.check_unambiguous(!named.is_empty())?;
-        let addresses = match (!self.has_bootstrap_server(), named.is_empty()) {
-            (false, _) => self.bootstrap_server.clone(),
-            (true, false) => named.iter().flat_map(|one| address(one)).collect(),
-            (true, true) => {
+        let addresses = match self.addresses(named.iter().map(String::as_str), settings.tls.is_some())? {
+            addresses if !addresses.is_empty() => addresses,
+            _ => {
                 let elsewhere =
                     |error| anyhow!("{error:#}\nhint: for any other cluster, give --bootstrap-server HOST:PORT");
                 let kafka = self.cluster(state, topic).map_err(elsewhere)?;
@@ -77,9 +77,15 @@ impl Target {
         Ok((addresses, settings))
     }
 
-    /// Returns whether `--bootstrap-server` applies. It may come from the environment, so an address in `-X` replaces it.
-    fn has_bootstrap_server(&self) -> bool {
-        !self.bootstrap_server.is_empty() && !self.overrides.iter().any(Override::is_address)
+    /// Returns the addresses of `--bootstrap-server`, or else those that the properties have `named`.
+    fn addresses<'n>(&self, named: impl Iterator<Item = &'n str>, has_tls: bool) -> Result<Vec<String>> {
+        let named: Vec<Address> = named.filter(|one| !one.trim().is_empty()).flat_map(Address::parse).collect();
+        let chosen = if self.bootstrap_server.is_empty() { &named } else { &self.bootstrap_server };
+        ensure!(
+            *chosen == named || !self.overrides.iter().any(Override::is_address),
+            "-X names other brokers than --bootstrap-server\nhint: OTTLA_BOOTSTRAP_SERVER sets that option too"
+        );
+        chosen.iter().map(|address| address.with(has_tls)).collect()
     }
 
     /// Fails if `--cluster` and an address may mean different clusters.
@@ -112,11 +118,13 @@ impl Target {
             self.command_config.as_deref().map(ottla_http::program::load).transpose()?.unwrap_or_default();
         overrides::apply(&self.overrides, &mut properties)?;
         self.check_unambiguous(properties.contains("bootstrap.servers"))?;
-        if self.has_bootstrap_server() {
-            properties.set("bootstrap.servers", self.bootstrap_server.join(","));
-        } else if !properties.contains("bootstrap.servers") {
-            properties.set("bootstrap.servers", self.connection(state, "")?.0.join(","));
+        let has_tls = properties.get("security.protocol").is_some_and(address::names_tls);
+        let mut addresses =
+            self.addresses(properties.get("bootstrap.servers").unwrap_or_default().split(','), has_tls)?;
+        if addresses.is_empty() {
+            addresses = self.connection(state, "")?.0;
         }
+        properties.set("bootstrap.servers", addresses.join(","));
         Ok(properties)
     }
 
@@ -181,14 +189,6 @@ pub(crate) fn full_name(view: &View, kafka: &Kafka) -> String {
         true => kafka.name().to_owned(),
         false => format!("{}/{}", kafka.namespace(), kafka.name()),
     }
-}
-
-/// Parses a broker's address. As in Java, a listener's name before it is ignored; as in kcat, the port defaults to 9092.
-fn address(text: &str) -> Result<String, Infallible> {
-    let text = text.trim();
-    let text = text.split_once("://").map_or(text, |(_, rest)| rest).trim_end_matches('/');
-    let lacks_port = !text.is_empty() && (text.ends_with(']') || !text.contains(':'));
-    Ok(if lacks_port { format!("{text}:9092") } else { text.to_owned() })
 }
 
 /// Parses a key separator. A tab is hard to type, so `\t` stands for one.

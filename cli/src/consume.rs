@@ -139,6 +139,9 @@ enum Protocol {
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let (addresses, connection) = arguments.target.connection(state, arguments.topic.name())?;
     let settings = ConsumerSettings { connection, isolation: arguments.isolation_level.into(), ..Default::default() };
+    if arguments.count == Some(0) {
+        print_error("note: a count of 0 reads nothing; leave it out to read all records");
+    }
     let is_file = fstat(std::io::stdout()).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode).is_file());
     // Elsewhere a counter would mix with the records, or with what the reader of the pipe prints.
     let is_counted = is_file && arguments.is_watched();

@@ -1,7 +1,8 @@
 //! Parses a command line that may be written as for kcat, rpk or Kafka's scripts.
 //!
-//! A line is rewritten only if it does not parse as it is, so no option changes its meaning. Plain synonyms are aliases
-//! at the definition of each option. A habit without an exact equivalent gets one of the [`tips`].
+//! Apart from the place of `-X`, a line is rewritten only if it does not parse, so no option changes its meaning.
+//! Plain synonyms are aliases at the definition of each option. A habit without an exact equivalent gets one of the
+//! [`tips`].
 
 mod tips;
 

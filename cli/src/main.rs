@@ -6,6 +6,7 @@
 //! `ottla bridge` and `ottla registry`.
 
 mod acls;
+mod address;
 mod adopt;
 mod backup;
 mod balance;

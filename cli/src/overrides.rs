@@ -4,8 +4,12 @@
 //! error, because it was typed for this very command.
 
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 
 use anyhow::{Context, Result, bail};
+use clap::builder::TypedValueParser;
+use clap::error::ErrorKind;
+use clap::{Arg, Command};
 use ottla_config::{Properties, jaas};
 
 const USER: &str = "sasl.username";
@@ -56,9 +60,22 @@ pub(crate) struct Override {
     value: String,
 }
 
+/// Parses the values of `-X`. Its errors leave the value out, which may be a password; those of clap would quote it.
+#[derive(Clone)]
+pub(crate) struct Parser;
+
+impl TypedValueParser for Parser {
+    type Value = Override;
+
+    fn parse_ref(&self, command: &Command, _: Option<&Arg>, text: &OsStr) -> Result<Override, clap::Error> {
+        let parsed = text.to_str().context("the value must be UTF-8").and_then(Override::parse);
+        parsed.map_err(|error| clap::Error::raw(ErrorKind::ValueValidation, format!("-X: {error}\n")).with_cmd(command))
+    }
+}
+
 impl Override {
     /// Parses `KEY=VALUE`.
-    pub(crate) fn parse(text: &str) -> Result<Override> {
+    fn parse(text: &str) -> Result<Override> {
         let (key, value) = text.split_once('=').context("expected KEY=VALUE, such as security.protocol=SSL")?;
         let key = SYNONYMS.iter().find(|(theirs, _)| *theirs == key).map_or(key, |(_, ours)| ours);
         if let Some((_, option)) = OPTIONS.iter().find(|(known, _)| *known == key) {
@@ -68,7 +85,7 @@ impl Override {
             bail!("{key} must be true or false");
         }
         if ![CA, CERTIFICATE, TLS].contains(&key) && !PREFIXES.iter().any(|prefix| key.starts_with(prefix)) {
-            bail!("{key} has no effect here; only addresses, client.id, and the settings of TLS and SASL have one");
+            bail!("{key} has no effect here; only addresses, client.id, key stores, trust stores and logins have one");
         }
         Ok(Override { key: key.to_owned(), value: value.to_owned() })
     }

@@ -20,6 +20,7 @@ use ottla_archive::manifest::{Chunk, Manifest};
 use ottla_archive::{document, retain};
 use ottla_config::broker::tiered::StoreConfig;
 use ottla_config::{Properties, Warnings};
+use ottla_objects::DIRECTORY_MARKER;
 use ottla_tiering::ObjectStore;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -27,8 +28,8 @@ use serde::de::DeserializeOwned;
 use crate::lease::{self, Deletions};
 use crate::{PARALLEL, Progress, shown};
 
-/// The file by which `FileSystemStorage` tells a store from an empty mount point.
-const DIRECTORY_MARKER: &str = "ottla-store";
+/// The folder of all backups in a store.
+const FOLDER: &str = "backups";
 
 /// The numbers of the chunks that backups list, by their run.
 type Needed = BTreeMap<String, BTreeSet<u64>>;
@@ -84,15 +85,18 @@ impl Store {
         Ok(Store { objects: ottla_objects::open(&config)?, config, warnings: Vec::new() })
     }
 
-    /// Makes a directory a store, and returns whether it was none. Only its owner may read a new directory, because backups
-    /// are not encrypted.
+    /// Makes a directory a store, and returns whether it was none. Only its owner may read the folder of the backups, because
+    /// they are not encrypted.
     pub fn create_directory(root: &Path) -> Result<bool> {
         let marker = root.join(DIRECTORY_MARKER);
         if marker.exists() {
             return Ok(false);
         }
-        let created =
-            DirBuilder::new().recursive(true).mode(0o700).create(root).and_then(|()| File::create(&marker)?.sync_all());
+        let created = DirBuilder::new()
+            .recursive(true)
+            .mode(0o700)
+            .create(root.join(FOLDER))
+            .and_then(|()| File::create(&marker)?.sync_all());
         created.map(|()| true).with_context(|| format!("cannot create {}", marker.display()))
     }
 
@@ -129,7 +133,7 @@ impl Store {
     }
 
     fn root(&self) -> String {
-        format!("{}backups", self.config.key_prefix)
+        format!("{}{FOLDER}", self.config.key_prefix)
     }
 }
 

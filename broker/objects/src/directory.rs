@@ -15,7 +15,7 @@ use tokio::sync::Semaphore;
 /// The most threads that a hanging mount can block.
 const THREADS_MAX: usize = 16;
 /// A file that an administrator creates in the root. An empty mount point and a pod's own directory lack it.
-const MARKER: &str = "ottla-store";
+pub const MARKER: &str = "ottla-store";
 /// The suffix of a file that is being written.
 const PARTIAL: &str = ".partial";
 

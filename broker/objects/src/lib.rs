@@ -19,6 +19,7 @@ use ottla_tiering::{ObjectStore, StoreError, Stored};
 
 use crate::bucket::Bucket;
 use crate::directory::Directory;
+pub use crate::directory::MARKER as DIRECTORY_MARKER;
 pub use crate::monitored::Monitored;
 use crate::redact::redact;
 

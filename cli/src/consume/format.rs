@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use ottla_client::Record;
 
 const PLACEHOLDERS: &str = "%s or %v (value), %k (key), %t (topic), %p (partition), %o (offset), %T or %d (timestamp), \
@@ -28,10 +28,13 @@ enum Part {
 
 impl Format {
     pub(super) fn parse(text: &str) -> Result<Format> {
-        ensure!(text != "json", "for JSON, use --output json");
         let (mut parts, mut rest) = (Vec::new(), text.as_bytes());
         loop {
             let (part, length) = match rest {
+                // A group would commit records of which nothing was printed.
+                [] if parts.iter().all(|part| matches!(part, Part::Byte(_))) => {
+                    bail!("a format needs a placeholder: {PLACEHOLDERS}; for JSON, use --output json")
+                }
                 [] => return Ok(Format(parts)),
                 [b'%', b'%', ..] => (Part::Byte(b'%'), 2),
                 [b'%', _, b'{', ..] => bail!("placeholders take no modifiers in braces; write a brace there as \\x7b"),
@@ -116,7 +119,7 @@ mod tests {
         let mut written = Vec::new();
         Format::parse(r"%t[%p]@%o %T %k(%K)\t%s(%S) %h 5%% ü\x21\n").unwrap().write(&record, &mut written).unwrap();
         assert_eq!(String::from_utf8(written).unwrap(), "t[1]@2 3 (-1)\té(2) a=b,c=NULL 5% ü!\n");
-        for text in ["%", "%z", "%v{hex}", r"\x4"] {
+        for text in ["", "yaml", "%", "%z", "%v{hex}", r"\x4"] {
             assert!(Format::parse(text).is_err(), "{text}");
         }
     }

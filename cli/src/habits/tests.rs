@@ -30,7 +30,7 @@ fn the_lines_of_other_tools_mean_the_same_as_ours() {
             "security acl create --allow-principal User:u --operation read,describe_configs --topic a",
             "acls add --allow-principal User:u --operation Read --operation DescribeConfigs --topic a",
         ),
-        ("topics --bootstrap-server PLAINTEXT://k:1,SSL://l:2 --list", "topics list -b k:1,l:2"),
+        ("topics --bootstrap-server PLAINTEXT://k:1,INTERNAL://l:2 --list", "topics list -b k:1,l:2"),
         ("--bootstrap-server=k:1 topics --alter --topic a --config x=y", "topics alter -t a -c x=y -b k:1"),
         ("console-consumer --topic a --consumer.config f", "consume -t a --command-config f"),
         ("consume a --consumer-property client.id=c", "consume a -X client.id=c"),
@@ -68,6 +68,14 @@ fn a_habit_without_an_equivalent_gets_its_tip() {
     ] {
         let error = parse(line).unwrap_err();
         assert!(error.contains(tip) && !error.contains("as a value"), "{line}: {error}");
+    }
+}
+
+#[test]
+fn an_error_in_a_property_does_not_show_its_value() {
+    for property in ["ssl.key.pem=hunter2", "sasl.password:hunter2"] {
+        let error = parse(&format!("topics list -X {property}")).unwrap_err();
+        assert!(error.contains("-X: ") && !error.contains("hunter2"), "{error}");
     }
 }
 

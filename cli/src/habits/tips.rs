@@ -9,8 +9,7 @@ use clap::{Command, Error};
 const LOGIN: &str =
     "log in with -X user=NAME -X pass=PASSWORD -X sasl.mechanism=SCRAM-SHA-512, or --command-config FILE";
 const PRINT: &str = "choose the fields with --print timestamp,partition,offset,headers,key, -K SEPARATOR or -f FORMAT";
-const RESET: &str =
-    "a group continues at its offsets; `ottla groups reset-offsets GROUP --topic TOPIC --to-earliest` moves them";
+const RESET: &str = "a group continues at its offsets; `ottla groups reset-offsets GROUP --topic TOPIC --to-earliest` or `--to-latest` moves them";
 
 /// Rows of a command, the words that it does not know, and the tip. A row also applies to the command's actions, and `*`
 /// stands for all commands. The first row that applies is taken.
