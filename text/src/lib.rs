@@ -1,0 +1,26 @@
+//! Reads text as people save and type it. Every program reads its users' files, times and durations through this crate.
+//!
+//! | input | function |
+//! |---|---|
+//! | a text file, or its bytes | [`read`], [`decode`] |
+//! | a password, whose bytes must not change | [`read_secret`], [`decode_secret`] |
+//! | bytes that may be binary, or that must be UTF-8 unless a byte order mark says otherwise | [`unmarked`] |
+//! | a stream of lines | [`Lines`] |
+//! | a spreadsheet's CSV | [`table::rows`] |
+//! | a duration, a time | [`duration::parse`], [`time::Zone`] |
+//!
+//! Only the functions named `read…` do I/O, so cores may call all others. Deliberately not here: the syntax of properties,
+//! YAML and JSON.
+
+pub mod duration;
+mod encoding;
+mod file;
+mod java;
+mod lines;
+pub mod table;
+pub mod time;
+
+pub use encoding::{decode, decode_secret, unmarked};
+pub use file::{FILE_BYTES_MAX, read, read_at_most, read_from, read_secret};
+pub use java::properties_in_ascii;
+pub use lines::Lines;
