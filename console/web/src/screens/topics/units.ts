@@ -1,23 +1,14 @@
 // Values of settings with units: `604800000` is shown as 7 days, and may be typed as "7 days".
 
 import { formatBytes, formatDuration } from "../../parts";
+import { toMilliseconds } from "./duration";
 
-const UNITS: Record<"time" | "size", [RegExp, bigint][]> = {
-  time: [
-    [/^ms$/, 1n],
-    [/^(s|sec|seconds?)$/, 1000n],
-    [/^(m|min|minutes?)$/, 60_000n],
-    [/^(h|hours?)$/, 3_600_000n],
-    [/^(d|days?)$/, 86_400_000n],
-    [/^(w|weeks?)$/, 604_800_000n],
-  ],
-  size: ["b", "kib", "mib", "gib", "tib"].map((unit, step) => [new RegExp(`^${unit}$`), 1024n ** BigInt(step)]),
-};
+const SIZES = ["b", "kib", "mib", "gib", "tib"];
 
 /** The largest 64-bit number, which Kafka uses for "no limit". */
 const UNLIMITED = "9223372036854775807";
 
-export function kindOf(key: string): keyof typeof UNITS | undefined {
+export function kindOf(key: string): "time" | "size" | undefined {
   return key.endsWith(".ms") ? "time" : key.endsWith(".bytes") ? "size" : undefined;
 }
 
@@ -32,12 +23,9 @@ export function inWords(key: string, value: string | null): string | undefined {
 
 /** Returns typed text as the brokers take it. Text without a known unit is left for them to judge. */
 export function toValue(key: string, typed: string): string {
-  const kind = kindOf(key);
-  const [, digits = "", name = ""] =
-    typed
-      .trim()
-      .toLowerCase()
-      .match(/^(\d+)\s*([a-z]+)$/) ?? [];
-  const unit = kind && UNITS[kind].find(([pattern]) => pattern.test(name));
-  return unit ? String(BigInt(digits) * unit[1]) : typed.trim();
+  const [kind, text] = [kindOf(key), typed.trim()];
+  if (kind === "time") return toMilliseconds(text) ?? text;
+  const [, digits = "", name = ""] = text.toLowerCase().match(/^(\d+)\s*([a-z]+)$/) ?? [];
+  const step = SIZES.indexOf(name);
+  return kind && 0 <= step ? String(BigInt(digits) * 1024n ** BigInt(step)) : text;
 }
