@@ -5,6 +5,7 @@ use std::io::{self, Error};
 use std::path::{Path, PathBuf};
 
 use k8s_openapi::ByteString;
+use ottla_config::Properties;
 use ottla_crds::{Kafka, KafkaUser};
 use ottla_pki::Role;
 use ottla_plan::binding::ClientListener;
@@ -70,8 +71,7 @@ pub(crate) fn entries(state: &State, namespace: &str, secret: &str) -> Vec<(Stri
 fn configuration(kafka: &Kafka, user: &KafkaUser, entries: &[(String, Vec<u8>)], place: &Path) -> Option<String> {
     let text = |name: &str| {
         let entry = entries.iter().find(|(entry, _)| entry == name)?;
-        // In a properties file, a backslash starts an escape sequence.
-        Some(String::from_utf8_lossy(&entry.1).replace('\\', "\\\\"))
+        Some(String::from_utf8_lossy(&entry.1).into_owned())
     };
     let authentication = user.spec["authentication"]["type"].as_str()?;
     let fitting = ClientListener::all(kafka).into_iter().filter(|listener| listener.accepts(Some(authentication)));
@@ -89,7 +89,23 @@ fn configuration(kafka: &Kafka, user: &KafkaUser, entries: &[(String, Vec<u8>)],
         lines.push(("ssl.keystore.type", "PEM".to_owned()));
         lines.push(("ssl.keystore.location", place.join(IDENTITY).display().to_string()));
     }
-    let mut file = format!("# How clients of the KafkaUser {} connect. `ottla up` keeps it up to date.\n", user.name());
-    lines.iter().for_each(|(key, value)| file += &format!("{key}={value}\n"));
-    Some(file)
+    Some(render(user.name(), &lines.into_iter().collect()))
+}
+
+fn render(user: &str, properties: &Properties) -> String {
+    let file = format!("# How clients of the KafkaUser {user} connect. `ottla up` keeps it up to date.\n{properties}");
+    ottla_text::properties_in_ascii(&file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_password_survives_being_read_as_latin_1() {
+        let properties: Properties =
+            [("sasl.jaas.config", r#"M required password="señal\"🦀";"#)].into_iter().collect();
+        let as_java_reads_it: String = render("ada", &properties).bytes().map(char::from).collect();
+        assert_eq!(Properties::parse(&as_java_reads_it), Ok(properties));
+    }
 }
