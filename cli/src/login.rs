@@ -1,85 +1,68 @@
 //! Reads connection settings from the `--command-config` file, in the format of Kafka's own tools.
 //!
-//! Certificates must be PEM files. An unsupported key is an error, because the user may be relying on it.
+//! The file may be an application's, so keys such as `acks` are ignored. An unsupported security setting is an error,
+//! because the user may be relying on it.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
-use ottla_client::{Login, SaslMechanism, Settings, Tls};
+use anyhow::{Context, Result, bail};
+use ottla_client::Settings;
 use ottla_config::Properties;
-use ottla_config::jaas::LoginModule;
+use ottla_endpoint::Endpoint;
 
-/// The supported keys.
-const KEYS: [&str; 9] = [
-    "bootstrap.servers",
-    "client.id",
-    "security.protocol",
-    "ssl.truststore.type",
-    "ssl.truststore.location",
-    "ssl.keystore.type",
-    "ssl.keystore.location",
-    "sasl.mechanism",
-    "sasl.jaas.config",
+use crate::print::print_error;
+
+/// The beginnings of the keys that concern security.
+const SECURITY: [&str; 3] = ["security.", "ssl.", "sasl."];
+/// The beginnings of those that only tune Java, or a mechanism that is refused if it is chosen.
+const HARMLESS: [&str; 7] = [
+    "sasl.kerberos.",
+    "sasl.login.connect.",
+    "sasl.login.read.",
+    "sasl.login.refresh.",
+    "sasl.login.retry.",
+    "ssl.keymanager.algorithm",
+    "ssl.trustmanager.algorithm",
 ];
+/// An empty value of this key tells Java not to verify host names.
+const IDENTIFICATION: &str = "ssl.endpoint.identification.algorithm";
 
 /// Returns the bootstrap addresses in a file, if any, and its connection settings.
 ///
 /// # Errors
 /// If the file cannot be read or is invalid. The error names the key.
 pub(crate) fn read(file: &Path) -> Result<(Vec<String>, Settings)> {
-    let text = std::fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?;
-    let properties = Properties::parse(&text).with_context(|| format!("read {}", file.display()))?;
-    settings(&properties).with_context(|| file.display().to_string())
+    let properties = ottla_http::program::load(file)?;
+    let (addresses, settings) = settings(&properties).with_context(|| file.display().to_string())?;
+    if settings.tls.is_some() && properties.get(IDENTIFICATION).is_some_and(|value| value.trim().is_empty()) {
+        print_error(&format!("{IDENTIFICATION} is empty, but the names of brokers are verified all the same"));
+    }
+    Ok((addresses, settings))
 }
 
 fn settings(properties: &Properties) -> Result<(Vec<String>, Settings)> {
-    if let Some((key, _)) = properties.iter().find(|(key, _)| !KEYS.contains(key)) {
-        bail!("{key} has no effect here: only {} have one", KEYS.join(", "));
+    if let Some((key, _)) = properties.iter().find(|(key, value)| !is_supported(key, value.trim())) {
+        bail!(
+            "{key:?} is not supported here, or not with this value; it concerns security, so remove it or correct it"
+        );
     }
-    let protocol = properties.get("security.protocol").unwrap_or("PLAINTEXT").trim().to_ascii_uppercase();
-    let (is_encrypted, is_login) = match protocol.as_str() {
-        "PLAINTEXT" => (false, false),
-        "SSL" => (true, false),
-        "SASL_PLAINTEXT" => (false, true),
-        "SASL_SSL" => (true, true),
-        other => bail!("security.protocol is {other}, and must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"),
-    };
-    let mut settings = Settings::default();
-    if let Some(id) = properties.get("client.id") {
-        id.clone_into(&mut settings.client_id);
+    let defaults = Settings::default();
+    let Endpoint { bootstrap, mut settings } = Endpoint::with_optional_addresses(properties, &defaults.client_id)?;
+    if !properties.contains("request.timeout.ms") {
+        settings.timeout = defaults.timeout;
     }
-    if is_encrypted {
-        let trusted = pem(properties, "ssl.truststore")?
-            .context("ssl.truststore.location is missing: it names the authorities of the brokers")?;
-        settings.tls = Some(Tls::new(&trusted, pem(properties, "ssl.keystore")?.as_deref())?);
-    }
-    if is_login {
-        settings.login = Some(login(properties)?);
-    }
-    let brokers = properties.get("bootstrap.servers").unwrap_or_default();
-    Ok((brokers.split(',').map(str::trim).filter(|broker| !broker.is_empty()).map(str::to_owned).collect(), settings))
+    Ok((bootstrap, settings))
 }
 
-/// Reads the PEM file of a trust store or key store, if one is configured.
-fn pem(properties: &Properties, store: &str) -> Result<Option<Vec<u8>>> {
-    let Some(location) = properties.get(&format!("{store}.location")) else { return Ok(None) };
-    let kind = properties.get(&format!("{store}.type")).unwrap_or("JKS");
-    ensure!(kind == "PEM", "{store}.type is {kind}: only PEM files are read here");
-    let location = PathBuf::from(location);
-    std::fs::read(&location).with_context(|| format!("read {}", location.display())).map(Some)
-}
-
-fn login(properties: &Properties) -> Result<Login> {
-    let mechanism = properties.get("sasl.mechanism").unwrap_or("GSSAPI");
-    let mechanism = SaslMechanism::named(mechanism).filter(|one| one.uses_password()).with_context(|| {
-        let known = SaslMechanism::ALL.into_iter().filter(|one| one.uses_password());
-        let known = known.map(SaslMechanism::name).collect::<Vec<_>>().join(", ");
-        format!("sasl.mechanism is {mechanism}, and must be one of {known}")
-    })?;
-    let jaas = properties.get("sasl.jaas.config").context("sasl.jaas.config is missing")?;
-    let module = LoginModule::parse(jaas).map_err(|why| anyhow!("sasl.jaas.config {why}"))?;
-    let option = |name: &str| module.options.get(name).with_context(|| format!("sasl.jaas.config has no {name}"));
-    Ok(Login { mechanism, user: option("username")?.reveal().to_owned(), password: option("password")?.clone() })
+fn is_supported(key: &str, value: &str) -> bool {
+    let is_among = |beginnings: &[&str]| beginnings.iter().any(|beginning| key.starts_with(beginning));
+    match key {
+        _ if value.is_empty() => true,
+        // The client speaks TLS 1.2 and 1.3. In Java, `ssl.protocol=TLSv1.3` allows both too.
+        "ssl.protocol" => ["TLS", "TLSv1.2", "TLSv1.3"].contains(&value),
+        "ssl.enabled.protocols" => value.split(',').any(|version| version.trim() == "TLSv1.2"),
+        _ => Endpoint::honors(key, value) || !is_among(&SECURITY) || is_among(&HARMLESS),
+    }
 }
 
 #[cfg(test)]
@@ -93,27 +76,35 @@ mod tests {
     #[test]
     fn a_login_is_read_as_java_reads_it() {
         let (brokers, settings) = settings_of(
-            "bootstrap.servers=a:1, b:2\nsecurity.protocol=sasl_plaintext\nsasl.mechanism=SCRAM-SHA-512\n\
-             sasl.jaas.config=org.example.Module required username=\"alice\" password=\"a \\\\\"b\\\\\" \\\\\\\\c\";\n",
+            "bootstrap.servers=a:1, b:2\nsecurity.protocol=sasl_plaintext \nsasl.mechanism=SCRAM-SHA-512\t\n\
+             sasl.jaas.config=org.example.Module required username=\"alice\" password=\"a \\\\\"b\\\\\" \\\\\\\\c \"; \n",
         )
         .unwrap();
         let login = settings.login.unwrap();
         assert_eq!((brokers, login.user.as_str()), (vec!["a:1".to_owned(), "b:2".to_owned()], "alice"));
-        assert_eq!(login.password.reveal(), "a \"b\" \\c");
+        assert_eq!(login.password.reveal(), "a \"b\" \\c ");
+    }
+
+    #[test]
+    fn the_file_of_an_application_is_accepted() {
+        let (brokers, settings) = settings_of(
+            "security.protocol=SSL\nlinger.ms=5\ngroup.id=fares\nschema.registry.ssl.protocol=x\nssl.provider=\n\
+             ssl.endpoint.identification.algorithm=HTTPS\nssl.enabled.protocols=TLSv1.3, TLSv1.2\nssl.protocol=TLSv1.2",
+        )
+        .unwrap();
+        assert!(brokers.is_empty() && settings.tls.is_some());
+        assert_eq!(settings.timeout, Settings::default().timeout);
     }
 
     #[test]
     fn what_cannot_be_used_is_named() {
         for (text, words) in [
-            ("acks=all", "acks has no effect here"),
-            ("security.protocol=TLS", "security.protocol is TLS, and must be"),
-            ("security.protocol=SSL", "ssl.truststore.location is missing"),
-            ("security.protocol=SSL\nssl.truststore.location=x", "ssl.truststore.type is JKS: only PEM"),
-            (
-                "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI",
-                "sasl.mechanism is GSSAPI, and must be one of PLAIN,",
-            ),
-            ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN", "sasl.jaas.config is missing"),
+            ("security.protokol=SSL", "\"security.protokol\" is not supported"),
+            ("ssl.cipher.suites=TLS_AES_256_GCM_SHA384", "\"ssl.cipher.suites\" is not supported"),
+            ("ssl.enabled.protocols=TLSv1.3", "\"ssl.enabled.protocols\" is not supported"),
+            ("security.protocol=TLS", "security.protocol: must be"),
+            ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI", "sasl.mechanism: must be PLAIN,"),
+            ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN", "sasl.jaas.config: "),
         ] {
             let error = settings_of(text).map(|_| ()).unwrap_err().to_string();
             assert!(error.starts_with(words), "{error}");

@@ -44,11 +44,7 @@ impl Endpoint {
     /// # Errors
     /// If a property is missing, invalid or unsupported, or a store cannot be read.
     pub fn read(properties: &Properties, client_id: &str) -> Result<Endpoint, PropertyError> {
-        let mut endpoint = Endpoint::without_login(properties, client_id)?;
-        if protocol(properties)?.starts_with("SASL") {
-            add_login(properties, &mut endpoint.settings)?;
-        }
-        Ok(endpoint)
+        Endpoint::without_login(properties, client_id)?.with_login(properties)
     }
 
     /// Like [`Endpoint::read`], for a caller that supplies the SASL credentials itself.
@@ -56,20 +52,35 @@ impl Endpoint {
     /// # Errors
     /// See [`Endpoint::read`].
     pub fn without_login(properties: &Properties, client_id: &str) -> Result<Endpoint, PropertyError> {
-        let listed = value(properties, "bootstrap.servers").unwrap_or_default().split(',').map(str::trim);
-        // Java accepts and ignores a listener name in front of an address.
-        let bootstrap = listed.filter_map(|one| one.rsplit("://").next()).filter(|one| !one.is_empty());
-        let bootstrap: Vec<String> = bootstrap.map(str::to_owned).collect();
-        if bootstrap.is_empty() {
+        if addresses(properties).is_empty() {
             return Err(invalid("bootstrap.servers", "must list at least one HOST:PORT"));
         }
+        Endpoint::transport(properties, client_id)
+    }
+
+    /// Like [`Endpoint::read`], for a caller that can find the brokers in another way. The addresses may be empty.
+    ///
+    /// # Errors
+    /// See [`Endpoint::read`].
+    pub fn with_optional_addresses(properties: &Properties, client_id: &str) -> Result<Endpoint, PropertyError> {
+        Endpoint::transport(properties, client_id)?.with_login(properties)
+    }
+
+    fn transport(properties: &Properties, client_id: &str) -> Result<Endpoint, PropertyError> {
         let settings = Settings {
             client_id: value(properties, "client.id").unwrap_or(client_id).to_owned(),
             timeout: timeout(properties)?,
             tls: protocol(properties)?.ends_with("SSL").then(|| tls(properties)).transpose()?,
             ..Settings::default()
         };
-        Ok(Endpoint { bootstrap, settings })
+        Ok(Endpoint { bootstrap: addresses(properties), settings })
+    }
+
+    fn with_login(mut self, properties: &Properties) -> Result<Endpoint, PropertyError> {
+        if protocol(properties)?.starts_with("SASL") {
+            add_login(properties, &mut self.settings)?;
+        }
+        Ok(self)
     }
 
     /// Returns whether a property is honored. Host names are always verified, whatever the properties say.
@@ -77,6 +88,12 @@ impl Endpoint {
         let verifies = key == "ssl.endpoint.identification.algorithm" && value.trim().eq_ignore_ascii_case("https");
         verifies || KEYS.contains(&key) || oauth_client::KEYS.contains(&key) || STORE_KEYS.contains(&key)
     }
+}
+
+fn addresses(properties: &Properties) -> Vec<String> {
+    let listed = value(properties, "bootstrap.servers").unwrap_or_default().split(',').map(str::trim);
+    // Java accepts and ignores a listener name in front of an address.
+    listed.filter_map(|one| one.rsplit("://").next()).filter(|one| !one.is_empty()).map(str::to_owned).collect()
 }
 
 fn value<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
@@ -134,9 +151,9 @@ fn add_login(properties: &Properties, settings: &mut Settings) -> Result<(), Pro
         settings.tokens = Some(oauth::source(properties, &module)?);
         return Ok(());
     }
-    if module.options.keys().any(|option| option != "username" && option != "password") {
-        return Err(refuse("may have only the options username and password".to_owned()));
-    }
+    // Java's login modules ignore other options too, such as the `serviceName` of a file that once was for Kerberos.
+    let uses_token = module.options.get("tokenauth").is_some_and(|one| one.reveal().eq_ignore_ascii_case("true"));
+    settings.is_token_login = uses_token && mechanism != SaslMechanism::Plain;
     let option = |name: &str| module.options.get(name).ok_or_else(|| refuse(format!("has no {name}")));
     let (user, password) = (option("username")?.reveal().to_owned(), option("password")?.clone());
     settings.login = Some(Login { mechanism, user, password });
@@ -161,6 +178,16 @@ mod tests {
         let login = settings.login.unwrap();
         assert_eq!(bootstrap, ["a:1", "b:2"]);
         assert_eq!((login.user.as_str(), login.password.reveal(), settings.tls.is_some()), ("alice", "a b", true));
+    }
+
+    #[test]
+    fn a_delegation_token_is_a_login_and_other_options_are_ignored() {
+        let is_token_login = |options: &str| {
+            let jaas = format!("M required username=a password=b {options};");
+            let sasl = [("security.protocol", "SASL_PLAINTEXT"), ("sasl.mechanism", "SCRAM-SHA-256")];
+            read(&[sasl[0], sasl[1], ("sasl.jaas.config", &jaas)]).unwrap().settings.is_token_login
+        };
+        assert!(is_token_login("tokenauth=true") && !is_token_login("serviceName=kafka"));
     }
 
     #[test]
