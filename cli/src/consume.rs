@@ -51,7 +51,7 @@ pub(crate) struct Arguments {
     #[arg(long, group = "start", conflicts_with = "group")]
     new: bool,
     /// Begin at a time, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m.
-    #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = values::time_or_ago)]
+    #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = values::time)]
     since: Option<Timestamp>,
     /// Begin at this offset of the partition.
     #[arg(long, group = "start", requires = "partition", conflicts_with = "group")]

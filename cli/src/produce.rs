@@ -1,18 +1,21 @@
 //! `ottla produce`: each line of the input becomes a record. Lines are sent as they arrive; those that arrive while a
-//! request is in flight are batched.
+//! request is in flight are batched. A line that cannot be sent ends the command, after all lines before it.
 
-use std::io::{BufRead, BufReader, IsTerminal, Read};
+mod batch;
+mod json;
+
+use std::io::{ErrorKind, IsTerminal, Read};
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
-use base64::prelude::{BASE64_STANDARD, Engine};
 use clap::Args;
 use indicatif::ProgressBar;
-use ottla_client::{Header, NewRecord};
+use ottla_client::{Admin, Header, NewRecord};
+use ottla_text::Lines;
 use ottla_vocabulary::Timestamp;
-use serde_json::Value;
 use tokio::sync::mpsc;
 
+use self::batch::Batch;
 use crate::clusters::{self, Target};
 use crate::help::Examples;
 use crate::output::{Unit, count, progress};
@@ -25,12 +28,17 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Send a key, a value and a header", "echo 'alice:2 apples' | ottla produce orders -K : --header source=shop"),
     ("Delete a key from a compacted topic", "echo 'alice:NULL' | ottla produce orders -K : --null-marker NULL"),
     ("Send all lines or none", "seq 100 | ottla produce orders --transactional-id importer"),
-    ("Copy a topic with its keys and headers", "ottla consume orders --end --output json | ottla produce copy --json"),
+    (
+        "Copy a topic with keys, headers and times",
+        "ottla consume orders --end --output json | ottla produce copy --json",
+    ),
 ];
 
 /// The size of one read, and the number of reads that may be queued during a send: 4 MiB, enough for several batches.
 const CHUNK_BYTES_MAX: usize = 256 << 10;
 const CHUNKS_MAX: usize = 16;
+/// The longest line. By default, a broker closes the connection on a request above 100 MiB, which looks like an outage.
+const LINE_BYTES_MAX: usize = 99 << 20;
 
 /// Options of `ottla produce`.
 #[derive(Debug, Args)]
@@ -42,20 +50,27 @@ pub(crate) struct Arguments {
     /// The separator between key and value in a line, such as `:`. Without it, records have no keys.
     #[arg(long, short = 'K', value_name = "TEXT", value_parser = clusters::separator)]
     key_separator: Option<String>,
+    /// The key of all records.
+    #[arg(long, short, value_name = "TEXT", conflicts_with_all = ["key_separator", "json"])]
+    key: Option<String>,
     /// A key or value that is exactly this text is sent as null.
     #[arg(long, value_name = "TEXT")]
     null_marker: Option<String>,
-    /// Each line is JSON with `key`, `value` and `headers`, as `ottla consume --output json` prints it.
+    /// Each line is JSON with `key`, `value`, `headers` and `timestamp`, as `ottla consume --output json` prints it.
     #[arg(long, conflicts_with_all = ["key_separator", "null_marker"])]
     json: bool,
+    /// Keep a byte order mark and the carriage returns at the ends of lines, and do not convert UTF-16.
+    #[arg(long, conflicts_with = "json")]
+    raw: bool,
     /// A header for every record; may be repeated.
     #[arg(long, short = 'H', value_name = "NAME=VALUE", value_parser = header)]
     header: Vec<Header>,
     /// The partition for all records [default: chosen by key].
     #[arg(long, short, value_name = "NUMBER")]
     partition: Option<i32>,
-    /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m [default: now].
-    #[arg(long, value_name = "TIME", value_parser = values::time_or_ago)]
+    /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m [default: that in
+    /// the JSON, or now].
+    #[arg(long, value_name = "TIME", value_parser = values::time)]
     timestamp: Option<Timestamp>,
     #[command(flatten)]
     sending: sender::Options,
@@ -74,13 +89,14 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let topic = arguments.topic.name();
     let connection = arguments.target.connection(state, topic)?;
     clusters::runtime()?.block_on(async {
-        let mut sender = Sender::connect(connection, topic, &arguments.sending).await?;
+        let mut sender = Sender::connect(connection.clone(), topic, &arguments.sending).await?;
+        let admin = Admin::connect(&connection.0, connection.1).await.ok();
         let is_transactional = arguments.sending.transactional_id.is_some();
         let sent = tokio::select! {
             // Ctrl-C also ends the input of a pipe, which must not be committed as if it were complete.
             biased;
             _ = tokio::signal::ctrl_c(), if is_transactional => Err(anyhow!("interrupted")),
-            sent = send_all(&mut sender, arguments) => sent,
+            sent = send_all(&mut sender, admin, arguments) => sent,
         };
         if let Err(error) = sent {
             return Err(error.context(sender.give_up().await));
@@ -91,100 +107,104 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     })
 }
 
-async fn send_all(sender: &mut Sender, arguments: &Arguments) -> Result<()> {
+async fn send_all(sender: &mut Sender, admin: Option<Admin>, arguments: &Arguments) -> Result<()> {
     let bar = if std::io::stdin().is_terminal() {
         print_error("each line is a record; Ctrl-D ends");
         ProgressBar::hidden()
     } else {
         progress(None, Unit::Items("records"))
     };
-    let mut lines = lines(std::io::stdin());
-    let (mut chunks, mut number) = (Vec::new(), 0);
-    while 0 < lines.recv_many(&mut chunks, CHUNKS_MAX).await {
-        let mut records = Vec::new();
-        for chunk in chunks.drain(..) {
-            for line in chunk.context("read the input")? {
-                number += 1;
-                records.push(arguments.record(line, number)?);
-            }
+    let lines = if arguments.raw { Lines::raw(LINE_BYTES_MAX) } else { Lines::new(LINE_BYTES_MAX) };
+    let mut reader = Reader { arguments, lines, has_noted_placement: false };
+    let (mut input, mut chunks) = (chunks(std::io::stdin()), Vec::new());
+    let mut batch = Batch::new(sender, admin).await;
+    loop {
+        let has_ended = input.recv_many(&mut chunks, CHUNKS_MAX).await == 0;
+        if has_ended {
+            reader.lines.end();
         }
-        sender.send(&records).await?;
-        bar.inc(records.len() as u64);
+        let received = chunks.drain(..).try_for_each(|chunk| chunk.map(|bytes| reader.lines.push(&bytes)));
+        let read = reader.fill(&mut batch).await;
+        batch.send().await?;
+        read.and(received.context("read the input"))?;
+        bar.set_position(batch.acknowledged() as u64);
+        if has_ended {
+            return sender.finish().await;
+        }
     }
-    sender.finish().await
 }
 
-impl Arguments {
+/// Turns the lines of the input into records.
+struct Reader<'a> {
+    arguments: &'a Arguments,
+    lines: Lines,
+    has_noted_placement: bool,
+}
+
+impl Reader<'_> {
+    /// Adds the records of all complete lines to a batch, up to the first bad one.
+    async fn fill(&mut self, batch: &mut Batch<'_>) -> Result<()> {
+        while let Some(line) = self.lines.next_line()? {
+            let number = self.lines.number();
+            if let (1, Some(encoding)) = (number, self.lines.converted_from()) {
+                print_error(&format!("the input is {encoding}, and is sent as UTF-8; --raw sends its bytes"));
+            }
+            if !self.arguments.skips(&line) {
+                batch.push(self.record(line, number)?, number).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the record for the line with this number.
-    fn record(&self, line: Vec<u8>, number: usize) -> Result<NewRecord> {
-        let mut record = match self.json {
-            true => json_record(&line).with_context(|| format!("line {number} is not a record in JSON"))?,
-            false => record(line, self.key_separator.as_deref(), number)?,
+    fn record(&mut self, line: Vec<u8>, number: usize) -> Result<NewRecord> {
+        let Arguments { json, key_separator, key, null_marker, header, partition, timestamp, .. } = self.arguments;
+        let (mut record, has_placement) = match json {
+            true => json::record(&line).with_context(|| format!("line {number} is not a record in JSON"))?,
+            false => (record(line, key_separator.as_deref(), number)?, false),
         };
-        if let Some(marker) = &self.null_marker {
+        if has_placement && !std::mem::replace(&mut self.has_noted_placement, true) {
+            print_error(&format!("line {number}: `topic` and `partition` are ignored; the command line chooses them"));
+        }
+        record.key = key.clone().map(String::into_bytes).or(record.key);
+        if let Some(marker) = null_marker {
             record.key.take_if(|key| key == marker.as_bytes());
             record.value.take_if(|value| value == marker.as_bytes());
         }
-        record.headers.extend_from_slice(&self.header);
-        Ok(NewRecord { partition: self.partition, timestamp: self.timestamp, ..record })
+        record.headers.extend_from_slice(header);
+        Ok(NewRecord { partition: *partition, timestamp: timestamp.or(record.timestamp), ..record })
     }
 }
 
-fn json_record(line: &[u8]) -> Result<NewRecord> {
-    let bytes = |field: &Value| match (field, field["base64"].as_str()) {
-        (Value::Null, _) => Ok(None),
-        (Value::String(text), _) => Ok(Some(text.clone().into_bytes())),
-        (_, Some(encoded)) => Ok(Some(BASE64_STANDARD.decode(encoded)?)),
-        (other, None) => bail!("expected text, null or {{\"base64\": …}} (got {other})"),
-    };
-    let fields: Value = serde_json::from_slice(line)?;
-    let value = fields.get("value").context("`value` is missing")?;
-    let header = |one: &Value| {
-        Ok(Header { name: bytes(&one["key"])?.context("a header has no `key`")?, value: bytes(&one["value"])? })
-    };
-    let headers = match &fields["headers"] {
-        Value::Null => Vec::new(),
-        headers => headers.as_array().context("`headers` must be a list")?.iter().map(header).collect::<Result<_>>()?,
-    };
-    Ok(NewRecord { key: bytes(&fields["key"])?, value: bytes(value)?, headers, ..NewRecord::default() })
+impl Arguments {
+    /// Returns whether a line is blank and cannot be a record. Without `-K` and `--json`, every line is one.
+    fn skips(&self, line: &[u8]) -> bool {
+        let separator = self.key_separator.as_deref();
+        line.trim_ascii().is_empty() && (self.json || record(line.to_vec(), separator, 0).is_err())
+    }
 }
 
-/// Reads lines on a separate thread, since a read may block forever. Lines that are available together form one chunk.
-fn lines(input: impl Read + Send + 'static) -> mpsc::Receiver<std::io::Result<Vec<Vec<u8>>>> {
-    let (sender, lines) = mpsc::channel(CHUNKS_MAX);
+/// Reads on a separate thread, since a read may block forever. An error is the last chunk.
+fn chunks(mut input: impl Read + Send + 'static) -> mpsc::Receiver<std::io::Result<Vec<u8>>> {
+    let (sender, chunks) = mpsc::channel(CHUNKS_MAX);
     std::thread::spawn(move || {
-        let mut input = BufReader::with_capacity(CHUNK_BYTES_MAX, input);
-        // Stops at the end of the input, after an error, or when the receiver is dropped.
-        while let Some(chunk) = chunk(&mut input).transpose() {
+        let mut buffer = vec![0; CHUNK_BYTES_MAX];
+        loop {
+            let chunk = match input.read(&mut buffer) {
+                Ok(0) => return,
+                Err(error) if error.kind() == ErrorKind::Interrupted => continue,
+                read => read.map(|length| buffer[..length].to_vec()),
+            };
             let is_over = chunk.is_err();
             if sender.blocking_send(chunk).is_err() || is_over {
                 return;
             }
         }
     });
-    lines
-}
-
-/// Waits for a line, and adds the complete lines that are already buffered. Returns `None` at the end of the input.
-fn chunk(input: &mut BufReader<impl Read>) -> std::io::Result<Option<Vec<Vec<u8>>>> {
-    let mut lines = Vec::new();
-    loop {
-        let mut line = Vec::new();
-        if input.read_until(b'\n', &mut line)? == 0 {
-            return Ok(None);
-        }
-        line.pop_if(|last| *last == b'\n');
-        lines.push(line);
-        if !input.buffer().contains(&b'\n') {
-            return Ok(Some(lines));
-        }
-    }
+    chunks
 }
 
 fn record(mut line: Vec<u8>, separator: Option<&str>, number: usize) -> Result<NewRecord> {
-    if line.last() == Some(&b'\r') {
-        line.pop();
-    }
     let Some(separator) = separator.map(str::as_bytes).filter(|separator| !separator.is_empty()) else {
         return Ok(NewRecord { value: Some(line), ..NewRecord::default() });
     };
@@ -204,19 +224,13 @@ mod tests {
     use std::io::Write;
 
     #[test]
-    fn lines_come_before_the_input_ends() {
+    fn bytes_come_before_the_input_ends() {
         let (input, mut output) = std::io::pipe().unwrap();
-        let mut lines = lines(input);
-        let mut next = |written: &[u8]| {
-            output.write_all(written).unwrap();
-            lines.blocking_recv().unwrap().unwrap()
-        };
-        assert_eq!(next(b"a\n\nb\n"), [&b"a"[..], b"", b"b"]);
-        assert_eq!(next(b"c\r\n"), [b"c\r"]);
-        output.write_all(b"d").unwrap();
+        let mut chunks = chunks(input);
+        output.write_all(b"a\n").unwrap();
+        assert_eq!(chunks.blocking_recv().unwrap().unwrap(), b"a\n");
         drop(output);
-        assert_eq!(lines.blocking_recv().unwrap().unwrap(), [b"d"]);
-        assert!(lines.blocking_recv().is_none());
+        assert!(chunks.blocking_recv().is_none());
     }
 
     #[test]
@@ -228,7 +242,7 @@ mod tests {
         };
         let (some, value) = (|text: &str| Some(text.to_owned()), "a=>b=>c");
         assert_eq!(read(value, None), Ok((None, some(value))));
-        assert_eq!(read("a=>b=>c\r", Some("=>")), Ok((some("a"), some("b=>c"))));
+        assert_eq!(read(value, Some("=>")), Ok((some("a"), some("b=>c"))));
         assert!(read("abc", Some("=>")).unwrap_err().starts_with("line 7 "));
     }
 }

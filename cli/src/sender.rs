@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use clap::Args;
 use ottla_client::{
-    Compression, NewRecord, Producer, ProducerSettings, Settings, TransactionSettings, TransactionalProducer,
+    Codec, Compression, NewRecord, Producer, ProducerSettings, Settings, TransactionSettings, TransactionalProducer,
 };
 
 use crate::values;
@@ -31,7 +31,9 @@ pub(crate) struct Options {
 /// Sends records to one topic.
 #[derive(Debug)]
 pub(crate) struct Sender {
-    topic: String,
+    pub(crate) topic: String,
+    /// True if batches are compressed.
+    pub(crate) compresses: bool,
     producer: Kind,
     /// The number of records that are acknowledged and, in transactions, committed.
     pub(crate) done: usize,
@@ -70,7 +72,7 @@ impl Sender {
                 }
             }
         };
-        Ok(Sender { topic: topic.to_owned(), producer, done: 0 })
+        Ok(Sender { topic: topic.to_owned(), compresses: compression.codec != Codec::None, producer, done: 0 })
     }
 
     /// Sends records, and commits each transaction that they fill.
@@ -90,6 +92,14 @@ impl Sender {
             }
         }
         Ok(())
+    }
+
+    /// Returns the number of records that are acknowledged, including those of the open transaction.
+    pub(crate) fn acknowledged(&self) -> usize {
+        match &self.producer {
+            Kind::Plain(_) => self.done,
+            Kind::Transactional { open, .. } => self.done + open,
+        }
     }
 
     /// Commits the open transaction, if there is one.

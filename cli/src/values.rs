@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, bail};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use jiff::civil::DateTime;
-use jiff::tz::TimeZone;
-use jiff::{Span, SpanRelativeTo};
 use ottla_client::{Codec, Compression, Effect};
+use ottla_text::time::Zone;
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -78,6 +76,7 @@ pub(crate) fn effect(is_dry_run: bool) -> Effect {
 }
 
 /// Reads settings such as `a=1,b=[x,y]`. A comma that no `key=` follows belongs to the value, so brackets are rarely needed.
+/// A setting in milliseconds may have a unit, as in `retention.ms=7d`.
 pub(crate) fn settings(lists: &[String]) -> Result<BTreeMap<String, String>> {
     let mut settings: Vec<(String, String)> = Vec::new();
     for list in lists {
@@ -93,22 +92,24 @@ pub(crate) fn settings(lists: &[String]) -> Result<BTreeMap<String, String>> {
     }
     let unbracketed =
         |value: String| value.strip_prefix('[').and_then(|v| v.strip_suffix(']')).map_or(value.clone(), Into::into);
-    Ok(settings.into_iter().map(|(key, value)| (key, unbracketed(value))).collect())
+    let converted = |(key, value): (String, String)| {
+        let value = ottla_text::duration::in_setting(&key, &unbracketed(value));
+        (key, value)
+    };
+    Ok(settings.into_iter().map(converted).collect())
 }
 
-/// Reads a date, or a date and time. Without an offset it is in UTC, as in Kafka's scripts.
+/// Reads a time, or a duration that stands for so long ago. Without a zone it is in UTC, as in Kafka's scripts.
 pub(crate) fn time(text: &str) -> Result<Timestamp> {
-    let in_utc = |_| text.parse::<DateTime>().and_then(|time| TimeZone::UTC.to_timestamp(time));
-    let time = text.parse::<jiff::Timestamp>().or_else(in_utc);
-    let time =
-        time.ok().context("expected a time such as 2026-03-01, 2026-03-01T14:30:00 (UTC) or 2026-03-01T14:30+01:00")?;
-    Ok(Timestamp(time.as_millisecond()))
+    Zone::default().moment(text, ago(Duration::ZERO)).context(
+        "expected a time such as 2026-03-01, '2026-03-01 14:30' (UTC), 2026-03-01T14:30+01:00, \
+         '2026-03-01 14:30 Europe/Prague', yesterday or '10min ago'",
+    )
 }
 
 /// Reads a duration such as `90s`, `2h` or `PT2H`.
 pub(crate) fn duration(text: &str) -> Result<Duration> {
-    let span = text.parse::<Span>().and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()));
-    span.and_then(Duration::try_from).ok().context("expected a duration such as 90s, 15m, 2h, 7d or PT2H")
+    ottla_text::duration::parse(text).context("expected a duration such as 90s, 15m, 2h, 7d or PT2H")
 }
 
 /// Reads a rate of at least one byte per second, such as `50MiB`.
@@ -121,11 +122,6 @@ pub(crate) fn bytes_per_second(text: &str) -> Result<u64> {
 pub(crate) fn compression() -> impl TypedValueParser<Value = Compression> {
     let named = |name: String| Codec::ALL.into_iter().find(|codec| codec.name() == name).expect("the name is listed");
     PossibleValuesParser::new(Codec::ALL.map(Codec::name)).map(move |name| Compression::new(named(name)))
-}
-
-/// Parses a time, or a duration that stands for so long ago.
-pub(crate) fn time_or_ago(text: &str) -> Result<Timestamp> {
-    duration(text).map(ago).or_else(|_| time(text)).map_err(|error| anyhow!("{error}, or a duration such as 10m"))
 }
 
 /// Returns the time `duration` ago.
@@ -152,6 +148,7 @@ mod tests {
         let read = |text: &str| settings(&[text.to_owned()]).map(|settings| json!(settings));
         assert_eq!(read("a=1,b=x,y,c=").unwrap(), json!({"a": "1", "b": "x,y", "c": ""}));
         assert_eq!(read("match=[id=a,name=b],c=[]").unwrap(), json!({"match": "id=a,name=b", "c": ""}));
+        assert_eq!(read("a.ms=1 h,b.ms=-1,c=1h").unwrap(), json!({"a.ms": "3600000", "b.ms": "-1", "c": "1h"}));
         assert!(read("a").is_err());
     }
 
@@ -164,6 +161,6 @@ mod tests {
         for text in ["P1DT0H0M0S", "1d", "24h", "1440m"] {
             assert_eq!(duration(text).unwrap().as_secs(), 86_400, "{text}");
         }
-        assert!(time("yesterday").is_err() && duration("-1h").is_err() && duration("5").is_err());
+        assert!(time("soon").is_err() && duration("-1h").is_err() && duration("5").is_err());
     }
 }

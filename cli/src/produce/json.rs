@@ -1,0 +1,135 @@
+//! Reads a line of `ottla produce --json`. A field that would be lost is an error.
+//!
+//! The registry's parser is used, because `serde_json` would sort the members of a value and round its numbers.
+
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use ottla_client::{Header, NewRecord};
+use ottla_formats::{Object, Value};
+use ottla_vocabulary::Timestamp;
+
+use crate::values;
+
+/// The fields in which `ottla consume` says where a record was. They do not apply to its copy.
+const ORIGIN: [&str; 3] = ["topic", "partition", "offset"];
+
+/// Returns the record in a line, and whether the line seems to choose a topic or a partition, which it cannot.
+pub(super) fn record(line: &[u8]) -> Result<(NewRecord, bool)> {
+    let line = str::from_utf8(line).ok().context("it is not UTF-8; save the file as UTF-8")?;
+    let mut fields = object(Value::parse(line.trim_start_matches('\u{feff}'))?)?;
+    let [key, value, headers, time] = ["key", "value", "headers", "timestamp"].map(|name| fields.shift_remove(name));
+    let [topic, partition, offset] = ORIGIN.map(|name| fields.shift_remove(name).is_some());
+    ensure_empty(&fields, "key, value, headers and timestamp")?;
+    let headers = match headers.unwrap_or(Value::Null) {
+        Value::Null => Vec::new(),
+        Value::Array(headers) => headers.into_iter().map(header).collect::<Result<_>>().context("`headers`")?,
+        _ => bail!("`headers` must be a list"),
+    };
+    let record = NewRecord {
+        key: bytes(key).context("`key`")?,
+        value: bytes(Some(value.context("`value` is missing")?)).context("`value`")?,
+        headers,
+        timestamp: timestamp(time.as_ref()).context("`timestamp`")?,
+        partition: None,
+    };
+    Ok((record, (topic || partition) && !offset))
+}
+
+fn object(value: Value) -> Result<Object> {
+    match value {
+        Value::Object(fields) => Ok(*fields),
+        _ => bail!(r#"expected an object such as {{"key": "a", "value": "b"}}"#),
+    }
+}
+
+fn ensure_empty(rest: &Object, known: &str) -> Result<()> {
+    let Some(name) = rest.keys().next() else { return Ok(()) };
+    bail!("the field {:?} is unknown; the fields are {known}", name.chars().take(50).collect::<String>())
+}
+
+fn header(header: Value) -> Result<Header> {
+    let mut fields = object(header)?;
+    let [name, value] = ["key", "value"].map(|name| fields.shift_remove(name));
+    ensure_empty(&fields, "key and value")?;
+    Ok(Header { name: bytes(name)?.context("a header has no `key`")?, value: bytes(value)? })
+}
+
+/// Returns the bytes of a text or of `{"base64": …}`. Any other value is sent as compact JSON.
+fn bytes(field: Option<Value>) -> Result<Option<Vec<u8>>> {
+    Ok(Some(match field {
+        None | Some(Value::Null) => return Ok(None),
+        Some(Value::String(text)) => text.into_bytes(),
+        Some(Value::Object(fields)) if fields.len() == 1 && fields.contains_key("base64") => {
+            let Value::String(encoded) = &fields["base64"] else { bail!("`base64` must be a text") };
+            BASE64_STANDARD.decode(encoded).map_err(|why| anyhow!("it is not base64: {why}"))?
+        }
+        Some(other) => other.to_string().into_bytes(),
+    }))
+}
+
+fn timestamp(field: Option<&Value>) -> Result<Option<Timestamp>> {
+    let text = match field {
+        None | Some(Value::Null) => return Ok(None),
+        Some(Value::String(text)) => text,
+        Some(Value::Number(number)) => number.as_str(),
+        Some(_) => bail!("expected a time, a number or null"),
+    };
+    // `ottla consume` prints a time beyond the calendar as its milliseconds.
+    let time = values::time(text).or_else(|why| text.parse().map(Timestamp).map_err(|_| why))?;
+    ensure!(0 <= time.0, "it must not be before 1970 (got {text:?})");
+    Ok(Some(time))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_that_are_no_text_keep_their_order_and_digits() {
+        for (value, expected) in [
+            (
+                r#"{ "z": 1.10, "a": [12345678901234567890123, true] }"#,
+                r#"{"z":1.10,"a":[12345678901234567890123,true]}"#,
+            ),
+            ("42", "42"),
+            (r#""42""#, "42"),
+            (r#"{"base64": "Zmln"}"#, "fig"),
+            (r#"{"base64": "Zmln", "file": "f"}"#, r#"{"base64":"Zmln","file":"f"}"#),
+        ] {
+            let (read, _) = record(format!(r#"{{"key": {value}, "value": {value}}}"#).as_bytes()).unwrap();
+            assert_eq!([read.key.unwrap(), read.value.unwrap()], [expected.as_bytes(); 2], "{value}");
+        }
+    }
+
+    #[test]
+    fn a_timestamp_is_kept() {
+        for (time, expected) in [
+            (r#""2001-09-09T01:46:40.001Z""#, Some(1_000_000_000_001)),
+            ("1000000000001", Some(1_000_000_000_001)),
+            (r#""9223372036854775807""#, Some(i64::MAX)),
+            ("0", Some(0)),
+            ("null", None),
+        ] {
+            let (read, _) = record(format!(r#"{{"value": null, "timestamp": {time}}}"#).as_bytes()).unwrap();
+            assert_eq!(read.timestamp, expected.map(Timestamp), "{time}");
+        }
+    }
+
+    #[test]
+    fn nothing_is_dropped_in_silence() {
+        for (line, words) in [
+            (&br#"{"KEY": "a", "value": "b"}"#[..], r#"the field "KEY" is unknown"#),
+            (br#"{"value": "b", "headers": [{"key": "h", "val": "1"}]}"#, r#"`headers`: the field "val" is unknown"#),
+            (br#"{"value": "b", "timestamp": "soon"}"#, "`timestamp`: expected a time"),
+            (br#"{"value": "b", "timestamp": -5}"#, "`timestamp`: it must not be before 1970"),
+            (br#"{"value": {"base64": "!"}}"#, "`value`: it is not base64"),
+            (br#"["b"]"#, "expected an object"),
+            (b"{\"value\": \"\xe9\"}", "it is not UTF-8"),
+        ] {
+            let error = format!("{:#}", record(line).unwrap_err());
+            assert!(error.starts_with(words), "{error}");
+        }
+        assert!(record(br#"{"value": "b", "partition": 1}"#).unwrap().1);
+        assert!(!record(br#"{"value": "b", "partition": 1, "offset": 7}"#).unwrap().1);
+    }
+}
