@@ -1,13 +1,15 @@
 //! `ottla groups reset-offsets`: computes a group's new offsets, shows them beside the old ones, and commits them on request.
 
-use std::path::{Path, PathBuf};
+mod file;
+
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use ottla_client::admin::groups::Group;
 use ottla_client::admin::reset;
-use ottla_client::{Admin, Edge, Offsets};
+use ottla_client::{Admin, Edge};
 use ottla_vocabulary::{Offset, Timestamp};
 use serde_json::json;
 
@@ -58,7 +60,7 @@ struct Destination {
     /// To the first record that is at most this old, such as 2h or PT2H.
     #[arg(long, value_name = "DURATION", value_parser = values::duration)]
     by_duration: Option<Duration>,
-    /// To the offsets in a file with lines such as `orders,2,4711`: topic, partition, offset.
+    /// To the offsets in a CSV file with lines such as `orders,2,4711`: topic, partition, offset.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["topic", "all_topics"])]
     from_file: Option<PathBuf>,
 }
@@ -67,7 +69,7 @@ struct Destination {
 pub(super) async fn run(admin: &mut Admin, options: &Reset, output: Output) -> Result<()> {
     let id = options.group.name();
     let is_share = admin.group(id).await?.as_ref().is_some_and(Group::is_share);
-    let (current, to) = (admin.offsets_of_group(id, is_share).await?, options.to.read()?);
+    let (current, to) = (admin.offsets_of_group(id, is_share).await?, options.to.read(id)?);
     let partitions = match &to {
         reset::Destination::Each(offsets) => offsets.keys().cloned().collect(),
         _ if options.all_topics => current.keys().cloned().collect(),
@@ -102,27 +104,14 @@ pub(super) async fn run(admin: &mut Admin, options: &Reset, output: Output) -> R
 }
 
 impl Destination {
-    fn read(&self) -> Result<reset::Destination> {
+    fn read(&self, group: &str) -> Result<reset::Destination> {
         use reset::Destination as To;
         if let Some(path) = &self.from_file {
-            return read_file(path).map(To::Each).with_context(|| format!("--from-file {}", path.display()));
+            let read = || file::offsets(&ottla_text::read(path)?, group);
+            return read().map(To::Each).with_context(|| format!("--from-file {}", path.display()));
         }
         let time = self.to_datetime.or(self.by_duration.map(values::ago)).map(To::Time);
         let named = time.or(self.shift_by.map(To::Shift)).or(self.to_offset.map(|offset| To::Offset(Offset(offset))));
         Ok(named.unwrap_or(To::Edge(if self.to_earliest { Edge::Beginning } else { Edge::End })))
     }
-}
-
-/// Reads the format that `kafka-consumer-groups.sh --export` writes for one group.
-fn read_file(path: &Path) -> Result<Offsets> {
-    let parse = |line: &str| match line.split(',').map(str::trim).collect::<Vec<_>>()[..] {
-        [topic, partition, offset] => {
-            Some(((topic.trim_matches('"').to_owned(), partition.parse().ok()?), Offset(offset.parse().ok()?)))
-        }
-        _ => None,
-    };
-    let text = std::fs::read_to_string(path)?;
-    ensure!(!text.trim().is_empty(), "the file is empty; write lines such as orders,2,4711");
-    let lines = text.lines().filter(|line| !line.trim().is_empty());
-    lines.map(|line| parse(line).with_context(|| format!("expected TOPIC,PARTITION,OFFSET, got {line:?}"))).collect()
 }

@@ -74,6 +74,6 @@ pub(super) fn render_plan(plan: &Plan) -> String {
 }
 
 fn read<T: DeserializeOwned>(path: &Path, expected: &str) -> Result<T> {
-    let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-    serde_json::from_slice(&bytes).with_context(|| format!("{} is not {expected}", path.display()))
+    let text = ottla_text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+    serde_json::from_str(&text).with_context(|| format!("{} is not {expected}", path.display()))
 }

@@ -18,4 +18,5 @@ mod released;
 #[path = "../../../client/tests/scripted/mod.rs"]
 mod scripted;
 mod shell;
+mod text;
 mod transactions;

@@ -1,0 +1,121 @@
+//! Reads the offsets of `--from-file`: the lines that `kafka-consumer-groups.sh --export` writes for one group, or a
+//! spreadsheet's CSV. With a header row, the columns may have any order, and there may be others.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, Result, bail, ensure};
+use ottla_client::Offsets;
+use ottla_text::table::{self, Row};
+use ottla_vocabulary::Offset;
+
+/// The places of the cells in a row.
+struct Columns {
+    topic: usize,
+    partition: usize,
+    offset: usize,
+    group: Option<usize>,
+    count: usize,
+}
+
+/// Returns the offsets that a text has for a group.
+pub(super) fn offsets(text: &str, group: &str) -> Result<Offsets> {
+    let rows = table::rows(text)?;
+    let (columns, rows) = split_header(&rows);
+    let mut found = BTreeMap::new();
+    for row in rows {
+        let (name, offset) = columns.read(row, group).with_context(|| format!("line {}", row.line))?;
+        let (first, line) = *found.entry(name.clone()).or_insert((offset, row.line));
+        ensure!(
+            first == offset,
+            "lines {line} and {} have different offsets for {:?}, partition {}",
+            row.line,
+            name.0,
+            name.1
+        );
+    }
+    ensure!(!found.is_empty(), "the file has no offsets; write lines such as orders,2,4711");
+    Ok(found.into_iter().map(|(name, (offset, _))| (name, offset)).collect())
+}
+
+/// Returns the columns, and the rows below the header and the titles above it.
+fn split_header(rows: &[Row]) -> (Columns, &[Row]) {
+    let plain = Columns { topic: 0, partition: 1, offset: 2, group: None, count: 3 };
+    let place = rows.iter().position(|row| 1 < row.cells.len()).unwrap_or(0);
+    let Some(first) = rows.get(place) else { return (plain, rows) };
+    // A header in another language has no numbers.
+    let is_header =
+        first.cells.len() == 3 && !first.cells[1..].concat().contains(|letter: char| letter.is_ascii_digit());
+    match Columns::named(first) {
+        Some(named) => (named, &rows[place + 1..]),
+        None if is_header && !first.cells[1].is_empty() => (plain, &rows[place + 1..]),
+        None => (plain, rows),
+    }
+}
+
+impl Columns {
+    fn named(header: &Row) -> Option<Columns> {
+        let names = header.cells.iter().map(|cell| cell.to_lowercase().replace([' ', '-', '_'], ""));
+        let names: Vec<String> = names.collect();
+        let find = |wanted: &[&str]| wanted.iter().find_map(|wanted| names.iter().position(|name| name == wanted));
+        Some(Columns {
+            topic: find(&["topic"])?,
+            partition: find(&["partition"])?,
+            offset: find(&["newoffset", "offset", "currentoffset"])?,
+            group: find(&["group"]),
+            count: names.len(),
+        })
+    }
+
+    fn read(&self, row: &Row, group: &str) -> Result<((String, i32), Offset)> {
+        let cell = |place: usize| row.cells.get(place).map(String::as_str).filter(|cell| !cell.is_empty());
+        let cells = [self.topic, self.partition, self.offset].map(cell);
+        let ([Some(topic), Some(partition), Some(offset)], true) = (cells, row.cells.len() <= self.count) else {
+            bail!("expected TOPIC,PARTITION,OFFSET (got {:?})", row.cells.join(","));
+        };
+        if let Some(other) = self.group.and_then(cell).filter(|other| *other != group) {
+            bail!("the group must be {group:?} (got {other:?}); remove the rows of other groups");
+        }
+        // The meaning of `4.711` depends on the locale, and `4.7E+11` has lost digits.
+        let whole =
+            |name: &str, cell: &str| format!("the {name} must be a whole number in plain digits (got {cell:?})");
+        let partition = partition.parse().ok().with_context(|| whole("partition", partition))?;
+        let offset = offset.parse().ok().with_context(|| whole("offset", offset))?;
+        Ok(((topic.to_owned(), partition), Offset(offset)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_spreadsheets_file_means_the_same_as_kafkas() {
+        let expected = Offsets::from([(("fares".to_owned(), 0), Offset(70)), (("fares".to_owned(), 1), Offset(5))]);
+        for text in [
+            "fares,0,70\nfares,1,5",
+            "fares\t0\t70 \r\n\r\nfares\t1\t5\r\nfares\t0\t70",
+            "\"Topic\",\"Partition\",\"Offset\"\n\"fares\",\"0\",\"70\"\n,,\n\"fares\",\"1\",\"5\"\n",
+            "Replay of May;;\n;;\nThema;Nr.;Position\nfares;0;70\nfares;1;5",
+            "GROUP,PARTITION,TOPIC,CURRENT-OFFSET,NEW-OFFSET,Note\ng,0,fares,99,70,\"late, again\"\ng,1,fares,99,5,",
+        ] {
+            assert_eq!(offsets(text, "g").unwrap(), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_mistake_is_named_with_its_line() {
+        for (text, words) in [
+            ("fares,0,70\n\nfares,0,71", "lines 1 and 3 have different offsets"),
+            ("fares,0,70\nfares,1", "line 2: expected TOPIC,PARTITION,OFFSET"),
+            ("fares 0 70\nfares,1,5", "line 1: expected TOPIC,PARTITION,OFFSET"),
+            ("fares,0,4,711", "line 1: expected TOPIC,PARTITION,OFFSET"),
+            ("fares;0;4.711", "line 1: the offset must be a whole number"),
+            ("fares,0,end\nfares,1,5", "line 1: the offset must be a whole number"),
+            ("group,topic,partition,offset\nh,fares,0,70", "line 2: the group must be \"g\""),
+            ("topic,partition,offset\n", "the file has no offsets"),
+        ] {
+            let error = format!("{:#}", offsets(text, "g").unwrap_err());
+            assert!(error.starts_with(words), "{error}");
+        }
+    }
+}
