@@ -98,7 +98,7 @@ fn read_identity(text: &[u8]) -> Result<Identity, TlsError> {
     if chain.is_empty() {
         return Err(TlsError::Incomplete("certificate"));
     }
-    let key = PrivateKeyDer::from_pem_slice(text).map_err(|error| match error {
+    let key = PrivateKeyDer::from_pem_slice(&without_marks(text)).map_err(|error| match error {
         pem::Error::NoItemsFound => TlsError::Incomplete("private key"),
         _ => TlsError::Pem { part: "client's certificates" },
     })?;
@@ -106,11 +106,27 @@ fn read_identity(text: &[u8]) -> Result<Identity, TlsError> {
 }
 
 fn certificates(text: &[u8], part: &'static str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    CertificateDer::pem_slice_iter(text).collect::<Result<_, _>>().map_err(|_| TlsError::Pem { part })
+    CertificateDer::pem_slice_iter(&without_marks(text)).collect::<Result<_, _>>().map_err(|_| TlsError::Pem { part })
+}
+
+/// Drops byte order marks. The PEM parser would silently skip a section that follows one.
+fn without_marks(text: &[u8]) -> Vec<u8> {
+    String::from_utf8_lossy(text).replace('\u{feff}', "").into_bytes()
 }
 
 impl fmt::Debug for Tls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Tls(..)")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_after_a_byte_order_mark_is_not_skipped() {
+        let file = "\u{feff}-----BEGIN CERTIFICATE-----\nAQID\n-----END CERTIFICATE-----\n";
+        assert_eq!(certificates(file.repeat(2).as_bytes(), "authorities").unwrap().len(), 2);
     }
 }

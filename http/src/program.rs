@@ -1,6 +1,5 @@
 //! What surrounds a server in a program: its arguments, its properties file, its log, its runtime and its signals.
 
-use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -48,7 +47,7 @@ pub fn run(
         return ExitCode::FAILURE;
     };
     let levels = arguments.config_file.with_file_name("log4j2.properties");
-    set_levels(&log, &std::fs::read_to_string(&levels).unwrap_or_default(), loggers);
+    set_levels(&log, &ottla_text::read(&levels).unwrap_or_default(), loggers);
     let serve = || {
         let properties = load(&arguments.config_file)?;
         raise_file_limit();
@@ -75,7 +74,7 @@ pub fn run(
 /// # Errors
 /// If the file cannot be read, a provider is not built in, or a placeholder cannot be resolved.
 pub fn load(path: &Path) -> Result<Properties> {
-    let text = std::fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
+    let text = ottla_text::read(path).with_context(|| format!("read {}", path.display()))?;
     let file = Properties::parse(&text).with_context(|| format!("parse {}", path.display()))?;
     Ok(Providers::read(&file)?.resolve(&file, read_source)?)
 }
@@ -85,13 +84,15 @@ pub fn load(path: &Path) -> Result<Properties> {
 /// # Errors
 /// Why it cannot be read. The message never quotes a value.
 pub fn read_source(source: Source<'_>) -> Result<String, String> {
+    let failed = |path: &Path, why| format!("read {}: {why}", path.display());
     match source {
         Source::Variable(name) => {
             std::env::var(name).map_err(|_secret| "the variable is not set or not UTF-8".to_owned())
         }
-        Source::File(path) => read_file(&path),
+        Source::File(path) => ottla_text::read_secret(&path, FILE_BYTES_MAX).map_err(|why| failed(&path, why)),
         Source::Property(path, key) => {
-            let mut properties = Properties::parse(&read_file(path)?).map_err(|why| why.to_string())?;
+            let text = ottla_text::read_at_most(path, FILE_BYTES_MAX).map_err(|why| failed(path, why))?;
+            let mut properties = Properties::parse(&text).map_err(|why| why.to_string())?;
             properties.remove(key).ok_or_else(|| "the file does not have this key".to_owned())
         }
     }
@@ -102,15 +103,6 @@ pub fn raise_file_limit() {
     let maximum = getrlimit(Resource::Nofile).maximum;
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
         tracing::debug!(%error, "cannot raise the limit of open files");
-    }
-}
-
-fn read_file(path: &Path) -> Result<String, String> {
-    let mut text = String::new();
-    match std::fs::File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text)) {
-        Ok(bytes) if bytes as u64 <= FILE_BYTES_MAX => Ok(text),
-        Ok(_) => Err(format!("{} is larger than {FILE_BYTES_MAX} bytes", path.display())),
-        Err(why) => Err(format!("read {}: {why}", path.display())),
     }
 }
 

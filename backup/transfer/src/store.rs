@@ -49,7 +49,7 @@ impl Store {
     /// Opens the store that a properties file describes with the keys of tiered storage.
     pub fn open(file: &Path) -> Result<Store> {
         let open = || {
-            let (properties, mut unread) = (Properties::parse(&std::fs::read_to_string(file)?)?, Warnings::new());
+            let (properties, mut unread) = (Properties::parse(&ottla_text::read(file)?)?, Warnings::new());
             let config = StoreConfig::read(&properties, "", &mut unread)?;
             let is_used = |key: &str| {
                 let is_known = key.starts_with("storage.")

@@ -141,7 +141,9 @@ pub enum Action {
 pub fn read(target: Target, request: &Request<'_>, defaults: &ConsumerConfig) -> Result<Call, Failure> {
     let Target { route, parameters } = target;
     check_query(route, request.query)?;
-    let (format, body) = read_body(route, request)?;
+    let body = ottla_text::unmarked(request.body);
+    let body = body.map_err(|why| Failure::new(400, format!("the body must be JSON: {why}")))?;
+    let (format, body) = read_body(route, &Request { body: &body, ..*request })?;
     let mut parameters = parameters.into_iter();
     let (first, second) = (parameters.next().unwrap_or_default(), parameters.next());
     let partition = || {

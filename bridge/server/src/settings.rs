@@ -111,7 +111,7 @@ fn spelling(keys: &Keys, metrics: Metrics) -> Result<Spelling> {
         }
         (Metrics::Exporter, None) => Ok(Spelling::Default),
         (Metrics::Exporter, Some(path)) => {
-            let text = std::fs::read_to_string(path).with_context(|| format!("{RULES}: read {path}"))?;
+            let text = ottla_text::read(path).with_context(|| format!("{RULES}: read {path}"))?;
             let rules = Rules::parse(&text).map_err(|why| anyhow!("{path}: {why}"))?;
             rules.warnings().iter().for_each(|warning| tracing::warn!("{path}: {warning}"));
             Ok(Spelling::Exporter(rules))

@@ -199,7 +199,10 @@ impl Http {
             SecretSource::Text(text) => Ok(text.reveal().to_owned()),
             SecretSource::Variable(name) => std::env::var(&name).map_err(|_| anyhow!("the variable {name} is not set")),
             SecretSource::File(path) => {
-                let read = move || std::fs::read_to_string(&path).with_context(|| format!("read {path}"));
+                let read = move || {
+                    ottla_text::read_secret(path.as_ref(), ottla_text::FILE_BYTES_MAX)
+                        .with_context(|| format!("read {path}"))
+                };
                 tokio::task::spawn_blocking(read).await.unwrap_or_else(|error| Err(error.into()))
             }
         };

@@ -30,7 +30,7 @@ pub(crate) struct Rego {
 
 impl Rego {
     pub(crate) fn start(file: &str, rule: &str, connector: &Connector, tasks: &mut JoinSet<()>) -> Result<Arc<Rego>> {
-        let text = std::fs::read_to_string(file).with_context(|| format!("{SETTING}: read {file}"))?;
+        let text = ottla_text::read(file).with_context(|| format!("{SETTING}: read {file}"))?;
         let rego = Arc::new(Rego {
             file: file.to_owned(),
             rule: rule.to_owned(),
@@ -71,7 +71,7 @@ impl Rego {
 
     /// Loads the file if it differs from the text that was last seen, and returns its text.
     fn reload(&self, seen: &str) -> String {
-        let text = std::fs::read_to_string(&self.file).unwrap_or_default();
+        let text = ottla_text::read(&self.file).unwrap_or_default();
         if text != seen {
             match compile(&self.file, &self.rule, &text) {
                 Ok(policy) => {

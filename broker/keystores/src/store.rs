@@ -39,7 +39,9 @@ pub fn bytes(store: &Store) -> Result<Vec<u8>> {
         Store::File(path) | Store::Binary { path, .. } => {
             // Reading a pipe or a device might never end.
             anyhow::ensure!(std::fs::metadata(path).map_or(true, |found| found.is_file()), "it is not a regular file");
-            std::fs::read(path).context("the file cannot be read")
+            let bytes = std::fs::read(path).context("the file cannot be read")?;
+            // No binary store begins like a byte order mark.
+            Ok(ottla_text::unmarked(&bytes)?.into_owned())
         }
         Store::Text(text) => Ok(text.reveal().as_bytes().to_vec()),
     }
@@ -141,4 +143,18 @@ fn check_authority(certificate: &CertificateDer<'_>, place: usize) -> Result<()>
         distinguished_name(certificate.subject())
     );
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pem_file_may_be_in_utf_16() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let text = "\u{feff}-----BEGIN CERTIFICATE-----\r\nAQID\r\n-----END CERTIFICATE-----\r\n";
+        std::fs::write(&file, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()).unwrap();
+        let store = Store::File(file.path().display().to_string());
+        assert_eq!(trusted(&store, &bytes(&store).unwrap()).unwrap(), [CertificateDer::from(vec![1, 2, 3])]);
+    }
 }

@@ -24,7 +24,7 @@ impl FollowedFile {
     pub async fn next(&mut self) -> String {
         loop {
             let path = self.path.clone();
-            if let Ok(Ok(text)) = tokio::task::spawn_blocking(|| std::fs::read_to_string(path)).await
+            if let Ok(Ok(text)) = tokio::task::spawn_blocking(|| ottla_text::read(path)).await
                 && self.seen.as_ref() != Some(&text)
             {
                 return self.seen.insert(text).clone();

@@ -105,7 +105,7 @@ fn google_credentials(builder: &GoogleCloudStorageBuilder) -> Result<Option<(Str
     // A user who mistakes `.path` for `.json` puts the private key where the path belongs.
     let shown = path.to_str().filter(|path| !path.contains(['{', '\n'])).unwrap_or("a file whose name is no path");
     let origin = format!("Google's credentials in {shown}");
-    let content = std::fs::read_to_string(&path).with_context(|| format!("read {origin}"))?;
+    let content = ottla_text::read(&path).with_context(|| format!("read {origin}"))?;
     Ok(Some((origin, content)))
 }
 

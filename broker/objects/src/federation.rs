@@ -79,7 +79,7 @@ impl Federation {
     async fn subject_token(&self) -> Result<String> {
         let source = &self.file["credential_source"];
         let content = if let Some(path) = source["file"].as_str().map(str::to_owned) {
-            tokio::task::spawn_blocking(move || std::fs::read_to_string(&path).context(path)).await??
+            tokio::task::spawn_blocking(move || ottla_text::read(&path).context(path)).await??
         } else {
             let mut request = Request::get(text(source, "url")?);
             for (name, value) in source["headers"].as_object().into_iter().flatten() {

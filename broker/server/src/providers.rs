@@ -15,15 +15,18 @@ pub(crate) fn resolve(properties: &Properties) -> Result<Properties> {
 }
 
 fn read(source: Source<'_>) -> Result<String, String> {
-    let content = |path: &Path| std::fs::read_to_string(path).map_err(|why| format!("read {}: {why}", path.display()));
+    let failed = |path: &Path, why| format!("read {}: {why}", path.display());
     match source {
         Source::Variable(name) => {
             let value = std::env::var_os(name).ok_or("the variable is not set")?;
             value.into_string().map_err(|_secret| "the variable is not valid UTF-8".to_owned())
         }
-        Source::File(path) => content(&path),
+        Source::File(path) => {
+            ottla_text::read_secret(&path, ottla_text::FILE_BYTES_MAX).map_err(|why| failed(&path, why))
+        }
         Source::Property(path, key) => {
-            let mut properties = Properties::parse(&content(path)?).map_err(|why| why.to_string())?;
+            let text = ottla_text::read(path).map_err(|why| failed(path, why))?;
+            let mut properties = Properties::parse(&text).map_err(|why| why.to_string())?;
             properties.remove(key).ok_or_else(|| "the file does not have this key".to_owned())
         }
     }
@@ -45,6 +48,19 @@ mod tests {
         }
         options.overrides.push(("broker.rack".to_owned(), value.to_owned()));
         settings::load(&options).map(|(config, _)| config.rack.unwrap()).map_err(|why| why.to_string())
+    }
+
+    #[test]
+    fn the_first_key_counts_in_every_encoding_and_a_secret_keeps_its_bytes() {
+        let folder = tempfile::tempdir().unwrap();
+        let (file, text) = (folder.path().join("file"), "\u{feff}zone=Umeå\r\n");
+        let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [&utf16[..], b"zone=Ume\xe5\n", text.as_bytes()] {
+            std::fs::write(&file, bytes).unwrap();
+            assert_eq!(settings::read(&file).unwrap().get("zone"), Some("Umeå"));
+            assert_eq!(rack(&format!("${{File:{}:zone}}", file.display())).unwrap(), "Umeå");
+        }
+        assert_eq!(super::read(super::Source::File(file)).unwrap(), text);
     }
 
     #[test]

@@ -32,7 +32,7 @@ pub(crate) async fn settle(options: &Serve) -> Result<Serve> {
 pub(crate) async fn read(file: &Path, what: &str) -> Result<String> {
     let mut is_logged = false;
     loop {
-        let text = std::fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?;
+        let text = ottla_text::read(file).with_context(|| format!("read {}", file.display()))?;
         if !text.trim().is_empty() {
             return Ok(text.trim().to_owned());
         }

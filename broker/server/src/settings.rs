@@ -1,6 +1,5 @@
 //! Turns the options into a node's configuration: a file, or the defaults of `--dev`.
 
-use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
@@ -53,7 +52,7 @@ pub fn load(options: &Serve) -> Result<(BrokerConfig, Vec<String>)> {
 /// # Errors
 /// If the file cannot be read or has a malformed escape.
 pub(crate) fn read(path: &Path) -> Result<Properties> {
-    let text = fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
+    let text = ottla_text::read(path).with_context(|| format!("read {}", path.display()))?;
     Properties::parse(&text).with_context(|| format!("read {}", path.display()))
 }
 

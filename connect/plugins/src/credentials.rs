@@ -1,8 +1,8 @@
 //! Logins for registries and web servers, read from files in the format of a `.dockerconfigjson`.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::path::PathBuf;
-use std::{fmt, fs};
 
 use anyhow::{Context, Result, anyhow};
 use base64::Engine;
@@ -40,8 +40,8 @@ impl Credentials {
     pub fn read(files: &[PathBuf]) -> Result<Self> {
         let mut credentials = Self::default();
         for file in files {
-            let text = fs::read(file).with_context(|| format!("read the credentials in {}", file.display()))?;
-            credentials.add(&text).with_context(|| format!("the credentials in {}", file.display()))?;
+            let text = ottla_text::read(file).with_context(|| format!("read the credentials in {}", file.display()))?;
+            credentials.add(text.as_bytes()).with_context(|| format!("the credentials in {}", file.display()))?;
         }
         Ok(credentials)
     }

@@ -130,7 +130,7 @@ impl Launch<'_> {
     /// Copies the worker's properties, followed by the settings for plugins. In such a file, the last value of a key wins.
     fn write_properties(&self, added_jars: &[PathBuf]) -> Result<PathBuf> {
         let failed = || format!("read the worker's properties in {}", self.file.display());
-        let mut text = fs::read(&self.file).with_context(failed)?;
+        let mut text = for_java(fs::read(&self.file).with_context(failed)?).with_context(failed)?;
         let properties: BTreeMap<_, _> = java_properties::read(&text[..]).with_context(failed)?.into_iter().collect();
         text.extend(b"\n\n");
         for (key, value) in plugin_path::decide(&properties, &self.home.join("plugins"), added_jars) {
@@ -221,4 +221,23 @@ fn create_scratch(parent: Option<&Path>, file: &Path) -> Result<PathBuf> {
     create()
         .with_context(|| format!("cannot create {}. Mount a writable /tmp, or pass --scratch", scratch.display()))?;
     Ok(scratch)
+}
+
+/// Returns the bytes of a properties file. Java knows no byte order marks, so a file that has one is converted.
+fn for_java(bytes: Vec<u8>) -> std::io::Result<Vec<u8>> {
+    if ottla_text::unmarked(&bytes)? == bytes {
+        return Ok(bytes);
+    }
+    Ok(ottla_text::properties_in_ascii(&ottla_text::decode(&bytes)?).into_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_properties_with_a_mark_are_converted() {
+        assert_eq!(for_java("\u{feff}a=é".into()).unwrap(), br"a=\u00e9");
+        assert_eq!(for_java("a=é".into()).unwrap(), "a=é".as_bytes());
+    }
 }

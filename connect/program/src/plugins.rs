@@ -63,7 +63,7 @@ pub(crate) fn push(PushArguments { base, image, insecure, fetch }: PushArguments
 impl FetchArguments {
     fn plugins(&self) -> Result<Vec<Plugin>> {
         let text = match (&self.plugins_file, std::env::var("OTTLA_PLUGINS")) {
-            (Some(file), _) => fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?,
+            (Some(file), _) => ottla_text::read(file).with_context(|| format!("read {}", file.display()))?,
             (None, Ok(text)) => text,
             (None, Err(_)) => bail!("no plugins were given. Pass --plugins-file, or set OTTLA_PLUGINS"),
         };

@@ -78,8 +78,7 @@ fn spelling(properties: &WorkerProperties, is_reporter: bool, is_exporter: bool)
         let list = AllowList::parse(properties.all.get(ALLOW_LIST).map_or(".*", String::as_str));
         list.map(Spelling::Reporter).map_err(|why| format!("{ALLOW_LIST}: {why}"))
     } else if is_exporter && file.exists() {
-        let rules =
-            std::fs::read_to_string(&file).map_err(|error| error.to_string()).and_then(|text| Rules::parse(&text));
+        let rules = ottla_text::read(&file).map_err(|error| error.to_string()).and_then(|text| Rules::parse(&text));
         let rules = rules.map_err(|why| format!("{}: {why}", file.display()))?;
         rules.warnings().iter().for_each(|warning| tracing::warn!("{}: {warning}", file.display()));
         Ok(Spelling::Exporter(rules))

@@ -41,7 +41,7 @@ impl WorkerProperties {
                 None => {}
             }
         }
-        let text = std::fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
+        let text = ottla_text::read(path).with_context(|| format!("read {}", path.display()))?;
         let (all, written) = (to_config(&file), to_config(&Properties::parse(&text)?));
         let invalid = |why: &str| anyhow!(conceal(why, &written, &all));
         let settings = WorkerSettings::read(&file).map_err(|why| invalid(&why))?;

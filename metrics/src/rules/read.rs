@@ -23,6 +23,8 @@ impl Rules {
         if BYTES_MAX < text.len() {
             return Err(format!("must have at most {BYTES_MAX} bytes; got {}", text.len()));
         }
+        // A ConfigMap keeps the byte order mark of the file that it was made from.
+        let text = text.trim_start_matches('\u{feff}');
         let mut document: Value = serde_yaml::from_str(text).map_err(|error| format!("must be YAML ({error})"))?;
         document.apply_merge().map_err(|error| format!("must be YAML ({error})"))?;
         // Without rules, every attribute gets the exporter's default name.

@@ -88,3 +88,9 @@ fn a_mistake_is_named_with_its_field() {
     let fields: Vec<&str> = rules.warnings().iter().map(|warning| warning.split(':').next().unwrap()).collect();
     assert_eq!(fields, ["httpServer", "rules[0].pattern", "rules[1].x"]);
 }
+
+#[test]
+fn rules_may_begin_with_a_byte_order_mark() {
+    let rules = Rules::parse("\u{feff}lowercaseOutputName: true\nrules: []\n").unwrap();
+    assert!(rules.warnings().is_empty(), "{:?}", rules.warnings());
+}

@@ -66,8 +66,14 @@ impl<'a> References<'a> {
 
     /// Returns the text of a ConfigMap's entry.
     pub fn text(&mut self, entry: &ConfigMapEntry, field: &str) -> Option<String> {
-        let bytes = self.entry(&ObjectKind::ConfigMap.named(&entry.config_map), &entry.key, field)?;
-        Some(String::from_utf8_lossy(&bytes).into_owned())
+        let (object, key) = (ObjectKind::ConfigMap.named(&entry.config_map), &entry.key);
+        match ottla_text::decode(&self.entry(&object, key, field)?) {
+            Ok(text) => Some(text.into_owned()),
+            Err(why) => {
+                self.complain(&object, key, format!("{field}: the entry \"{key}\" of {object} is no text: {why}"));
+                None
+            }
+        }
     }
 
     /// Records that an entry cannot be used.

@@ -118,7 +118,7 @@ pub fn read(paths: &[PathBuf]) -> Result<Manifests, ManifestError> {
     let (mut manifests, mut seen) = (Manifests::default(), BTreeSet::new());
     for file in files(paths)? {
         let path = file.display().to_string();
-        let text = std::fs::read_to_string(&file);
+        let text = ottla_text::read(&file);
         let text = text.map_err(|cause| ManifestError::Unreadable { path: path.clone(), cause })?;
         let invalid = |cause: String| ManifestError::Invalid { path: path.clone(), cause };
         for mut document in documents(&text).map_err(|error| invalid(error.to_string()))? {

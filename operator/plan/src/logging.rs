@@ -163,5 +163,6 @@ impl Section {
 fn external(name: &str, key: Option<&str>, inquiry: &Inquiry<'_>) -> Result<Properties, String> {
     let keys = key.map_or(vec!["log4j2.properties", "log4j.properties"], |key| vec![key]);
     let text = inquiry.config_map_entry(name, &keys)?;
-    Properties::parse(text).map_err(|error| format!("ConfigMap {name} holds no valid properties ({error}); correct it"))
+    Properties::parse(&text)
+        .map_err(|error| format!("ConfigMap {name} holds no valid properties ({error}); correct it"))
 }

@@ -103,7 +103,7 @@ pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, findings: &mu
         Source::AllowList(entries) => allow_list(entries).map_err(|why| (Reason::Configuration, why)),
         Source::Inline(text) => rules(cluster, text, "", inquiry, &mut warn),
         Source::External { config_map, key } => match inquiry.config_map_entry(config_map, &[key]) {
-            Ok(text) => rules(cluster, text, &format!("in ConfigMap {config_map}, "), inquiry, &mut warn),
+            Ok(text) => rules(cluster, &text, &format!("in ConfigMap {config_map}, "), inquiry, &mut warn),
             Err(why) => Err((Reason::MissingResource, why)),
         },
     };

@@ -9,9 +9,11 @@
 
 mod display;
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use k8s_openapi::ByteString;
 use ottla_authorization::Rule;
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_vocabulary::{NodeId, Secret, Uuid};
@@ -249,7 +251,7 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Returns the first of these entries that a user's ConfigMap has. The error says what to do.
-    pub(crate) fn config_map_entry(&self, name: &str, keys: &[&str]) -> Result<&str, String> {
+    pub(crate) fn config_map_entry(&self, name: &str, keys: &[&str]) -> Result<String, String> {
         // An invalid name must not become part of a URL.
         if !crate::names::is_valid(name) {
             return Err(format!("valueFrom.configMapKeyRef.name must name a ConfigMap (got {name:?}); correct it"));
@@ -259,8 +261,16 @@ impl<'a> Inquiry<'a> {
             Some(why) => format!("{object} cannot be read ({why}); allow the operator to get it"),
             None => format!("{object} does not exist; create it in the namespace of this resource"),
         })?;
-        let text = keys.iter().find_map(|key| found["data"][key].as_str());
-        text.ok_or_else(|| format!("{object} has no entry {:?}; add it", keys[0]))
+        // kubectl puts a file that is not UTF-8 into `binaryData`.
+        let text = keys.iter().find_map(|key| match found["data"][key].as_str() {
+            Some(text) => Some(Ok(text.to_owned())),
+            None => {
+                let ByteString(bytes) = serde_json::from_value(found["binaryData"][key].clone()).ok()?;
+                let text = ottla_text::decode(&bytes).map(Cow::into_owned);
+                Some(text.map_err(|why| format!("the entry {key:?} of {object} is no text: {why}")))
+            }
+        });
+        text.unwrap_or_else(|| Err(format!("{object} has no entry {:?}; add it", keys[0])))
     }
 
     /// Returns an object, even if it lacks the cluster's label.

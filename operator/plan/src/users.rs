@@ -365,7 +365,7 @@ fn own_password(source: &PasswordSource, secret: Option<&Object>, findings: &mut
         certificates::secret(name, Some(&secret.body)).map_err(|why| refusal(Reason::InvalidResource, why))?;
     let text = stored.data.remove(entry);
     let text = text.ok_or_else(|| wrong(&format!("the key {entry}, which the Secret {name} does not have: add it")))?;
-    let text = String::from_utf8(text).ok().filter(|text| !text.is_empty());
+    let text = ottla_text::decode_secret(&text).ok().filter(|text| !text.is_empty()).map(String::from);
     let text = text.ok_or_else(|| {
         wrong(&format!("the key {entry} of the Secret {name}, which holds no text: write the password there"))
     })?;
@@ -379,6 +379,11 @@ fn own_password(source: &PasswordSource, secret: Option<&Object>, findings: &mut
         let message = format!(
             "{path}: the password ends with a line break, which is part of it: was it written with `echo` without -n?"
         );
+        findings.warn(&Subject::User, Reason::UnsupportedFields, message);
+    }
+    if text.starts_with('\u{feff}') {
+        let message =
+            format!("{path}: the password begins with a byte order mark, which is part of it: save it without one");
         findings.warn(&Subject::User, Reason::UnsupportedFields, message);
     }
     Ok(OwnPassword { text, consent: stored.annotations.remove(names::ALLOW_ACCESS_FROM).unwrap_or_default() })

@@ -1,7 +1,7 @@
 //! `ottla-operator plan -f FILE`: prints the plan for resources, without a cluster.
 
 use std::fmt::Write as _;
-use std::io::{Read, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -158,12 +158,7 @@ fn configuration(connector: &Connector) -> String {
 }
 
 fn text(file: &Path) -> Result<String> {
-    if file == Path::new("-") {
-        let mut text = String::new();
-        std::io::stdin().read_to_string(&mut text)?;
-        return Ok(text);
-    }
-    Ok(std::fs::read_to_string(file)?)
+    Ok(if file == Path::new("-") { ottla_text::read_from(std::io::stdin()) } else { ottla_text::read(file) }?)
 }
 
 #[cfg(test)]

@@ -1,8 +1,6 @@
 //! From the head of an HTTP request to a [`Call`]: the route, its parameters, and the media type of the response. The
 //! request's body is read later, as a [`Body`].
 
-use std::borrow::Cow;
-
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -146,16 +144,9 @@ impl Call {
 
 impl Body {
     pub(crate) fn parse(bytes: &[u8]) -> Result<Body, Failure> {
-        let utf16 = |units: &[u8], unit: fn([u8; 2]) -> u16| {
-            let units: Vec<u16> = units.as_chunks::<2>().0.iter().map(|pair| unit(*pair)).collect();
-            Cow::Owned(String::from_utf16_lossy(&units).into_bytes())
-        };
-        let text: Cow<'_, [u8]> = match bytes {
-            [] => Cow::Borrowed(b"null".as_slice()),
-            [0xFF, 0xFE, units @ ..] => utf16(units, u16::from_le_bytes),
-            [0xFE, 0xFF, units @ ..] => utf16(units, u16::from_be_bytes),
-            [0xEF, 0xBB, 0xBF, text @ ..] | text => Cow::Borrowed(text),
-        };
+        let text = ottla_text::unmarked(if bytes.is_empty() { b"null" } else { bytes });
+        let text =
+            text.map_err(|why| Code::BadRequest.because(format!("The request body is not valid JSON: {why}")))?;
         if PARTS_MAX < count_parts(&text) {
             return Err(Code::BadRequest.because(format!(
                 "The request body exceeds the limit of {PARTS_MAX} JSON names and values; send less metadata or fewer rules"

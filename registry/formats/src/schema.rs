@@ -121,6 +121,8 @@ impl Schema {
         }
         let referenced_bytes: usize = dependencies.iter().map(|dependency| dependency.text.len()).sum();
         Limit::TotalBytes.check(text.len() + referenced_bytes, limits.total_bytes_max)?;
+        // A client that sends the text of a file also sends its byte order mark.
+        let text = text.trim_start_matches('\u{feff}');
         let parsed = match format {
             Format::Avro => Parsed::Avro(avro::Schema::parse(text, dependencies, validation, limits)?.into()),
             Format::Json => Parsed::Json(json::Schema::parse(text, dependencies, validation, limits)?.into()),

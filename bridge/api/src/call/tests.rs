@@ -24,6 +24,12 @@ fn call(line: &str) -> Result<Call, Failure> {
 }
 
 #[test]
+fn a_body_may_begin_with_a_byte_order_mark() {
+    let sent = |mark| call(&format!(r#"POST /topics/t json {mark}{{"records":[{{"value":[1]}}]}}"#)).unwrap();
+    assert_eq!(format!("{:?}", sent("\u{feff}")), format!("{:?}", sent("")));
+}
+
+#[test]
 fn a_bad_request_has_strimzis_status_and_names_its_field() {
     for (line, expected) in [
         ("GET /nowhere", "404 there is no path"),

@@ -2,7 +2,7 @@
 //!
 //! Takes the whole text and returns an ordered map; the shell reads the file. Follows Java in all details: escapes,
 //! continued lines, `=`, `:` or whitespace between key and value, comments with `#` or `!`, and the last of duplicate
-//! keys wins.
+//! keys wins. Unlike Java, it drops a byte order mark before a key or a comment, as in a ConfigMap made from a Windows file.
 
 use core::fmt;
 use std::collections::BTreeMap;
@@ -128,6 +128,7 @@ fn logical_lines(text: &str) -> Vec<(usize, String)> {
         let line = natural.trim_start_matches(BLANKS);
         // A line that continues an empty entry starts a new one, and may be a comment.
         continues &= entries.last().is_some_and(|(_, entry)| !entry.is_empty());
+        let line = if continues { line } else { line.trim_start_matches(MARK).trim_start_matches(BLANKS) };
         if !continues && (line.is_empty() || line.starts_with(['#', '!'])) {
             continue;
         }
@@ -153,6 +154,7 @@ fn drop_empty(entries: &mut Vec<(usize, String)>) {
     }
 }
 
+const MARK: char = '\u{feff}';
 const BLANKS: [char; 3] = [' ', '\t', '\x0C'];
 
 fn natural_lines(text: &str) -> Vec<&str> {
@@ -222,6 +224,7 @@ fn escape(text: &str, is_key: bool) -> String {
             ' ' if is_key || i == 0 => out.push_str("\\ "),
             '=' | ':' if is_key => out.extend(['\\', c]),
             '#' | '!' if is_key && i == 0 => out.extend(['\\', c]),
+            MARK if is_key && i == 0 => out.push_str("\\ufeff"),
             _ => out.push(c),
         }
     }
@@ -254,6 +257,12 @@ mod tests {
         check("url=http://h:1/x#y!z", &[("url", "http://h:1/x#y!z")]);
         check("face=\\uD83D\\uDE00", &[("face", "😀")]);
         check("a=b\\", &[("a", "b")]);
+    }
+
+    #[test]
+    fn a_byte_order_mark_is_no_part_of_a_key() {
+        check("\u{feff}a=\u{feff}1\n\u{feff}# b=2", &[("a", "\u{feff}1")]);
+        check("\\ufeffa=1", &[("\u{feff}a", "1")]);
     }
 
     #[test]

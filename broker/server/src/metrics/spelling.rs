@@ -1,7 +1,6 @@
 //! Keeps a page in the spelling that the node's settings ask for. Each scrape checks them and the file of rules, so a
 //! change needs no restart. After a mistake, the previous spelling stays.
 
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use ottla_config::ottla::{METRICS_ALLOW_LIST, METRICS_RULES_FILE, OttlaConfig};
@@ -73,7 +72,5 @@ impl Source {
 }
 
 fn read(path: &Path) -> Result<String, String> {
-    let mut text = String::new();
-    let read = std::fs::File::open(path).and_then(|file| file.take(FILE_BYTES_MAX).read_to_string(&mut text));
-    read.map(|_| text).map_err(|error| format!("cannot read {}: {error}", path.display()))
+    ottla_text::read_at_most(path, FILE_BYTES_MAX).map_err(|error| format!("cannot read {}: {error}", path.display()))
 }

@@ -14,8 +14,10 @@ use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme
 pub(crate) fn authorities(files: &[PathBuf]) -> Result<Vec<CertificateDer<'static>>> {
     let mut authorities = ottla_keystores::services::public_authorities();
     for file in files {
-        let found = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-        let found = found.with_context(|| format!("read the CA certificates in {}", file.display()))?;
+        let failed = || format!("read the CA certificates in {}", file.display());
+        let text = ottla_text::read(file).with_context(failed)?;
+        let found: Vec<_> =
+            CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<_, _>>().with_context(failed)?;
         ensure!(!found.is_empty(), "{} must hold CA certificates in PEM format, but has none", file.display());
         authorities.extend(found);
     }

@@ -55,8 +55,9 @@ impl Call {
 
     /// Returns the body, which must be a JSON object.
     pub(super) fn json(&self) -> Result<Value, Refusal> {
-        let object = serde_json::from_slice(&self.body).map(Value::Object);
-        object.map_err(|error| Refusal::bad_request(format!("The body must be a JSON object: {error}")))
+        let refusal = |why: String| Refusal::bad_request(format!("The body must be a JSON object: {why}"));
+        let body = ottla_text::unmarked(&self.body).map_err(|why| refusal(why.to_string()))?;
+        serde_json::from_slice(&body).map(Value::Object).map_err(|why| refusal(why.to_string()))
     }
 }
 

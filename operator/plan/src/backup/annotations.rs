@@ -1,6 +1,6 @@
 //! The annotations of a Kafka resource that ask for backups or for a restore.
 
-use k8s_openapi::jiff::{self, Span, SpanRelativeTo};
+use k8s_openapi::jiff;
 use ottla_crds::Kafka;
 
 use super::{HAS_SERVED, RESTORED};
@@ -131,8 +131,7 @@ fn keys<'a>(kafka: &'a Kafka, prefix: &'a str) -> impl Iterator<Item = &'a str> 
 
 fn millis(kafka: &Kafka, key: &str, default: &str) -> Result<i64, String> {
     let text = kafka.annotation(key).unwrap_or(default);
-    let duration = text.parse::<Span>().and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()));
-    let millis = duration.ok().and_then(|duration| i64::try_from(duration.as_millis()).ok());
+    let millis = ottla_text::duration::parse(text).and_then(|duration| i64::try_from(duration.as_millis()).ok());
     millis
         .filter(|millis| 60_000 <= *millis)
         .ok_or_else(|| invalid(key, "a duration of at least a minute, such as 15m, 6h or 7d", text))

@@ -69,7 +69,7 @@ fn read(file: &CopiedFile, inquiry: &Inquiry<'_>) -> Result<Option<Secret>, Stri
         }
         for (entry, bytes) in entries {
             let text = match file.kind {
-                FileKind::Password => String::from_utf8(bytes.clone()).map_err(|_| "UTF-8 text"),
+                FileKind::Password => ottla_text::decode_secret(bytes).map(String::from).map_err(|_| "UTF-8 text"),
                 // Only the certificates are copied: an entry may hold a private key too.
                 FileKind::Certificates => {
                     let certificates = Certificate::read_all(bytes).ok().filter(|all| !all.is_empty());

@@ -147,6 +147,7 @@ fn a_password_of_the_user_s_choice_is_followed() {
             "names the key secret of the Secret chosen, which holds no text",
         ),
         ("secret", "open sesame", "Ready", ""),
+        ("secret", "\u{feff}open sesame", "Ready", "the password begins with a byte order mark"),
         ("secret", "a \"b\" \\c\n", "Ready", "the password ends with a line break"),
     ] {
         let (state, said) = choose(&mut cluster, entry, text);

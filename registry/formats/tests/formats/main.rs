@@ -23,6 +23,13 @@ fn parse(format: Format, text: &str, dependencies: &[&str]) -> Schema {
     try_parse(format, text, dependencies, Validation::New).unwrap_or_else(|error| panic!("{error}\n{text:.2000}"))
 }
 
+#[test]
+fn a_schema_may_begin_with_a_byte_order_mark() {
+    for (format, text) in [(Format::Avro, r#""long""#), (Format::Json, "{}"), (Format::Protobuf, "message A {}")] {
+        assert_eq!(parse(format, &format!("\u{feff}{text}"), &[]).canonical(), parse(format, text, &[]).canonical());
+    }
+}
+
 /// Returns the rule and the path of each reason, separated by commas.
 fn reasons(reader: &Schema, writer: &Schema) -> String {
     let reasons = reader.reads(writer, Policy::Strict, &mut Budget::new(&Limits::default())).unwrap();
