@@ -9,6 +9,7 @@ mod layers;
 pub mod lengths;
 pub mod links;
 mod log_fields;
+mod readers;
 mod sources;
 mod unused;
 
@@ -37,13 +38,14 @@ pub fn texts(pattern: &[&str]) -> Result<Vec<(String, String)>> {
 
 type Rule = fn() -> Result<Vec<String>>;
 
-const RULES: [(&str, Rule); 6] = [
+const RULES: [(&str, Rule); 7] = [
     ("each crate uses only the layers above it", edges::findings),
     ("sources say what they are", sources::findings),
     ("files and functions are short", lengths::findings),
     ("every dependency is used", unused::findings),
     ("pages point at what is there", links::findings),
     ("log fields are the documented ones", log_fields::findings),
+    ("users' text goes through one reader", readers::findings),
 ];
 
 /// Runs every rule and shows what each found.
