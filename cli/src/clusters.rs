@@ -114,9 +114,7 @@ impl Target {
     /// # Errors
     /// If the file cannot be read, or no address is known.
     pub(crate) fn client_properties(&self, state: &Path) -> Result<Properties> {
-        let mut properties =
-            self.command_config.as_deref().map(ottla_http::program::load).transpose()?.unwrap_or_default();
-        overrides::apply(&self.overrides, &mut properties)?;
+        let mut properties = login::load(self.command_config.as_deref(), &self.overrides)?;
         self.check_unambiguous(properties.contains("bootstrap.servers"))?;
         let has_tls = properties.get("security.protocol").is_some_and(address::names_tls);
         let mut addresses =

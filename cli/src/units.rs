@@ -2,14 +2,12 @@
 
 use ottla_advice::access::read_limit;
 
-use crate::values;
-
 /// Returns a setting's value as a number if it has a unit that fits the key. Brokers judge all other values.
 pub(crate) fn plain(key: &str, value: String) -> String {
     let text = value.trim();
     let number = match key.rsplit('.').next() {
         _ if text.parse::<f64>().is_ok() => None,
-        Some("ms") => values::duration(text).ok().map(|duration| duration.as_millis().to_string()),
+        Some("ms") => Some(ottla_text::duration::in_setting(key, &value)),
         Some("bytes") => read_limit(text).map(|bytes| format!("{bytes:.0}")),
         _ => None,
     };
