@@ -3,15 +3,16 @@
 mod brokers;
 mod replicas;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_balancing::Cluster;
 use ottla_client::{Admin, ClientError};
 use ottla_crds::KafkaTopic;
+use ottla_plan::model::TopicController;
 use ottla_plan::topics::{
-    Control, ObservedTopic, TopicCommand, TopicPlan, keep_restored, plan_topic, topic_failed, topic_name,
+    Control, ObservedTopic, TopicCommand, TopicPlan, keep_restored, plan_limited_topic, topic_failed, topic_name,
     topic_rejected,
 };
 use ottla_vocabulary::Timestamp;
@@ -72,13 +73,19 @@ impl<R: TopicResource> Task<R> {
     /// Returns the verdict if it does not depend on the topic: the resource is paused, unmanaged, invalid or being
     /// deleted.
     pub fn early_verdict(&self, now: Timestamp) -> Option<Verdict<R>> {
-        let plan = self.plan(&self.resource.to_kafka_topic(), None, now);
+        let plan = self.plan(&self.resource.to_kafka_topic(), None, None, now);
         (!plan.depends_on_topic).then(|| self.settled(plan))
     }
 
-    fn plan(&self, resource: &KafkaTopic, observed: Option<&ObservedTopic>, now: Timestamp) -> TopicPlan {
+    fn plan(
+        &self,
+        resource: &KafkaTopic,
+        observed: Option<&ObservedTopic>,
+        alterable: Option<&BTreeSet<String>>,
+        now: Timestamp,
+    ) -> TopicPlan {
         let siblings: Vec<KafkaTopic> = self.siblings.iter().map(|sibling| sibling.to_kafka_topic()).collect();
-        plan_topic(resource, &siblings, observed, now)
+        plan_limited_topic(resource, &siblings, observed, alterable, now)
     }
 
     /// Returns the verdict for a plan without commands.
@@ -114,14 +121,14 @@ impl<R: TopicResource> Task<R> {
 
 /// Reconciles the tasks in `open`, and moves each to `settled` when it is done. `open` must not contain tasks that have
 /// a [early verdict](Task::early_verdict): their topic names may be invalid. Changes of the replication factor follow the
-/// restarts, the scale-downs and the default throttle of `cluster`. Topics that have `restored` settings keep them.
+/// restarts, the scale-downs and the default throttle of `cluster`. Topics keep the settings that `controller` protects.
 ///
 /// # Errors
 /// When the brokers do not respond. `open` then holds the unsettled tasks.
 pub async fn reconcile<R: TopicResource>(
     admin: &mut Admin,
     cluster: Option<&Cluster>,
-    restored: &BTreeMap<String, String>,
+    controller: &TopicController,
     open: &mut Vec<Task<R>>,
     settled: &mut Vec<Verdict<R>>,
     now: impl Fn() -> Timestamp,
@@ -146,8 +153,8 @@ pub async fn reconcile<R: TopicResource>(
                 }
             };
             let mut resource = task.resource.to_kafka_topic();
-            keep_restored(&mut resource, observed.as_ref(), restored);
-            let plan = task.plan(&resource, observed.as_ref(), now());
+            keep_restored(&mut resource, observed.as_ref(), &controller.restored);
+            let plan = task.plan(&resource, observed.as_ref(), controller.alterable.as_ref(), now());
             if plan.commands.is_empty() {
                 resized.extend(plan.replication_factor.map(|factor| (settled.len(), factor)));
                 settled.push(task.settled(plan));

@@ -49,7 +49,7 @@ impl Topics {
         let own: Vec<Arc<KafkaTopic>> = topics.iter().filter(is_of).cloned().map(Arc::new).collect();
         let interval = Duration::from_millis(u64::try_from(controller.interval_ms).unwrap_or(u64::MAX));
         let (mut next, mut verdicts) = (interval, Vec::new());
-        if let Err(error) = work(access, cluster, &own, &mut verdicts).await {
+        if let Err(error) = work(access, cluster, controller, &own, &mut verdicts).await {
             tracing::debug!("topics of {} have to wait: {error}", cluster.name);
             next = RETRY;
         }
@@ -72,6 +72,7 @@ impl Topics {
 async fn work(
     access: &Access,
     cluster: &Cluster,
+    controller: &TopicController,
     topics: &[Arc<KafkaTopic>],
     verdicts: &mut Vec<Verdict<KafkaTopic>>,
 ) -> Result<(), ClientError> {
@@ -88,7 +89,7 @@ async fn work(
         return Ok(());
     }
     let mut admin = ottla_administration::connect(access).await?;
-    reconcile(&mut admin, Some(cluster), &Default::default(), &mut open, verdicts, now).await
+    reconcile(&mut admin, Some(cluster), controller, &mut open, verdicts, now).await
 }
 
 /// Writes the reason into the status of each KafkaTopic that no cluster serves.

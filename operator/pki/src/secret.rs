@@ -35,7 +35,7 @@ impl Secret {
     }
 
     pub(crate) fn is_set(&self, annotation: &str) -> bool {
-        self.annotations.get(annotation).is_some_and(|value| value == "true")
+        self.annotations.get(annotation).is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }
 }
 

@@ -218,7 +218,7 @@ impl Adoption<'_> {
 
     /// Returns whether the operator has paused Strimzi.
     fn has_paused(&self) -> bool {
-        self.kafka.annotation(STAGE).is_some() && self.kafka.annotation(names::PAUSE) == Some("true")
+        self.kafka.annotation(STAGE).is_some() && names::is_true(self.kafka.annotation(names::PAUSE))
     }
 
     fn has_stateful_sets(&self) -> bool {

@@ -77,7 +77,7 @@ impl Binding {
     /// # Errors
     /// The status to write, if the resource is invalid or paused.
     pub fn read(resource: &KafkaAccess, now: Timestamp) -> Result<Binding, Value> {
-        if resource.annotation(names::PAUSE) == Some("true") {
+        if names::is_true(resource.annotation(names::PAUSE)) {
             return Err(with_conditions(
                 resource,
                 vec![json!({"type": "ReconciliationPaused", "status": "True"})],

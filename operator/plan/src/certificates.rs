@@ -300,7 +300,7 @@ fn recover(authority: Authority, role: Role, cluster: &Cluster, inquiry: &Inquir
 /// the operator its owner, and the next plan removes it.
 pub(crate) fn without_request(mut secret: Secret, stored: &Secret, request: &str) -> Secret {
     let is_open = secret.annotations.remove(request).is_some();
-    if !is_open && stored.annotations.get(request).is_some_and(|value| value == "true") {
+    if !is_open && names::is_true(stored.annotations.get(request).map(String::as_str)) {
         secret.annotations.insert(request.to_owned(), "false".to_owned());
     }
     secret

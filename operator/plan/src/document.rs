@@ -8,7 +8,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use ottla_crds::Path;
+use ottla_crds::{Path, Step};
 use serde_json::Value;
 
 use crate::names::Keys;
@@ -57,6 +57,15 @@ impl<'a> Document<'a> {
         self.marks.borrow_mut().entered.insert(path.clone());
         collect_unread(&path, self.root, &self.marks.borrow(), &mut unread);
         unread
+    }
+
+    /// Returns whether the value at a path has only empty objects and lists, and so asks for nothing.
+    pub fn is_empty_at(&self, path: &Path) -> bool {
+        let value = path.steps().iter().skip(1).fold(self.root, |value, step| match step {
+            Step::Field(name) => &value[name.as_str()],
+            Step::Element(index) => &value[*index],
+        });
+        is_empty(value)
     }
 }
 
@@ -149,6 +158,14 @@ pub fn setting_text(value: &Value) -> Option<String> {
     match value {
         Value::Array(elements) => Some(elements.iter().map(plain_text).collect::<Option<Vec<_>>>()?.join(",")),
         scalar => plain_text(scalar),
+    }
+}
+
+fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Object(fields) => fields.values().all(is_empty),
+        Value::Array(elements) => elements.is_empty(),
+        other => other.is_null(),
     }
 }
 

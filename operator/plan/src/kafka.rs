@@ -26,6 +26,7 @@ use crate::hibernation;
 use crate::hosts;
 use crate::inspect::inspect;
 use crate::internal_topics;
+use crate::layout::Layout;
 use crate::logging;
 use crate::lost_disks;
 use crate::metadata_version;
@@ -68,9 +69,13 @@ const SILENCE_MS: i64 = 30_000;
 /// A plan with questions has no actions: answer them with [`World::learn`] and plan again.
 pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, settings: &Settings, now: Timestamp) -> Plan {
     let inquiry = Inquiry::new(world);
-    let pools = validate::pools_of(kafka, pools);
+    let layout = Layout::decide(kafka, pools, world);
+    let pools = layout.pools();
     let adoption = adoption::plan(kafka, &pools, &inquiry, settings, now);
     let mut plan = adoption.unwrap_or_else(|| plan(kafka, &pools, &inquiry, settings, now));
+    if plan.adoption.is_none() {
+        layout.report(kafka, &mut plan, now);
+    }
     if let Some(users) = &mut plan.users {
         users.trust = certificates::carried_by_pods(kafka.name(), Role::Clients, world).into_values().collect();
     }
@@ -160,7 +165,7 @@ fn plan_on_hold(
     settings: &Settings,
     now: Timestamp,
 ) -> Option<Plan> {
-    if kafka.annotation(names::PAUSE) == Some("true") {
+    if names::is_true(kafka.annotation(names::PAUSE)) {
         let mut plan = Plan { status: status::paused(kafka, now), ..suspended::plan(kafka, inquiry, settings) };
         evictions::follow_accepted(&mut plan, kafka, inquiry, settings, now).report(&mut plan, kafka, now);
         return Some(plan);
@@ -351,6 +356,10 @@ fn check(kafka: &Kafka, cluster: &Cluster, objects: &[Object], inquiry: &Inquiry
 
 /// Checks the configuration of each pool by the brokers' own rules.
 pub(crate) fn judge_configuration(kafka: &Kafka, cluster: &Cluster, findings: &mut Findings) {
+    // Such a cluster is refused already, and the brokers would blame a setting that users cannot set.
+    if cluster.controller_count() == 0 {
+        return;
+    }
     for (pool, node) in cluster.pools.iter().filter_map(|pool| Some((pool, pool.nodes.first()?))) {
         let text = render::properties_of_node(cluster, pool, node);
         validate::judge(&text, &kafka.spec["kafka"]["config"], findings);

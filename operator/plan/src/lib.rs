@@ -6,7 +6,8 @@
 //! Reading order:
 //!
 //! - [`kafka`] is the whole pipeline on one page.
-//! - [`document`], [`validate`] and [`model`] read the resources.
+//! - [`document`], [`validate`] and [`model`] read the resources. `layout`, `outdated` and [`image`] interpret those
+//!   that were written for ZooKeeper, Kafka 3 or Strimzi's images.
 //! - [`names`], [`parts`], [`surroundings`], `render` and [`inspect`] build and check the objects.
 //! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
 //! - [`evictions`] holds drains to the checks of a roll, and [`settling`] spaces both.
@@ -59,9 +60,11 @@ mod founding;
 mod guards;
 pub mod hibernation;
 mod hosts;
+pub mod image;
 pub mod inspect;
 mod internal_topics;
 pub mod kafka;
+mod layout;
 pub mod logging;
 pub mod lost_disks;
 mod metadata_version;
@@ -71,6 +74,7 @@ pub mod names;
 mod new_disks;
 pub mod object;
 mod orphans;
+mod outdated;
 mod ownership;
 pub mod parts;
 pub mod plan;

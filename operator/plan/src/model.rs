@@ -337,7 +337,7 @@ pub struct Probes {
 }
 
 /// The topic controller of a cluster.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TopicController {
     /// The namespace whose KafkaTopics it serves.
     pub namespace: String,
@@ -345,6 +345,8 @@ pub struct TopicController {
     pub interval_ms: i64,
     /// The settings that a restore gave all topics, and that KafkaTopics must not undo.
     pub restored: Keys,
+    /// The settings of existing topics that KafkaTopics may change, or `None` for all.
+    pub alterable: Option<BTreeSet<String>>,
 }
 
 /// The user controller of a cluster, with the cluster settings that it needs.
@@ -356,6 +358,8 @@ pub struct UserController {
     pub interval_ms: i64,
     /// The prefix of the names of users' Secrets.
     pub secret_prefix: String,
+    /// The length of new passwords, if the cluster asks for one.
+    pub password_length: Option<usize>,
     /// The uid of the Kafka, if its brokers may have passwords from a backup.
     pub restored: Option<String>,
     /// Users that are left alone although they have no KafkaUser.

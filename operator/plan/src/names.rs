@@ -57,8 +57,10 @@ pub const NEXT_NODE_IDS: &str = "strimzi.io/next-node-ids";
 /// Annotation that users set on a pool: the ids of nodes that leave first.
 pub const REMOVE_NODE_IDS: &str = "strimzi.io/remove-node-ids";
 /// Annotation that users set on a cluster: `enabled` means that only pools define its nodes, whatever its own spec
-/// says.
+/// says. Any other value turns pools off.
 pub const NODE_POOLS: &str = "strimzi.io/node-pools";
+/// Annotation that users set on a cluster: `enabled` means that its `spec.zookeeper` is a leftover.
+pub const KRAFT: &str = "strimzi.io/kraft";
 /// Annotation that users set on a cluster: remove nodes without moving their partitions first.
 pub const SKIP_SCALE_DOWN_CHECK: &str = "strimzi.io/skip-broker-scaledown-check";
 /// Annotation that users set on a topic: `false` leaves the topic alone.
@@ -67,6 +69,9 @@ pub const MANAGED: &str = "strimzi.io/managed";
 pub const ALLOW_ACCESS_FROM: &str = "ottla.io/allow-access-from";
 /// Annotation of a user's Secret whose password was copied from another Secret: the [`ALLOW_ACCESS_FROM`] of that Secret, or empty.
 pub const PASSWORD_CONSENT: &str = "ottla.io/password-consent";
+/// Annotation of a Secret that someone else created with a password: the KafkaUser that uses it. The operator never
+/// changes that password, and never deletes the Secret.
+pub const BORROWED_BY: &str = "ottla.io/borrowed-by";
 /// Annotation of a user's Secret: the uid of the restored Kafka whose brokers have accepted the password.
 pub const PASSWORD_SENT_TO: &str = "ottla.io/password-sent-to";
 /// Annotation that users set on a cluster: `false` leaves it out of the web console.
@@ -197,6 +202,16 @@ pub const TRUSTSTORE: &str = "ca.crt";
 pub const CLIENTS_TRUSTSTORE: &str = "clients-ca.crt";
 /// The name of the init container, which formats the log directories.
 pub const INIT_CONTAINER: &str = "kafka-init";
+
+/// Returns whether an annotation is `true`. Like Strimzi, this ignores case: Python and Ansible write `True`.
+pub fn is_true(value: Option<&str>) -> bool {
+    value.is_some_and(|value| value.eq_ignore_ascii_case("true"))
+}
+
+/// Returns whether an annotation is `false`, ignoring case.
+pub fn is_false(value: Option<&str>) -> bool {
+    value.is_some_and(|value| value.eq_ignore_ascii_case("false"))
+}
 
 /// Returns whether Kubernetes accepts a string as an object name.
 pub fn is_valid(name: &str) -> bool {

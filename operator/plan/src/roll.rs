@@ -297,7 +297,7 @@ fn stateful_set<'a>(cluster: &Cluster, pool: &Pool, objects: &'a [Object]) -> Op
 
 /// Returns whether an annotation of a pod or StatefulSet asks for a restart.
 pub fn requests_restart(object: &Value) -> bool {
-    world::annotation(object, names::MANUAL_ROLLING_UPDATE) == Some("true")
+    names::is_true(world::annotation(object, names::MANUAL_ROLLING_UPDATE))
 }
 
 /// Returns the active controller, if several controllers are due for a restart.

@@ -14,6 +14,9 @@ pub const WATCHED_NAMESPACES: &str = "STRIMZI_ENTITY_OPERATOR_WATCHED_NAMESPACE_
 /// The environment variable for [`Settings::ignored_users`]. A Kafka resource may override it for its own users.
 pub const IGNORED_USERS: &str = "STRIMZI_IGNORED_USERS_PATTERN";
 
+/// The variable of a cluster's topic operator that lists the settings which KafkaTopics may change.
+pub(crate) const ALTERABLE_SETTINGS: &str = "STRIMZI_ALTERABLE_TOPIC_CONFIG";
+
 /// The environment variable for [`Settings::architecture`].
 pub const ARCHITECTURE: &str = "OTTLA_ARCHITECTURE";
 

@@ -13,6 +13,7 @@
 //! A topic is deleted after its resource. [`Control`] records the topics that this applies to, and
 //! [`deletes_topic`] makes the final decision.
 
+mod alterable;
 pub mod replicas;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,6 +29,7 @@ use crate::document::setting_text;
 use crate::effect;
 use crate::finding::Reason;
 use crate::names;
+use crate::outdated;
 use crate::status::with_conditions;
 
 /// Settings that reassignment tools set temporarily. They are left alone.
@@ -120,6 +122,17 @@ pub fn plan_topic(
     observed: Option<&ObservedTopic>,
     now: Timestamp,
 ) -> TopicPlan {
+    plan_limited_topic(resource, siblings, observed, None, now)
+}
+
+/// Like [`plan_topic`], but changes only the `alterable` settings of an existing topic. `None` allows all.
+pub fn plan_limited_topic(
+    resource: &KafkaTopic,
+    siblings: &[KafkaTopic],
+    observed: Option<&ObservedTopic>,
+    alterable: Option<&BTreeSet<String>>,
+    now: Timestamp,
+) -> TopicPlan {
     let topic = TopicName::new(topic_name(resource)).ok();
     let control =
         match (controls_topic(resource, siblings), observed.map(|topic| topic.id).or_else(|| topic_id(resource))) {
@@ -139,16 +152,17 @@ pub fn plan_topic(
         let status = status(resource, vec![json!({"type": "Unmanaged", "status": "True"})], None, now);
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
     }
-    let (warnings, refusal) = check(resource, siblings);
+    let (mut warnings, refusal) = check(resource, siblings);
     if let Some((reason, message)) = refusal {
         let status = status(resource, not_ready(&warnings, reason, &message), None, now);
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
     }
-    let (commands, refused) = match observed {
+    let (mut commands, refused) = match observed {
         observed if is_internal(resource) => difference_of_internal(resource, observed),
         None => (vec![create(resource)], Vec::new()),
         Some(observed) => difference(resource, observed),
     };
+    warnings.extend(alterable.and_then(|alterable| alterable::restrict(&mut commands, alterable)));
     let conditions = match refused.is_empty() {
         true => ready(&warnings),
         false => not_ready(&warnings, "NotSupported", &refused.join("; ")),
@@ -275,13 +289,15 @@ fn odd_settings(resource: &KafkaTopic) -> Vec<String> {
     odd
 }
 
-/// Returns messages for the settings that brokers accept but ignore.
+/// Returns messages for the settings that are converted for Kafka 4, or that brokers accept but ignore.
 fn idle_settings(resource: &KafkaTopic) -> Vec<String> {
     let why = |(key, text): (String, String)| {
         let row = catalogue::topic_key(&key)?;
         Some(format!("{} {}", path_of(&key), effect::why_no_effect(row, &row.parse(&text).ok()?)?))
     };
-    settings(resource).into_iter().filter_map(why).collect()
+    let mut settings = written_settings(resource);
+    let converted = outdated::convert_topic(&mut settings).into_iter();
+    converted.map(|(key, why)| format!("{} {why}", path_of(&key))).chain(settings.into_iter().filter_map(why)).collect()
 }
 
 /// Returns the path of a setting, for messages.
@@ -368,8 +384,10 @@ fn difference_of_internal(resource: &KafkaTopic, observed: Option<&ObservedTopic
     };
     let (wanted, mut refused) = difference(resource, observed);
     let mut refuse = |field: &str, value: &dyn Display| {
-        refused
-            .push(format!("{field} cannot be changed for the internal topic {name} (got {value}): remove the field"));
+        refused.push(format!(
+            "{field} cannot be changed for the internal topic {name} (got {value}): remove the field, so that groups and \
+             transactions keep their state"
+        ));
     };
     if let Some(factor) = replicas::target(resource, observed) {
         refuse("spec.replicas", &factor);
@@ -392,7 +410,14 @@ fn difference_of_internal(resource: &KafkaTopic, observed: Option<&ObservedTopic
     (commands, refused)
 }
 
+/// Returns the settings that the topic gets.
 fn settings(resource: &KafkaTopic) -> BTreeMap<String, String> {
+    let mut settings = written_settings(resource);
+    outdated::convert_topic(&mut settings);
+    settings
+}
+
+fn written_settings(resource: &KafkaTopic) -> BTreeMap<String, String> {
     let settings = resource.spec["config"].as_object().into_iter().flatten();
     settings
         .filter(|(key, _)| !THROTTLES.contains(&key.as_str()))
@@ -415,11 +440,11 @@ fn setting(value: &Value) -> Option<String> {
 }
 
 fn is_paused(resource: &KafkaTopic) -> bool {
-    resource.annotation(names::PAUSE) == Some("true")
+    names::is_true(resource.annotation(names::PAUSE))
 }
 
 fn is_managed(resource: &KafkaTopic) -> bool {
-    resource.annotation(names::MANAGED) != Some("false")
+    !names::is_false(resource.annotation(names::MANAGED))
 }
 
 /// Returns the conditions of a topic that is not ready. Unlike clusters, topics use `Ready=False`.

@@ -8,6 +8,7 @@
 //! last. So a password appears in a Secret only after the brokers have accepted it, wherever the shell stops.
 
 mod asked;
+mod borrowed;
 mod clients_ca;
 mod secret;
 
@@ -150,7 +151,7 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
     if resource.metadata.deletion_timestamp.is_some() {
         return UserPlan::default();
     }
-    if resource.annotation(names::PAUSE) == Some("true") {
+    if names::is_true(resource.annotation(names::PAUSE)) {
         let paused = vec![json!({"type": "ReconciliationPaused", "status": "True"})];
         return UserPlan { status: Some(with_conditions(resource, paused, now)), ..UserPlan::default() };
     }
@@ -277,8 +278,11 @@ fn credentials(
 ) -> Decided<(Option<Action>, Option<String>, Option<PasswordChange>)> {
     let (key, _) = secrets(resource, around.controller);
     let present = observed.secret.map(|secret| &secret.body);
-    let is_own = present.is_some_and(|secret| is_made_for(secret, resource));
-    let stored = certificates::secret(&key.name, present.filter(|_| is_own));
+    let is_own = present
+        .is_some_and(|secret| is_made_for(secret, resource) && world::annotation(secret, names::BORROWED_BY).is_none());
+    let lender = observed.secret.filter(|_| !is_own && matches!(asked.authentication, Authentication::Password(_)));
+    let lent = lender.and_then(|secret| borrowed::source(secret, resource));
+    let stored = certificates::secret(&key.name, present.filter(|_| is_own || lent.is_some()));
     let stored = stored.map_err(|why| refusal(Reason::InvalidResource, why))?;
     let unusable = |why| refusal(Reason::CertificateAuthority, why);
     let contents = match &asked.authentication {
@@ -286,8 +290,9 @@ fn credentials(
             Some(secret::with_certificate(resource.name(), *term, &stored, around, now).map_err(unusable)?)
         }
         Authentication::Password(source) => {
-            let own =
-                source.as_ref().map(|source| own_password(source, observed.own_password, findings)).transpose()?;
+            let named = source.as_ref().map(|source| (source, observed.own_password));
+            let source = named.or_else(|| lent.as_ref().map(|source| (source, observed.secret)));
+            let own = source.map(|(source, secret)| own_password(source, secret, findings)).transpose()?;
             Some(secret::with_password(resource.name(), own, &stored, around).map_err(unusable)?)
         }
         Authentication::ForeignCertificate | Authentication::Other => None,
@@ -297,10 +302,11 @@ fn credentials(
         let delete = uid.map(|uid| Action::Delete { key, uid: uid.to_owned() });
         return Ok((delete, None, observed.has_password.ok().filter(|has| *has).map(|_| PasswordChange::Delete)));
     };
-    if present.is_some() && !is_own {
+    let is_borrowed = lent.is_some() && stored.data.get(secret::PASSWORD) == contents.data.get(secret::PASSWORD);
+    if !is_own && !is_borrowed && present.is_some_and(|secret| !borrowed::is_placeholder(secret)) {
         let message = format!(
-            "{key} exists and was not made for this KafkaUser: delete it, or have the names of users' Secrets begin with something else, by \
-             spec.entityOperator.userOperator.secretPrefix of the Kafka resource"
+            "{key} exists and was not made for this KafkaUser, and its entries would be lost: delete it, or have the names of users' \
+             Secrets begin with something else, by spec.entityOperator.userOperator.secretPrefix of the Kafka resource"
         );
         return Err(refusal(Reason::ForeignObject, message));
     }
@@ -309,10 +315,12 @@ fn credentials(
         findings.warn(&Subject::User, Reason::CertificateAuthority, message);
     }
     let wanted = secret::render(resource, &asked.template, &contents, &stored, around);
+    let wanted = if is_borrowed { borrowed::reduce(&wanted, resource) } else { wanted };
     // Brokers may have accepted a password that never reached the Secret, and the change may have been reverted since.
     let vouching = present.filter(|_| !may_have_failed(resource));
     let password = password_change(&wanted, &contents, &stored.data, vouching, observed.has_password, around.fresh)?;
-    let is_written = present.is_some_and(|present| is_up_to_date(&wanted, present));
+    let is_written = present
+        .is_some_and(|present| is_up_to_date(&wanted, present) || (is_borrowed && !borrowed::is_writable(present)));
     Ok(((!is_written).then_some(Action::Apply(wanted)), contents.issued, password))
 }
 
@@ -384,8 +392,12 @@ fn own_password(source: &PasswordSource, secret: Option<&Object>, findings: &mut
     Ok(OwnPassword { text, consent: stored.annotations.remove(names::ALLOW_ACCESS_FROM).unwrap_or_default() })
 }
 
-/// Returns whether a Secret was created, by us or by Strimzi, for this KafkaUser or a deleted one of the same name.
+/// Returns whether a Secret was created, by us or by Strimzi, for this KafkaUser or a deleted one of the same name,
+/// or is borrowed by it.
 pub(crate) fn is_made_for(secret: &Value, resource: &KafkaUser) -> bool {
+    if let Some(user) = world::annotation(secret, names::BORROWED_BY) {
+        return user == resource.name();
+    }
     let uid = resource.metadata.uid.as_deref().unwrap_or_default();
     let mut owners = secret["metadata"]["ownerReferences"].as_array().into_iter().flatten();
     let is_of_name = |owner: &Value| owner["kind"] == Kind::KafkaUser.name() && owner["name"] == resource.name();

@@ -6,11 +6,13 @@
 //!
 //! The public items read the sections that other kinds have too.
 
+pub mod annotations;
 mod authority;
 mod authorization;
 mod config;
 mod configured;
 mod cruise_control;
+mod entity_variables;
 mod exporter;
 mod ids;
 mod listeners;
@@ -38,7 +40,7 @@ pub(crate) use config::{is_forbidden, judge};
 pub(crate) use ids::{configured as configured_pods, made as pods_made, started as started_nodes};
 pub(crate) use listeners::declared as declared_listeners;
 pub use listeners::read_peer;
-pub(crate) use nodes::{pools_of, present_roles};
+pub(crate) use nodes::{has_role, pools_of, present_roles, replicas_of};
 pub(crate) use template::metadata;
 pub(crate) use users::read as users;
 
@@ -47,6 +49,7 @@ use crate::document::{Document, Place};
 use crate::finding::{Findings, Reason, Subject};
 use crate::fingerprint;
 use crate::founding;
+use crate::image::Image;
 use crate::metadata_version;
 use crate::model::{Cluster, Listener, TopicController};
 use crate::names::{self, Keys};
@@ -87,6 +90,7 @@ pub(crate) fn validate(
         crate::adoption::keep_user(cluster, world, settings);
         providers::declare(cluster, &mut findings);
         cluster.console = crate::console::read(kafka, cluster, settings, &mut findings);
+        annotations::warn(kafka, pools, world, &mut findings);
         unread::report(&document, &Subject::Kafka, &mut findings);
         if !settings.network_policies {
             listeners::warn_of_ignored_peers(&cluster.listeners, &mut findings);
@@ -123,10 +127,13 @@ pub fn check_spec(spec: &Value, kind: Kind, subject: &Subject, findings: &mut Fi
             Fault::Unknown { nearest } => {
                 let nearest = nearest.as_deref();
                 let meant = nearest.map(|name| format!(": did you mean {name}?")).unwrap_or_default();
-                let message = format!("{path} is not a field of {}{meant}", kind.name());
+                let unknown = format!("{path} is not a field of {}", kind.name());
                 match is_about_access(kind, &path, nearest) {
-                    true => findings.refuse_as(subject, Reason::InvalidResource, message),
-                    false => findings.warn(subject, Reason::UnknownFields, message),
+                    true => {
+                        let message = format!("{unknown}, and may be meant to restrict access{meant}");
+                        findings.refuse_as(subject, Reason::InvalidResource, message);
+                    }
+                    false => findings.warn(subject, Reason::UnknownFields, unknown + &meant),
                 }
             }
             Fault::Missing => findings.refuse(subject, &path, "is missing"),
@@ -237,7 +244,7 @@ fn shared_config(
     findings: &mut Findings,
 ) -> BTreeMap<String, String> {
     let part = spec.field("kafka");
-    let mut config = config::read(&part.field("config"), broker_count, listeners, findings);
+    let mut config = config::read(&part, broker_count, listeners, findings);
     config::move_to_listeners(&part.field("config"), &mut config, listeners, findings);
     exporter::read(&spec.field("kafkaExporter"), name, world, &mut config, findings);
     tiered::read(&part.field("tieredStorage"), &mut config, findings);
@@ -324,7 +331,7 @@ fn cluster_id(kafka: &Kafka, world: &World, findings: &mut Findings) -> Uuid {
 fn image(part: &Place<'_>, settings: &Settings, findings: &mut Findings) -> String {
     let place = part.field("image");
     match place.text() {
-        Some(image) if image.contains("strimzi/") => {
+        Some(image) if Image::parse(image).is_strimzis() => {
             let message = format!(
                 "{} names an image of Strimzi, which holds no Ottla broker: {} is used",
                 place.path(),
@@ -373,7 +380,10 @@ pub(crate) fn topics(
     let section = [spec.field("entityOperator").field("topicOperator"), spec.field("topicOperator")];
     let section = section.into_iter().find(Place::is_present)?.enter();
     let namespace = watched_namespace(kafka, &section, "topics", settings, findings);
-    Some(TopicController { namespace, interval_ms: interval_ms(&section), restored: Default::default() })
+    let mut variables = entity_variables::Variables::of(spec, "topicOperatorContainer");
+    let alterable = variables.alterable_settings(findings);
+    variables.warn_of_rest(findings);
+    Some(TopicController { namespace, interval_ms: interval_ms(&section), restored: Keys::new(), alterable })
 }
 
 /// Returns the namespace whose topics or users a controller serves.

@@ -190,7 +190,7 @@ mod tests {
         let topics = served.map(|namespace| TopicController {
             namespace: namespace.to_owned(),
             interval_ms: 1,
-            restored: Default::default(),
+            ..TopicController::default()
         });
         Link::new(access(), topics, true)
     }

@@ -86,13 +86,12 @@ impl<K: Marker> From<Delivered> for CompactResource<K> {
         let mut marks = Marks::default();
         if matches!(K::KIND, Kind::KafkaTopic | Kind::KafkaUser) {
             let (labels, annotations) = (metadata.labels.take(), metadata.annotations.take());
-            let has =
-                |key, value| annotations.as_ref().is_some_and(|all| all.get(key).is_some_and(|found| found == value));
+            let annotation = |key: &str| annotations.as_ref()?.get(key).map(String::as_str);
             let mut labels = labels.unwrap_or_default();
             marks = Marks {
                 cluster: labels.remove(names::CLUSTER).map(String::into_boxed_str),
-                is_paused: has(names::PAUSE, "true"),
-                is_unmanaged: has(names::MANAGED, "false"),
+                is_paused: names::is_true(annotation(names::PAUSE)),
+                is_unmanaged: names::is_false(annotation(names::MANAGED)),
             };
             metadata.labels = Some(labels).filter(|labels| K::KIND == Kind::KafkaUser && !labels.is_empty());
         } else {
@@ -354,7 +353,7 @@ mod tests {
     #[test]
     fn a_resource_is_kept_as_far_as_it_means_something() {
         let metadata = json!({"name": "a", "labels": {names::CLUSTER: "b", "c": "d"},
-            "annotations": {names::PAUSE: "true", names::MANAGED: "true", "e": "f"}});
+            "annotations": {names::PAUSE: "True", names::MANAGED: "true", "e": "f"}});
         let spec = json!({"partitions": 3, "config": {"a": [1, -1, 1.5, true, null, "x\n\"y\""], "b": {}}});
         let text = json!({"metadata": metadata, "spec": spec, "status": {"observedGeneration": 1}}).to_string();
         let topic: CompactTopic = serde_json::from_str(&text).unwrap();

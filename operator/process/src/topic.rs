@@ -235,8 +235,8 @@ impl Topics {
         let admin = connection.open(&link.access).await?;
         let cluster = self.context.balancers.cluster(link.home(), &key.1);
         let asked = async {
-            let restored = link.topics.as_ref().map(|controller| controller.restored.clone()).unwrap_or_default();
-            topics::reconcile(admin, cluster.as_deref(), &restored, open, verdicts, now).await?;
+            let controller = link.topics.clone().unwrap_or_default();
+            topics::reconcile(admin, cluster.as_deref(), &controller, open, verdicts, now).await?;
             match record {
                 _ if gone.is_empty() => Ok(Gone::default()),
                 Some(record) => self.delete(key, record, admin, gone).await,

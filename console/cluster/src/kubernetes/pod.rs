@@ -89,7 +89,7 @@ impl Pod {
             trouble: trouble(document).filter(|_| !is_ready),
             restarts: u32::try_from(restarts).unwrap_or(u32::MAX),
             last_exit: exits.max_by_key(|(_, at)| *at),
-            is_restart_requested: annotation(document, names::MANUAL_ROLLING_UPDATE) == Some("true"),
+            is_restart_requested: names::is_true(annotation(document, names::MANUAL_ROLLING_UPDATE)),
             cluster: kafka_of(document),
             uid: text(&metadata["uid"]),
         }

@@ -65,7 +65,7 @@ impl Resource {
         };
         let is_renamed = document["status"]["topicName"].as_str().is_some_and(|before| before != kafka_name);
         let claims_name =
-            kind != Kind::KafkaTopic || (annotation(document, names::MANAGED) != Some("false") && !is_renamed);
+            kind != Kind::KafkaTopic || (!names::is_false(annotation(document, names::MANAGED)) && !is_renamed);
         let author = writers_of_spec(document).min_by_key(|one| time(&one["time"])).unwrap_or(document);
         Some(Resource {
             kind,
@@ -74,7 +74,7 @@ impl Resource {
             kafka_name,
             cluster: label(document, names::CLUSTER).map(str::to_owned),
             owner: Owner::of(document),
-            is_reconciled: annotation(document, names::PAUSE) != Some("true") && claims_name,
+            is_reconciled: !names::is_true(annotation(document, names::PAUSE)) && claims_name,
             claims_name,
             created: time(&metadata["creationTimestamp"]),
             uid: text(&metadata["uid"]),

@@ -34,7 +34,7 @@ impl Adoption<'_> {
         let status = &self.kafka.status;
         let is_ready = status::condition(status, "Ready").is_some_and(|ready| ready["status"] == "True");
         let is_current = status["observedGeneration"].as_i64() == self.kafka.metadata.generation;
-        let why = if self.kafka.annotation(names::PAUSE) == Some("true") {
+        let why = if names::is_true(self.kafka.annotation(names::PAUSE)) {
             format!("annotation {} is set; remove it, so that Strimzi can finish its work first", names::PAUSE)
         } else if !is_ready || !is_current || status::condition(status, PAUSED).is_some() {
             "Strimzi does not report the cluster as Ready; the adoption begins once it does".to_owned()

@@ -5,11 +5,12 @@ use ottla_vocabulary::Timestamp;
 
 use super::{Adoption, members};
 use crate::finding::{Findings, Reason, Subject};
+use crate::layout::Layout;
+use crate::names;
 use crate::object::ObjectKind;
 use crate::question::{Inquiry, Question};
 use crate::settings::Settings;
 use crate::world::World;
-use crate::{names, validate};
 
 /// The outcome of a check. It is provisional while it has questions.
 #[derive(Debug)]
@@ -41,7 +42,8 @@ pub fn preview(
     settings: &Settings,
     now: Timestamp,
 ) -> Option<Preview> {
-    let (inquiry, pools) = (Inquiry::new(world), validate::pools_of(kafka, pools));
+    let layout = Layout::decide(kafka, pools, world);
+    let (inquiry, pools) = (Inquiry::new(world), layout.pools());
     let members = Some(members::of(kafka.name(), world)).filter(|members| !members.is_empty())?;
     let adoption = Adoption { kafka, pools: &pools, members, inquiry: &inquiry, settings, now };
     let (rendered, mut findings) = adoption.render();

@@ -30,7 +30,7 @@ impl Variables<'_> {
             connect_image: self.text("OTTLA_CONNECT_IMAGE").unwrap_or(defaults.connect_image),
             mirror_image: self.text("OTTLA_MIRROR_IMAGE").unwrap_or(defaults.mirror_image),
             http_image: self.text("OTTLA_HTTP_IMAGE").unwrap_or(defaults.http_image),
-            image_pull_policy: self.text("STRIMZI_IMAGE_PULL_POLICY"),
+            image_pull_policy: self.text("STRIMZI_IMAGE_PULL_POLICY").map(pull_policy),
             image_pull_secrets: self.text("STRIMZI_IMAGE_PULL_SECRETS").map(|list| words(&list)).unwrap_or_default(),
             operator_namespace: self.text("STRIMZI_OPERATOR_NAMESPACE").unwrap_or(defaults.operator_namespace),
             service_domain: self.text("KUBERNETES_SERVICE_DNS_DOMAIN").unwrap_or(defaults.service_domain),
@@ -87,9 +87,10 @@ impl Variables<'_> {
     /// Reads a switch.
     ///
     /// # Errors
-    /// When the value is neither `true` nor `false`.
+    /// When the value is neither `true` nor `false`, ignoring case.
     pub fn flag(&self, name: &str, default: bool) -> Result<bool, InvalidVariable> {
-        self.text(name).map_or(Ok(default), |value| value.parse().map_err(|_| self.invalid(name, "true or false")))
+        let Some(value) = self.text(name) else { return Ok(default) };
+        value.to_ascii_lowercase().parse().map_err(|_| self.invalid(name, "true or false"))
     }
 
     fn settling_ms(&self) -> Result<Option<i64>, InvalidVariable> {
@@ -120,6 +121,12 @@ impl Variables<'_> {
     fn invalid(&self, name: &str, rule: &str) -> InvalidVariable {
         InvalidVariable { name: name.to_owned(), value: self.text(name).unwrap_or_default(), rule: rule.to_owned() }
     }
+}
+
+/// Returns Kubernetes' spelling of a pull policy. Strimzi accepts any case.
+fn pull_policy(text: String) -> String {
+    let known = ["Always", "IfNotPresent", "Never"].into_iter().find(|policy| policy.eq_ignore_ascii_case(&text));
+    known.map_or(text, str::to_owned)
 }
 
 /// Splits a comma-separated list, dropping duplicates.

@@ -25,7 +25,7 @@ const KEYSTORE_PASSWORD: &str = "user.password";
 /// The entry with the password.
 pub(super) const PASSWORD: &str = "password";
 /// The entry with the JAAS configuration for Java clients.
-const JAAS: &str = "sasl.jaas.config";
+pub(super) const JAAS: &str = "sasl.jaas.config";
 
 /// The wanted contents of a Secret.
 #[derive(Clone, Default, PartialEq)]
@@ -128,7 +128,7 @@ pub(super) fn with_password(
         (Some(own), _) => (own.text, Some(own.consent)),
         // A copied password stays when its `secretKeyRef` is removed, so its restriction has to stay too.
         (None, Some(held)) => (held, stored.annotations.get(names::PASSWORD_CONSENT).cloned()),
-        (None, None) => ((around.fresh.password)().map_err(|error| error.to_string())?, None),
+        (None, None) => (new_password(around)?, None),
     };
     let jaas = format!(
         "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{name}\" password=\"{}\";",
@@ -136,6 +136,19 @@ pub(super) fn with_password(
     );
     let data = [(PASSWORD.to_owned(), password.into_bytes()), (JAAS.to_owned(), jaas.into_bytes())];
     Ok(Contents { data: data.into(), consent, ..Contents::default() })
+}
+
+/// Generates a password of the length that the cluster asks for.
+fn new_password(around: &Inputs<'_>) -> Result<String, String> {
+    let draw = || (around.fresh.password)().map_err(|error| error.to_string());
+    let mut password = draw()?;
+    if let Some(length) = around.controller.password_length {
+        while password.len() < length {
+            password += &draw()?;
+        }
+        password.truncate(length);
+    }
+    Ok(password)
 }
 
 /// Escapes a string for use between quotation marks in a JAAS configuration.
@@ -153,7 +166,7 @@ fn quoted(text: &str) -> String {
 }
 
 fn is_renewal_requested(stored: &Secret) -> bool {
-    stored.annotations.get(FORCE_RENEW).is_some_and(|value| value == "true")
+    names::is_true(stored.annotations.get(FORCE_RENEW).map(String::as_str))
 }
 
 /// Renders the Secret of a user. Like all generated objects, it inherits the resource's labels.

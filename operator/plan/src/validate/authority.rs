@@ -22,8 +22,17 @@ pub(super) fn read(place: &Place<'_>, findings: &mut Findings) -> Authority {
         Some(days) => u32::try_from(days).unwrap_or(u32::MAX),
         None => default,
     };
-    let term = Term::new(days("validityDays", VALIDITY_DAYS), days("renewalDays", RENEWAL_DAYS));
-    let term = term.unwrap_or_else(|error| {
+    let (validity_days, mut renewal_days) = (days("validityDays", VALIDITY_DAYS), days("renewalDays", RENEWAL_DAYS));
+    // Strimzi accepts this, and renews the certificates in every reconciliation.
+    if (2..=renewal_days).contains(&validity_days) {
+        let (path, instead) = (place.path().field("renewalDays"), validity_days.div_ceil(3));
+        let message = format!(
+            "{path} must be less than validityDays (got {renewal_days} and {validity_days}); {instead} is used"
+        );
+        findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
+        renewal_days = instead;
+    }
+    let term = Term::new(validity_days, renewal_days).unwrap_or_else(|error| {
         findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, format!("{}.{error}", place.path()));
         Term::new(VALIDITY_DAYS, RENEWAL_DAYS).expect("the defaults go together")
     });

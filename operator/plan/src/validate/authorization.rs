@@ -134,8 +134,18 @@ fn by_class(
 /// Reads the name of a super user.
 fn read_user(place: &Place<'_>, findings: &mut Findings) -> Option<String> {
     let name = place.text()?;
-    if name.is_empty() || name.contains(';') {
-        let why = format!("must be the name of one user, without a semicolon (got {name:?})");
+    if name.is_empty() {
+        findings.warn(
+            &Subject::Kafka,
+            Reason::UnsupportedFields,
+            format!("{} has no effect: it is empty", place.path()),
+        );
+        return None;
+    }
+    if name.contains(';') {
+        let why = format!(
+            "must be the name of one user, without a semicolon, which would add further super users (got {name:?})"
+        );
         findings.refuse(&Subject::Kafka, place.path(), why);
         return None;
     }

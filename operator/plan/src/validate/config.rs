@@ -14,6 +14,7 @@ use serde_json::Value;
 use crate::document::{Place, setting_text};
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::Listener;
+use crate::outdated;
 use crate::reconfigure;
 
 /// The prefixes of keys that the operator manages: Strimzi's list, followed by two keys of our own.
@@ -111,14 +112,15 @@ pub(super) fn derived(place: &Place<'_>) -> BTreeSet<String> {
     keys.filter(|key| !place.field(key).is_present()).map(str::to_owned).collect()
 }
 
-/// Reads the configuration that all brokers share, and adds the operator's defaults for unset keys.
+/// Reads the configuration that all brokers share, and adds the operator's defaults for unset keys. `part` is
+/// `spec.kafka`.
 pub(super) fn read(
-    place: &Place<'_>,
+    part: &Place<'_>,
     broker_count: usize,
     listeners: &[Listener],
     findings: &mut Findings,
 ) -> BTreeMap<String, String> {
-    let mut config = BTreeMap::new();
+    let (place, mut config) = (&part.field("config"), BTreeMap::new());
     for (key, value) in place.fields() {
         let Some(text) = read_value(key, &value, findings) else { continue };
         if is_forbidden(key, listeners) {
@@ -128,6 +130,10 @@ pub(super) fn read(
         }
         check_copies(key, &text, broker_count, &value, findings);
         config.insert(key.to_owned(), text);
+    }
+    let is_for_kafka_4 = part.field("version").text().is_some_and(|version| version.starts_with("4."));
+    for (key, why) in outdated::convert_broker(&mut config, is_for_kafka_4) {
+        findings.warn(&Subject::Kafka, Reason::Configuration, format!("{} {why}", place.field(&key).path()));
     }
     warn_of_few_copies(place, &config, broker_count, findings);
     for (key, most) in DEFAULTS {
@@ -181,7 +187,7 @@ pub(crate) fn judge(text: &str, given: &Value, findings: &mut Findings) {
     let mut parsed = Properties::parse(text).expect("the operator escapes what it writes");
     for key in take_placeholders(&mut parsed) {
         if is_given(&key) && reconfigure::is_changeable(&key) {
-            let why = "must not use a configuration provider, because it is changed while brokers run; write the value itself";
+            let why = "must not use a configuration provider, because it is changed while brokers run, and they would take the placeholder for the value; write the value itself";
             findings.refuse(&Subject::Kafka, &path(&key), why);
         }
     }
@@ -198,7 +204,11 @@ pub(crate) fn judge(text: &str, given: &Value, findings: &mut Findings) {
         Err(errors) => {
             for problem in errors.0 {
                 let ConfigError { key, .. } = &problem;
-                findings.refuse(&Subject::Kafka, &path(key), format!("is refused by brokers: {problem}"));
+                let message = format!("{} is refused by brokers: {problem}", path(key));
+                // Each pool is judged, and most errors are common to all.
+                if findings.refusals.iter().all(|known| known.message != message) {
+                    findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message);
+                }
             }
         }
     }

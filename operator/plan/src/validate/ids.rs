@@ -11,7 +11,7 @@ use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
-use super::nodes::replicas;
+use super::nodes::replicas_of;
 use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Node, Pool};
 use crate::names;
@@ -161,7 +161,7 @@ pub(super) fn next(pool: &KafkaNodePool, subject: &Subject, findings: &mut Findi
     let Some(text) = pool.annotation(names::NEXT_NODE_IDS) else { return Vec::new() };
     let inner = text.trim().strip_prefix('[').and_then(|text| text.strip_suffix(']'));
     // A range of ids that starts here must end within the range of node ids.
-    let last = i32::MAX.saturating_sub(i32::try_from(replicas(pool)).unwrap_or(i32::MAX));
+    let last = i32::MAX.saturating_sub(i32::try_from(replicas_of(pool)).unwrap_or(i32::MAX));
     let number = |text: &str| text.trim().parse::<i32>().ok().filter(|id| (0..=last).contains(id));
     let range = |part: &str| match part.split_once('-') {
         Some((first, last)) => Some(number(first)?..=number(last)?),

@@ -12,6 +12,7 @@ use super::{inherited, storage, template, unread};
 use crate::add_volume;
 use crate::document::{Document, Place};
 use crate::finding::{Findings, Reason, Subject};
+use crate::layout;
 use crate::model::Pool;
 use crate::names;
 use crate::object::ObjectKind;
@@ -89,7 +90,7 @@ fn check_names(cluster: &str, pools: &[&KafkaNodePool], findings: &mut Findings)
 /// Checks that a cluster with node pools enabled has at least one. Manifests are applied one by one, and older ones
 /// also have `spec.kafka.replicas` and `storage`, which would otherwise create nodes with other names.
 fn check_pools(kafka: &Kafka, pools: &[&KafkaNodePool], findings: &mut Findings) -> bool {
-    let is_right = !pools.is_empty() || kafka.annotation(names::NODE_POOLS) != Some("enabled");
+    let is_right = !pools.is_empty() || !layout::is_enabled(kafka, names::NODE_POOLS);
     if !is_right {
         let message =
             format!("the annotation {} is enabled, and the cluster has no KafkaNodePool yet", names::NODE_POOLS);
@@ -113,11 +114,11 @@ fn check_count(part: &Place<'_>, pools: &[&KafkaNodePool], findings: &mut Findin
         let why = format!("is {total}, and a cluster has at most {NODES_MAX} nodes");
         findings.refuse(&Subject::Kafka, of_kafka.path(), why);
     }
-    for pool in pools.iter().filter(|pool| 0 < replicas(pool)) {
+    for pool in pools.iter().filter(|pool| 0 < replicas_of(pool)) {
         let message = format!(
             "spec.replicas of KafkaNodePool {} is {}, and the cluster has {total} nodes: at most {NODES_MAX} are possible",
             pool.name(),
-            replicas(pool)
+            replicas_of(pool)
         );
         findings.refuse_as(&Subject::Pool(pool.name().to_owned()), Reason::InvalidResource, message);
     }
@@ -141,6 +142,7 @@ pub(super) fn read(
     }
     let read = pools.iter().map(|pool| read_pool(kafka, pool, part, &mut ids, world, settings, findings)).collect();
     check_roles(pools, findings);
+    layout::warn(kafka, findings);
     read
 }
 
@@ -297,7 +299,7 @@ pub(crate) fn present_roles(cluster: &str, pool: &str, world: &World) -> Option<
 /// Checks that each role has a node.
 fn check_roles(pools: &[&KafkaNodePool], findings: &mut Findings) {
     for role in ["broker", "controller"] {
-        if !pools.iter().any(|pool| has_role(pool, role) && 0 < replicas(pool)) {
+        if !pools.iter().any(|pool| has_role(pool, role) && 0 < replicas_of(pool)) {
             let message = format!("no KafkaNodePool has a node with the role {role}, by spec.roles and spec.replicas");
             findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message);
         }
@@ -306,13 +308,15 @@ fn check_roles(pools: &[&KafkaNodePool], findings: &mut Findings) {
 
 /// Returns the total number of requested nodes, saturating on overflow.
 fn total<'a>(pools: impl Iterator<Item = &'a KafkaNodePool>) -> i64 {
-    pools.map(replicas).fold(0, i64::saturating_add)
+    pools.map(replicas_of).fold(0, i64::saturating_add)
 }
 
-pub(super) fn replicas(pool: &KafkaNodePool) -> i64 {
+/// Returns the number of nodes that a pool asks for.
+pub(crate) fn replicas_of(pool: &KafkaNodePool) -> i64 {
     pool.spec["replicas"].as_i64().unwrap_or(0)
 }
 
-fn has_role(pool: &KafkaNodePool, role: &str) -> bool {
+/// Returns whether a pool lists a role.
+pub(crate) fn has_role(pool: &KafkaNodePool, role: &str) -> bool {
     pool.spec["roles"].as_array().is_some_and(|roles| roles.iter().any(|name| name == role))
 }

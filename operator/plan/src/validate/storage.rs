@@ -109,6 +109,7 @@ pub(super) fn none() -> Storage {
 
 fn read_wanted(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Option<Storage> {
     let kind = place.field("type");
+    warn_of_unused(place, subject, findings);
     if kind.text()? != "jbod" {
         // The only volume holds the metadata log anyway.
         place.field("kraftMetadata").take();
@@ -135,7 +136,7 @@ fn read_wanted(place: &Place<'_>, subject: &Subject, findings: &mut Findings) ->
             findings.refuse(subject, element.field("type").path(), "must be ephemeral or persistent-claim within jbod");
             return None;
         }
-        element.field("type").take();
+        warn_of_unused(element, subject, findings);
         if element.field("kraftMetadata").text().is_some() {
             marked.push(number);
         }
@@ -151,6 +152,27 @@ fn read_wanted(place: &Place<'_>, subject: &Subject, findings: &mut Findings) ->
     volumes.sort_by_key(|volume| volume.id);
     let metadata = volumes.iter().position(|volume| marked.first().copied() == volume.id).unwrap_or(0);
     Some(Storage { volumes, metadata })
+}
+
+/// Warns about the fields that the type of a volume does not use.
+fn warn_of_unused(place: &Place<'_>, subject: &Subject, findings: &mut Findings) {
+    const OF_CLAIMS: [&str; 6] = ["size", "class", "volumeAttributesClass", "selector", "deleteClaim", "overrides"];
+    let Some(kind) = place.field("type").text() else { return };
+    for (name, field) in place.fields() {
+        let is_used = match name {
+            "sizeLimit" => kind == "ephemeral",
+            "volumes" => kind == "jbod",
+            "kraftMetadata" => kind != "jbod",
+            _ => kind == "persistent-claim" || !OF_CLAIMS.contains(&name),
+        };
+        let why = match name {
+            _ if !is_used => format!("storage of type {kind} does not use it"),
+            "overrides" => "storage classes of single brokers are given by node pools".to_owned(),
+            _ => continue,
+        };
+        field.take();
+        findings.warn(subject, Reason::UnsupportedFields, format!("{} has no effect: {why}", field.path()));
+    }
 }
 
 fn read_source(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Option<VolumeSource> {

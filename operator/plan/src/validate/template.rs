@@ -151,7 +151,7 @@ pub fn service(place: &Place<'_>, subject: &Subject, findings: &mut Findings) ->
 
 /// Reads the labels and annotations that a template adds.
 pub fn metadata(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> Metadata {
-    let place = place.field("metadata");
+    let place = place.field("metadata").enter();
     Metadata {
         labels: keys(&place.field("labels"), true, subject, findings),
         annotations: keys(&place.field("annotations"), false, subject, findings),

@@ -4,10 +4,26 @@ use crate::document::Document;
 use crate::finding::{Findings, Reason, Subject};
 
 const NO_LISTENER: &str = "no listener of the cluster uses it";
+const OF_POOLS: &str = "every KafkaNodePool has its own";
+const OTHER_ISSUER: &str = "only the type cert-manager uses it";
+const SAME_VOLUMES: &str = "all pods of a pool have the same volumes; use the field volumes";
 
 /// Reasons why fields that users may rely on have no effect. The longest matching path prefix wins.
 const REASONS: &[(&str, &str)] = &[
-    ("spec.kafka.storage.overrides", "storage classes of single brokers are given by node pools"),
+    ("spec.kafka.template.pod", OF_POOLS),
+    ("spec.kafka.template.podSet", OF_POOLS),
+    ("spec.kafka.template.kafkaContainer", OF_POOLS),
+    ("spec.kafka.template.initContainer", OF_POOLS),
+    ("spec.kafka.template.persistentVolumeClaim", OF_POOLS),
+    ("spec.kafka.template.pod.templatedVolumes", SAME_VOLUMES),
+    ("spec.template.pod.templatedVolumes", SAME_VOLUMES),
+    ("spec.kafka.affinity", "the affinity of a pod template takes precedence"),
+    ("spec.kafka.tolerations", "the tolerations of a pod template take precedence"),
+    ("spec.kafka.rack", "this type of rack does not use it"),
+    ("spec.kafka.quotas", "this type of quotas does not use it"),
+    ("spec.kafka.logging", "this type of logging does not use it"),
+    ("spec.clusterCa.certManager", OTHER_ISSUER),
+    ("spec.clientsCa.certManager", OTHER_ISSUER),
     ("spec.kafka.resources", "every KafkaNodePool sets its own resources"),
     ("spec.kafka.authorization", "this type of authorization does not use it"),
     ("spec.kafka.listeners", "this kind of listener does not use it"),
@@ -35,10 +51,15 @@ const INAPPLICABLE: &[(&str, &str)] = &[
     ("spec.kafka.jvmOptions", "the brokers have no Java virtual machine"),
     ("spec.jvmOptions", "the brokers have no Java virtual machine"),
     ("spec.kafka.jmxOptions", "the brokers have no Java virtual machine"),
+    ("spec.kafka.template.jmxSecret", "the brokers have no Java virtual machine"),
+    ("spec.kafka.brokerRackInitImage", "the operator tells the brokers their racks"),
+    ("spec.kafka.template.clusterRoleBinding", "the brokers need no rights in Kubernetes"),
     ("spec.kafka.metrics", "spec.kafka.metricsConfig takes precedence"),
     ("spec.kafka.metricsConfig", "this type of metrics does not use it"),
     ("spec.kafkaExporter", "the brokers serve the exporter's metrics themselves, without a pod for it"),
     ("spec.kafka.tlsSidecar", "no sidecar is needed"),
+    ("spec.kafka.template.tlsSidecarContainer", "no sidecar is needed"),
+    ("spec.entityOperator", "it has neither a topicOperator nor a userOperator"),
     ("spec.entityOperator.tlsSidecar", "no sidecar is needed"),
     ("spec.entityOperator.topicOperator", "topics are served by the operator itself, without a pod of their own"),
     ("spec.entityOperator.userOperator", "users are served by the operator itself, without a pod of their own"),
@@ -91,6 +112,7 @@ pub fn report_with<'a>(
                 findings.note(subject, format!("{text} is not needed: {why}"));
                 warn_of_java_proxies(document, &text, why, subject, findings);
             }
+            (None, None) if document.is_empty_at(&path) => {}
             (reason, _) => {
                 let why = reason.map_or("it is not built yet", |(_, why)| why);
                 findings.warn(subject, Reason::UnsupportedFields, format!("{text} has no effect: {why}"));

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use ottla_crds::Kafka;
 use serde_json::Value;
 
+use super::entity_variables::Variables;
 use super::{authority, interval_ms, watched_namespace};
 use crate::document::Place;
 use crate::finding::{Findings, Reason, Subject};
@@ -28,7 +29,10 @@ pub(crate) fn read(
     let clients_ca = authority::read(&spec.field("clientsCa"), reported);
     let authorization = &kafka.spec["kafka"]["authorization"];
     let namespace = watched_namespace(kafka, &section, "users", settings, findings);
-    let mut ignored = ignored(spec, settings, findings);
+    let mut variables = Variables::of(spec, "userOperatorContainer");
+    let mut ignored = ignored(&mut variables, settings, findings);
+    let password_length = variables.password_length(findings);
+    variables.warn_of_rest(findings);
     let watched = section.field("watchedNamespace");
     if let Some(other) = watched.text().filter(|other| *other != namespace) {
         // The brokers' users belong to KafkaUsers that the operator does not look at.
@@ -38,6 +42,7 @@ pub(crate) fn read(
         namespace,
         interval_ms: interval_ms(&section),
         secret_prefix: secret_prefix(&section.field("secretPrefix"), findings),
+        password_length,
         ignored,
         super_users: super_users(authorization),
         has_authorization: !authorization.is_null(),
@@ -61,13 +66,9 @@ fn secret_prefix(place: &Place<'_>, findings: &mut Findings) -> String {
 }
 
 /// Reads the pattern of ignored users. In Strimzi it is an environment variable of the user operator's container.
-fn ignored(spec: &Place<'_>, settings: &Settings, findings: &mut Findings) -> Option<KeyPattern> {
-    let container = spec.field("entityOperator").field("template").field("userOperatorContainer");
-    let variables = container.field("env").elements().into_iter();
-    let mut found =
-        variables.filter(|variable| variable.peek().is_some_and(|variable| variable["name"] == IGNORED_USERS));
-    let Some(variable) = found.next() else { return settings.ignored_users.clone() };
-    let (path, variable) = (variable.path(), variable.take()?);
+fn ignored(variables: &mut Variables<'_>, settings: &Settings, findings: &mut Findings) -> Option<KeyPattern> {
+    let Some((place, variable)) = variables.take(IGNORED_USERS) else { return settings.ignored_users.clone() };
+    let path = place.path();
     if !variable["valueFrom"].is_null() {
         return spare_all(format!("{path} must set {IGNORED_USERS} with value (got valueFrom)"), findings);
     }

@@ -308,20 +308,20 @@ fn an_unknown_field_of_a_listener_opens_nothing() {
     for (field, complaint) in [
         (
             json!({"authentcation": {"type": "scram-sha-512"}}),
-            ".authentcation is not a field of Kafka: did you mean authentication?",
+            ".authentcation is not a field of Kafka, and may be meant to restrict access: did you mean authentication?",
         ),
         (
             json!({"Authentication": {"type": "tls"}}),
-            ".Authentication is not a field of Kafka: did you mean authentication?",
+            ".Authentication is not a field of Kafka, and may be meant to restrict access: did you mean authentication?",
         ),
         (json!({"tls2": true}), ".tls2 is not a field of Kafka"),
         (
             json!({"networkPolicyPeer": []}),
-            ".networkPolicyPeer is not a field of Kafka: did you mean networkPolicyPeers?",
+            ".networkPolicyPeer is not a field of Kafka, and may be meant to restrict access: did you mean networkPolicyPeers?",
         ),
         (
             peers(json!({"podSelector": {"matchLabel": {"app": "x"}}})),
-            ".networkPolicyPeers[1].podSelector.matchLabel is not a field of Kafka: did you mean matchLabels?",
+            ".networkPolicyPeers[1].podSelector.matchLabel is not a field of Kafka, and may be meant to restrict access: did you mean matchLabels?",
         ),
         (peers(json!({})), ".networkPolicyPeers[1] selects nothing"),
         (peers(json!({"podSelector": null})), ".networkPolicyPeers[1] selects nothing"),
@@ -352,7 +352,9 @@ fn an_unknown_field_of_a_listener_opens_nothing() {
     assert!(refused.objects.is_empty());
     assert_eq!(
         messages(&refused.status),
-        ["spec.kafka.authorisation is not a field of Kafka: did you mean authorization?"]
+        [
+            "spec.kafka.authorisation is not a field of Kafka, and may be meant to restrict access: did you mean authorization?"
+        ]
     );
     let template = json!({"userOperatorContainer": {"envs": []}});
     let refused = plan(&crate::support::with(&smallest(), "/entityOperator", json!({"template": template})), &[]);

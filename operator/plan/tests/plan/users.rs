@@ -307,11 +307,12 @@ fn a_user_that_is_paused_or_about_to_go_is_left_alone() {
 fn a_secret_of_somebody_else_is_not_touched_and_strimzi_s_is_taken_over() {
     let (mut cluster, mut alice) = (Cluster::default(), user("alice", scram()));
     let stored = Secret { data: [("password".to_owned(), b"before".to_vec())].into(), ..Secret::named("alice") };
-    cluster.store(&stored, &json!({"labels": {"app": "mine"}}));
+    let other = Secret { data: [("token".to_owned(), b"mine".to_vec())].into(), ..Secret::named("alice") };
+    cluster.store(&other, &json!({"labels": {"app": "mine"}}));
     cluster.settle(&mut alice);
     assert_eq!(state(&alice.status), "NotReady ForeignObject");
     assert!(messages(&alice.status)[0].starts_with("Secret alice exists and was not made for this KafkaUser"));
-    assert_eq!((cluster.stored("alice"), cluster.passwords.len()), (stored.clone(), 0));
+    assert_eq!((cluster.stored("alice"), cluster.passwords.len()), (other, 0));
 
     let labels = json!({"strimzi.io/kind": "KafkaUser", "strimzi.io/cluster": "my-cluster"});
     cluster.store(&stored, &json!({"labels": labels}));

@@ -52,8 +52,8 @@ impl Present {
         Present {
             namespace: resource.namespace().to_owned(),
             name: resource.name().to_owned(),
-            is_paused: resource.is_paused() || resource.annotation(names::PAUSE) == Some("true"),
-            is_template: resource.annotation(TEMPLATE) == Some("true"),
+            is_paused: resource.is_paused() || names::is_true(resource.annotation(names::PAUSE)),
+            is_template: names::is_true(resource.annotation(TEMPLATE)),
             wants_backups: resource.annotation(BACKUP_TO).is_some(),
             is_ours: status.as_ref().is_some_and(|status| status.phase.is_some()),
             conditions: status.unwrap_or_default().conditions,

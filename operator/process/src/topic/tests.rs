@@ -18,7 +18,7 @@ use crate::fake_api::{self, NAMESPACE, Server};
 
 fn link(bootstrap: &str) -> Link {
     let topics =
-        TopicController { namespace: NAMESPACE.to_owned(), interval_ms: 3_600_000, restored: Default::default() };
+        TopicController { namespace: NAMESPACE.to_owned(), interval_ms: 3_600_000, ..TopicController::default() };
     Link::new(Access::plaintext(bootstrap), Some(topics), true)
 }
 
@@ -288,7 +288,7 @@ async fn topics_stay_when_their_cluster_turns_to_the_kafkatopics_of_another_name
     let context = Arc::new(server.context());
     let serve = |namespace: &str| {
         let topics =
-            TopicController { namespace: namespace.to_owned(), interval_ms: 3_600_000, restored: Default::default() };
+            TopicController { namespace: namespace.to_owned(), interval_ms: 3_600_000, ..TopicController::default() };
         context.clusters.learn(
             NAMESPACE,
             "my-cluster",

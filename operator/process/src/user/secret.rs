@@ -24,9 +24,12 @@ pub(super) async fn read(client: &Client, namespace: &str, key: &ObjectKey) -> R
     }))
 }
 
-/// Returns whether another field manager owns the password.
+/// Returns whether another field manager owns the password. In a borrowed Secret one always does, and the operator's
+/// copy in the JAAS entry counts.
 fn is_password_of_others(secret: &DynamicObject) -> bool {
-    let is_held = |fields: &Value| fields["f:data"]["f:password"].is_object();
+    let is_borrowed = secret.metadata.annotations.as_ref().is_some_and(|all| all.contains_key(names::BORROWED_BY));
+    let entry = if is_borrowed { "f:sasl.jaas.config" } else { "f:password" };
+    let is_held = |fields: &Value| fields["f:data"][entry].is_object();
     let mut writers = secret.metadata.managed_fields.iter().flatten();
     writers.any(|entry| {
         entry.manager.as_deref() != Some(FIELD_MANAGER)
@@ -56,5 +59,13 @@ mod tests {
             let secret: DynamicObject = serde_json::from_value(secret).unwrap();
             assert_eq!(is_password_of_others(&secret), is_foreign, "{writers:?}");
         }
+    }
+
+    #[test]
+    fn the_password_of_a_borrowed_secret_is_not_sent_in_every_pass() {
+        let entries = [("vault", "f:password"), (FIELD_MANAGER, "f:sasl.jaas.config")]
+            .map(|(manager, field)| json!({"manager": manager, "fieldsV1": {"f:data": {field: {}}}}));
+        let metadata = json!({"name": "alice", "annotations": {names::BORROWED_BY: "alice"}, "managedFields": entries});
+        assert!(!is_password_of_others(&serde_json::from_value(json!({"metadata": metadata})).unwrap()));
     }
 }

@@ -10,7 +10,7 @@ use ottla_plan::model::UserController;
 use ottla_plan::users::{
     ClientsCa, Fresh, Inputs, ObservedUser, PasswordChange, UserChange, UserPlan, UserQuotas, plan_user, secrets,
 };
-use ottla_plan::{Action, Object, ObjectKind, Settings};
+use ottla_plan::{Action, Object, ObjectKind, Settings, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -164,6 +164,14 @@ impl Cluster {
             Some(Action::Apply(object)) => {
                 let mut object = object.clone();
                 object.body["metadata"]["uid"] = json!(format!("uid-{}", object.key.name));
+                // Server-side apply leaves the fields of a borrowed Secret's author alone.
+                let is_borrowed = object.body["metadata"]["annotations"][names::BORROWED_BY].is_string();
+                if let Some(old) = self.secrets.get(&object.key.name).filter(|_| is_borrowed) {
+                    let data = object.body["data"].as_object_mut().expect("it has entries");
+                    for (entry, value) in old.body["data"].as_object().expect("it has a password") {
+                        data.entry(entry).or_insert_with(|| value.clone());
+                    }
+                }
                 self.secrets.insert(object.key.name.clone(), object);
             }
             Some(Action::Delete { key, uid }) => {

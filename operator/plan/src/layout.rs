@@ -1,0 +1,146 @@
+//! Decides which KafkaNodePools define the nodes of a cluster, and with which roles, for manifests from the time of
+//! ZooKeeper. Until 0.45, Strimzi used pools only on request, and allowed them no role but `broker` beside ZooKeeper.
+//!
+//! The later stages see only the result. Nodes that exist take precedence over the annotations, so no annotation
+//! removes a node or changes its roles.
+
+use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use crate::finding::{Findings, Reason, Subject};
+use crate::names;
+use crate::object::ObjectKind;
+use crate::plan::Plan;
+use crate::status;
+use crate::validate::{self, has_role, replicas_of};
+use crate::world::{self, World};
+
+/// The pools of one cluster.
+pub(crate) struct Layout {
+    /// The pools that define the nodes, sorted by name, with the roles that the operator adds.
+    used: Vec<KafkaNodePool>,
+    /// The pools that the Kafka resource does not ask for.
+    unused: Vec<KafkaNodePool>,
+}
+
+impl Layout {
+    /// Decides the layout. `pools` may include the pools of other clusters.
+    pub(crate) fn decide(kafka: &Kafka, pools: &[KafkaNodePool], world: &World) -> Layout {
+        let mut pools: Vec<KafkaNodePool> = validate::pools_of(kafka, pools).into_iter().cloned().collect();
+        if are_turned_off(kafka, &pools) && !pools.iter().any(|pool| has_nodes(kafka.name(), pool, world)) {
+            return Layout { used: Vec::new(), unused: pools };
+        }
+        if lacks_controllers(kafka, &pools) {
+            add_controllers(kafka, &mut pools, world);
+        }
+        Layout { used: pools, unused: Vec::new() }
+    }
+
+    /// Returns the pools that define the nodes. Without any, the Kafka resource does.
+    pub(crate) fn pools(&self) -> Vec<&KafkaNodePool> {
+        self.used.iter().collect()
+    }
+
+    /// Adds the statuses of the unused pools to a plan. They are ready, so that no deployment tool waits for them.
+    pub(crate) fn report(&self, kafka: &Kafka, plan: &mut Plan, now: Timestamp) {
+        for pool in &self.unused {
+            let message = format!(
+                "KafkaNodePool {} has no nodes, because the annotation {} of Kafka {} is not enabled; enable it to \
+                 replace the nodes of spec.kafka.replicas with those of the pools",
+                pool.name(),
+                names::NODE_POOLS,
+                kafka.name()
+            );
+            let reason = Reason::UnsupportedFields.name();
+            let warning = json!({"type": "Warning", "status": "True", "reason": reason, "message": message});
+            let mut status =
+                status::with_conditions(pool, vec![json!({"type": "Ready", "status": "True"}), warning], now);
+            status["replicas"] = json!(0);
+            status["nodeIds"] = json!([]);
+            plan.pool_statuses.insert(pool.name().to_owned(), status);
+        }
+    }
+}
+
+/// Returns whether an annotation of a Kafka is `enabled`, ignoring case.
+pub(crate) fn is_enabled(kafka: &Kafka, annotation: &str) -> bool {
+    kafka.annotation(annotation).is_some_and(|value| value.eq_ignore_ascii_case("enabled"))
+}
+
+/// Warns if the annotation turns pools off. It is for a cluster that uses them.
+pub(crate) fn warn(kafka: &Kafka, findings: &mut Findings) {
+    let Some(value) = kafka.annotation(names::NODE_POOLS) else { return };
+    if is_enabled(kafka, names::NODE_POOLS) {
+        return;
+    }
+    let why = match can_do_without_pools(kafka) {
+        true => "the pools have nodes with data; delete the pools to move it to the nodes of spec.kafka.replicas",
+        false => {
+            "only a cluster with spec.kafka.replicas and storage, and without strimzi.io/kraft, can do without pools"
+        }
+    };
+    let message = format!("the annotation {} is {value:?} and has no effect: {why}", names::NODE_POOLS);
+    findings.warn(&Subject::Kafka, Reason::InvalidAnnotation, message);
+}
+
+/// Returns whether the manifests ask for the nodes of `spec.kafka` in place of the pools. Strimzi 0.48 dropped the
+/// annotation, so its absence turns off only pools that no such release would accept.
+fn are_turned_off(kafka: &Kafka, pools: &[KafkaNodePool]) -> bool {
+    can_do_without_pools(kafka)
+        && match kafka.annotation(names::NODE_POOLS) {
+            Some(_) => !is_enabled(kafka, names::NODE_POOLS),
+            None => lacks_controllers(kafka, pools),
+        }
+}
+
+fn can_do_without_pools(kafka: &Kafka) -> bool {
+    let part = &kafka.spec["kafka"];
+    !part["replicas"].is_null() && !part["storage"].is_null() && !is_enabled(kafka, names::KRAFT)
+}
+
+/// Returns whether the manifests leave the metadata to ZooKeeper.
+fn lacks_controllers(kafka: &Kafka, pools: &[KafkaNodePool]) -> bool {
+    !kafka.spec["zookeeper"].is_null()
+        && !is_enabled(kafka, names::KRAFT)
+        && !pools.iter().any(|pool| has_role(pool, "controller") && 0 < replicas_of(pool))
+}
+
+/// Returns whether a pool has nodes, or the claims of a cluster that is being recreated.
+fn has_nodes(cluster: &str, pool: &KafkaNodePool, world: &World) -> bool {
+    let pools_in = |kind| {
+        let ours = world.of_kind(kind).filter(|(_, body)| world::has_our_labels(body, cluster));
+        ours.filter_map(|(_, body)| world::label(body, names::POOL_NAME)).collect::<Vec<_>>()
+    };
+    let mut present = [ObjectKind::ConfigMap, ObjectKind::StatefulSet, ObjectKind::Pod].map(pools_in).concat();
+    // Beside running nodes, claims may be those of nodes that have left.
+    if present.is_empty() {
+        present = pools_in(ObjectKind::PersistentVolumeClaim);
+    }
+    // The nodes of a cluster without pools have the same names as those of a pool `kafka`.
+    let is_own = pool.name() != names::VIRTUAL_POOL || !pool.status["nodeIds"][0].is_null();
+    is_own && present.contains(&pool.name())
+}
+
+/// Makes the brokers controllers too, as in a cluster without pools. Separate controllers would need machines of their
+/// own wherever the brokers have an anti-affinity.
+fn add_controllers(kafka: &Kafka, pools: &mut [KafkaNodePool], world: &World) {
+    // A later manifest with a leftover `spec.zookeeper` has no annotation, and its controllers may be applied last.
+    let is_asked = kafka.annotation(names::NODE_POOLS).is_some();
+    let has_claims = pools.iter().any(is_persistent);
+    for pool in pools.iter_mut().filter(|pool| has_role(pool, "broker") && !has_role(pool, "controller")) {
+        let is_controller = match validate::present_roles(kafka.name(), pool.name(), world) {
+            Some([_, is_controller]) => is_controller,
+            None => is_asked && (is_persistent(pool) || !has_claims),
+        };
+        if is_controller && let Some(roles) = pool.spec["roles"].as_array_mut() {
+            roles.insert(0, json!("controller"));
+        }
+    }
+}
+
+fn is_persistent(pool: &KafkaNodePool) -> bool {
+    let storage = &pool.spec["storage"];
+    let volumes = storage["volumes"].as_array().into_iter().flatten();
+    volumes.chain([storage]).any(|volume: &Value| volume["type"] == "persistent-claim")
+}

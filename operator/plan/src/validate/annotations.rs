@@ -1,0 +1,47 @@
+//! Warns about annotations that Strimzi acts on and this operator does not.
+
+use ottla_crds::{Kafka, KafkaNodePool};
+
+use crate::finding::{Findings, Reason, Subject};
+use crate::names;
+use crate::object::ObjectKind;
+use crate::world::{self, World};
+
+/// The annotation with which Strimzi changes the CPU and memory of running pods.
+pub const IN_PLACE_RESIZING: &str = "strimzi.io/in-place-resizing";
+
+/// Warns about the annotations of a cluster, its pools and its pods.
+pub(super) fn warn(kafka: &Kafka, pools: &[&KafkaNodePool], world: &World, findings: &mut Findings) {
+    for key in [names::SKIP_SCALE_DOWN_CHECK, names::FOUND_ANEW] {
+        warn_of_spelling(key, kafka.annotation(key), findings);
+    }
+    for (name, pod) in world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, kafka.name())) {
+        if let Some(value) = world::annotation(pod, names::DELETE_POD_AND_CLAIMS) {
+            warn_of_spelling(&format!("{} of pod {name}", names::DELETE_POD_AND_CLAIMS), Some(value), findings);
+        }
+    }
+    warn_of_resizing(kafka.annotation(IN_PLACE_RESIZING), &Subject::Kafka, findings);
+    for pool in pools {
+        warn_of_resizing(pool.annotation(IN_PLACE_RESIZING), &Subject::Pool(pool.name().to_owned()), findings);
+    }
+}
+
+/// Warns if the value of [`IN_PLACE_RESIZING`] asks for it.
+pub fn warn_of_resizing(value: Option<&str>, subject: &Subject, findings: &mut Findings) {
+    if names::is_true(value) {
+        let message =
+            format!("the annotation {IN_PLACE_RESIZING} has no effect: a change of resources restarts the pods");
+        findings.warn(subject, Reason::InvalidAnnotation, message);
+    }
+}
+
+/// Warns if an annotation that gives up data is `true` in another spelling. A running cluster may carry such a value
+/// without effect, and must not lose data when its operator is upgraded.
+fn warn_of_spelling(annotation: &str, value: Option<&str>, findings: &mut Findings) {
+    if let Some(other) = value.filter(|text| *text != "true" && names::is_true(value)) {
+        let message = format!(
+            "the annotation {annotation} has no effect: it must be \"true\" in lower case, because it gives up data (got {other:?})"
+        );
+        findings.warn(&Subject::Kafka, Reason::InvalidAnnotation, message);
+    }
+}
