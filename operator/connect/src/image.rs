@@ -104,7 +104,7 @@ fn start_over(
     let (set, config) = (ObjectKind::StatefulSet.named(names.component()), ObjectKind::ConfigMap.named(names.config()));
     let annotation = |key: &ObjectKey, name: &str| world.get(key).and_then(|body| world::annotation(body, name));
     let [of_resource, of_set] = [resource.annotation(names::FORCE_REBUILD), annotation(&set, names::FORCE_REBUILD)]
-        .map(|value| value == Some("true"));
+        .map(ottla_plan::names::is_true);
     if !of_resource && !of_set {
         return None;
     }

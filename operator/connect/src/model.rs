@@ -110,7 +110,7 @@ pub struct StorageTopics {
     pub status: String,
 }
 
-/// A cluster that a mirror reads from.
+/// A cluster that a mirror reads from, or the workers' own under a second alias.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Source {
     /// Its alias, which is unique within the resource.

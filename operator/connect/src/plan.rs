@@ -126,7 +126,7 @@ fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> WorkersPlan {
     let names = Names { kind: resource.kind, resource: resource.name() };
     // Pods of a paused or refused resource can still be evicted, and their successors need a rack.
     let (rack_labels, without_rack) = racks::decide_labels(|pod| names.has_labels(pod), inquiry);
-    if resource.annotation(shared::PAUSE) == Some("true") {
+    if shared::is_true(resource.annotation(shared::PAUSE)) {
         let mut plan = Plan { actions: rack_labels, status: status::paused(resource, now), ..Plan::default() };
         applied::record(&mut plan.status, names, None, world);
         return WorkersPlan { plan, ..WorkersPlan::default() };
@@ -212,7 +212,8 @@ fn decide(
     plan.actions.extend(build.actions.into_iter().chain(build.job.clone().map(Action::Apply)));
     plan.objects.extend(build.job);
     plan.waits.splice(..0, build.wait);
-    planned.answered.extend(build.is_request_answered.then(|| (names::FORCE_REBUILD.to_owned(), "true".to_owned())));
+    let answered = resource.annotation(names::FORCE_REBUILD).filter(|_| build.is_request_answered);
+    planned.answered.extend(answered.map(|value| (names::FORCE_REBUILD.to_owned(), value.to_owned())));
     (planned, build.trouble.or(obstacle))
 }
 

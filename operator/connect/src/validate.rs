@@ -29,7 +29,7 @@ use ottla_plan::document::{Document, Place};
 use ottla_plan::finding::{Findings, Reason, Subject};
 use ottla_plan::model::Probes;
 use ottla_plan::platform::Platform;
-use ottla_plan::validate::{self as shared, rack, template};
+use ottla_plan::validate::{self as shared, annotations, rack, template};
 
 pub(crate) use conflict::shares_storage;
 pub use conflict::{Address, precedes};
@@ -86,6 +86,7 @@ pub fn workers(
     aliases::check(resource, &role, &mut findings);
     storage_topics::exclude(resource, &mut role, others, &mut findings);
     conflict::check(resource, &role, others, &mut findings);
+    annotations::warn_of_resizing(resource.annotation(annotations::IN_PLACE_RESIZING), WORKERS, &mut findings);
     let has_pods = platform.machine().is_none();
     let workers = read(resource, role, &spec, has_pods, settings, &mut findings);
     if !findings.refusals.is_empty() {

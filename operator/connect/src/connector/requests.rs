@@ -68,7 +68,7 @@ impl Requests {
     /// Reads the annotations of a KafkaConnector.
     pub(super) fn of_connector(resource: &KafkaConnector) -> Requests {
         let mut requests = Requests { offsets_key: "offsets.json".to_owned(), ..Requests::default() };
-        if let Some(value) = resource.annotation(RESTART).filter(|value| value.trim() != "false") {
+        if let Some(value) = resource.annotation(RESTART).filter(|value| !value.trim().eq_ignore_ascii_case("false")) {
             requests.restart = restart(value).map(|call| request(&resource.metadata, call, &[RESTART]));
             let rule = "must be true, or a list of includeTasks and onlyFailed";
             requests.warnings.extend(requests.restart.is_none().then(|| invalid(OF_RESTART, RESTART, rule, value)));
@@ -164,7 +164,8 @@ fn inspect_offsets(value: Option<&str>) -> Option<Warning> {
 
 fn restart(value: &str) -> Option<Call> {
     let words: Vec<&str> = value.split(',').map(str::trim).collect();
-    let is_valid = words == ["true"] || words.iter().all(|word| ["includeTasks", "onlyFailed"].contains(word));
+    let is_valid = value.trim().eq_ignore_ascii_case("true")
+        || words.iter().all(|word| ["includeTasks", "onlyFailed"].contains(word));
     let (include_tasks, only_failed) = (words.contains(&"includeTasks"), words.contains(&"onlyFailed"));
     is_valid.then_some(Call::Restart { include_tasks, only_failed })
 }

@@ -87,6 +87,12 @@ pub fn unserved(resource: &KafkaConnector, why: &Unserved, now: Timestamp) -> Va
 ///
 /// `connectors` is null until a pass has seen the wanted connectors; the old entries then stay.
 pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now: Timestamp) -> Value {
+    // Without workers there are no connectors to wait for.
+    if planned["replicas"] == 0 {
+        let mut status = planned.clone();
+        set(&mut status, "connectors", None);
+        return status;
+    }
     let all = |status: &Value| status["conditions"].as_array().cloned().unwrap_or_default();
     let (conditions, entries) = match connectors {
         Value::Null => (conditions_of(false, diagnosis::CREATING, "waiting for the connectors"), old),
@@ -109,7 +115,7 @@ pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now
 /// Validates a KafkaConnector. Returns the wanted connector and the warnings, or the status of a paused or invalid
 /// resource.
 pub(super) fn admit(resource: &KafkaConnector, now: Timestamp) -> Result<(Connector, Vec<Warning>), Value> {
-    if resource.annotation(names::PAUSE) == Some("true") {
+    if names::is_true(resource.annotation(names::PAUSE)) {
         return Err(with_conditions(resource, vec![json!({"type": "ReconciliationPaused", "status": "True"})], now));
     }
     let (wanted, findings) = crate::validate::connector(resource);

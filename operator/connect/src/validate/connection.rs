@@ -15,8 +15,8 @@ pub fn read(section: &Place<'_>, findings: &mut Findings) -> Connection {
         authentication: authentication(&section.field("authentication"), findings),
     };
     if connection.tls.is_none() && matches!(connection.authentication, Some(Authentication::Tls { .. })) {
-        let rule = "is missing: a client certificate needs TLS; add trustedCertificates, or write tls: {} to trust the \
-                    public certificate authorities";
+        let rule = "is missing: a client certificate needs TLS, and records would travel unencrypted; add \
+                    trustedCertificates, or write tls: {} to trust the public certificate authorities";
         findings.refuse(WORKERS, tls.path(), rule);
     }
     connection

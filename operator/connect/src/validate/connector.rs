@@ -24,8 +24,8 @@ pub fn connector(resource: &KafkaConnector) -> (Option<Connector>, Findings) {
     let connector = read(&spec, resource.name(), class.trim(), subject, &mut findings);
     // Workers have no such provider, and would take the placeholder itself for the value.
     for (key, _) in connector.config.iter().filter(|(_, value)| value.contains(names::SECRET_PLACEHOLDER)) {
-        let rule = "must not use the provider strimzisecrets, which works only in the settings of workers and mirrors; \
-                    give the KafkaConnect the Secret as a variable, and use strimzienv";
+        let rule = "must not use the provider strimzisecrets, which works only in the settings of workers and mirrors: \
+                    the placeholder itself would be used as the value; give the KafkaConnect the Secret as a variable, and use strimzienv";
         findings.refuse(subject, spec.field("config").field(key).path(), rule);
     }
     if !findings.refusals.is_empty() {
@@ -120,10 +120,11 @@ fn auto_restart(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -
     let limit = place.enter().field("maxRestarts");
     let restarts_max = limit.whole().map(|number| {
         if number < 0 {
-            let rule = format!("must not be negative (got {number}); leave it out for unlimited restarts");
-            findings.refuse(subject, limit.path(), rule);
+            let message =
+                format!("{} is {number}, which allows no restart; leave it out for unlimited restarts", limit.path());
+            findings.warn(subject, Reason::Configuration, message);
         }
-        u32::try_from(number).unwrap_or(u32::MAX)
+        u32::try_from(number.max(0)).unwrap_or(u32::MAX)
     });
     let is_enabled = place.field("enabled").flag().unwrap_or(place.is_present());
     is_enabled.then_some(AutoRestart { restarts_max })

@@ -36,30 +36,65 @@ pub(super) fn read(spec: &Place<'_>, replicas: i32, findings: &mut Findings) -> 
     let (group_id, topics, config) = settings::of_workers(&target, "mirrormaker2-cluster", findings);
     let connection = connection::read(&target, findings);
     let mut role = Role { replicas, connection, group_id, topics, config, sources: Vec::new(), connectors: Vec::new() };
+    // The `config` of each connector.
+    let mut places = Vec::new();
     for mirror in spec.field("mirrors").enter().elements() {
-        if !has_target(&mirror.field("targetCluster"), target_alias, findings) {
-            continue;
+        let alias = mirror.field("targetCluster");
+        let mut other_target = None;
+        if alias.text().is_some_and(|alias| alias != target_alias) {
+            let Some(place) = second_entry(&alias, &target, spec, findings) else { continue };
+            other_target = Some(add_cluster(&place, &mut role, findings));
         }
         let Some(place) = cluster(&mirror.field("source"), &mirror.field("sourceCluster"), spec, findings) else {
             continue;
         };
-        let alias = place.field("alias").text().unwrap_or_default();
-        if alias == target_alias || role.sources.iter().any(|source| source.alias == alias) {
-            let rule = format!(
-                "must have a source whose alias differs from those of the target and of the other mirrors (got \
-                 {alias:?}); for more topics of one source, separate the patterns in topicsPattern with commas"
-            );
-            findings.refuse(WORKERS, mirror.path(), rule);
-            continue;
+        let (source, source_config) = add_cluster(&place, &mut role, findings);
+        let ends = Ends {
+            source: &source,
+            source_config: &source_config,
+            target_alias: alias.text().unwrap_or(target_alias),
+            target: &role,
+            other_target: other_target.as_ref().map(|(other, config)| (&other.connection, config)),
+        };
+        for (connector, place) in connectors(&mirror, &ends, findings) {
+            if role.connectors.iter().any(|earlier| earlier.name == connector.name) {
+                let rule = format!(
+                    "must not be the second connector {}, which would replace the first and stop its copying; for more \
+                     topics of one source, separate the patterns in topicsPattern with commas",
+                    connector.name
+                );
+                findings.refuse(WORKERS, place.path(), rule);
+                continue;
+            }
+            role.connectors.push(connector);
+            places.push(place.field("config"));
         }
-        let source = Source { alias: alias.to_owned(), connection: connection::read(&place, findings) };
-        let source_config = source_config(&place.field("config"), findings);
-        let ends = Ends { source: &source, source_config: &source_config, target_alias, target: &role };
-        let connectors = connectors(&mirror, &ends, findings);
-        role.connectors.extend(connectors);
-        role.sources.push(source);
     }
+    align_all(&mut role.connectors, &places, findings);
     Some(role)
+}
+
+/// Reads a cluster other than the workers' entry, with its settings, and lists it once in the role.
+fn add_cluster(place: &Place<'_>, role: &mut Role, findings: &mut Findings) -> (Source, Properties) {
+    let alias = place.field("alias").text().unwrap_or_default();
+    let source = Source { alias: alias.to_owned(), connection: connection::read(place, findings) };
+    let new = &source.connection;
+    match role.sources.iter().find(|known| known.alias == alias).map(|known| &known.connection) {
+        None => role.sources.push(source.clone()),
+        // The files with trusted certificates are named after the alias.
+        Some(known)
+            if known.bootstrap_servers == new.bootstrap_servers
+                && known.trusted() == new.trusted()
+                && known.trusted_for_oauth() == new.trusted_for_oauth() => {}
+        Some(_) => {
+            let rule = format!(
+                "must name one cluster, with the same bootstrapServers and trusted certificates in all mirrors, because \
+                 topics and offsets are stored under it (got {alias:?} for two); choose another alias"
+            );
+            findings.refuse(WORKERS, place.field("alias").path(), rule);
+        }
+    }
+    (source, source_config(&place.field("config"), findings))
 }
 
 fn check_aliases(clusters: &Place<'_>, findings: &mut Findings) {
@@ -92,36 +127,50 @@ fn cluster<'a>(own: &Place<'a>, alias: &Place<'a>, spec: &Place<'a>, findings: &
     found
 }
 
-/// Returns whether a mirror writes to the workers' own cluster. Strimzi allowed others until 0.40, but the records
-/// went to the workers' cluster all the same.
-fn has_target(place: &Place<'_>, target_alias: &str, findings: &mut Findings) -> bool {
-    let Some(other) = place.text().filter(|alias| *alias != target_alias) else { return true };
-    let rule = format!(
-        "must be {target_alias:?}, because workers write only to the cluster that stores their state (got {other:?}); \
-         move this mirror to a KafkaMirrorMaker2 of its own"
-    );
-    findings.refuse(WORKERS, place.path(), rule);
-    false
+/// Returns the entry of `clusters` that names the workers' cluster by a second alias. Strimzi allowed other clusters until
+/// 0.40, but the records went to the workers' cluster all the same.
+fn second_entry<'a>(
+    alias: &Place<'a>,
+    target: &Place<'a>,
+    spec: &Place<'a>,
+    findings: &mut Findings,
+) -> Option<Place<'a>> {
+    let is_same = |cluster: &Place<'a>| {
+        cluster.field("alias").peek() == alias.peek()
+            && cluster.field("bootstrapServers").peek() == target.field("bootstrapServers").peek()
+    };
+    let found = spec.field("clusters").elements().into_iter().find(is_same);
+    if found.is_none() {
+        let rule = format!(
+            "must be {:?} or an alias with the same bootstrapServers, because workers write only to the cluster that \
+             stores their state (got {:?}); move this mirror to a KafkaMirrorMaker2 of its own",
+            target.field("alias").text().unwrap_or_default(),
+            alias.text().unwrap_or_default()
+        );
+        findings.refuse(WORKERS, alias.path(), rule);
+    }
+    found
 }
 
 /// Reads the settings of a source. Strimzi passes all of them on, and manifests rely on that for SASL.
 fn source_config(place: &Place<'_>, findings: &mut Findings) -> Properties {
     let forbidden = |key: &str| {
         (!settings::SECURITY.iter().any(|prefix| key.starts_with(prefix))).then_some(
-            "MirrorMaker takes only TLS and SASL settings from a source; put client settings in the config of a \
+            "MirrorMaker takes only TLS and SASL settings from this cluster; put client settings in the config of a \
              connector, with the prefix source.consumer. or source.admin.",
         )
     };
     settings::read(place, forbidden, WORKERS, findings)
 }
 
-fn connectors(mirror: &Place<'_>, ends: &Ends<'_>, findings: &mut Findings) -> Vec<Connector> {
+/// Returns the connectors of one mirror, each with its section.
+fn connectors<'a>(mirror: &Place<'a>, ends: &Ends<'_>, findings: &mut Findings) -> Vec<(Connector, Place<'a>)> {
     let mut patterns = Properties::new();
     for (field, older, key) in PATTERNS {
         let pattern = mirror.field(field).text().or_else(|| mirror.field(older?).text());
         patterns.extend(pattern.map(|pattern| (key.to_owned(), pattern.to_owned())));
     }
-    let mut connectors: Vec<Connector> = Vec::new();
+    let mut connectors = Vec::new();
     for (field, class) in
         [("sourceConnector", SOURCE), ("checkpointConnector", CHECKPOINT), ("heartbeatConnector", HEARTBEAT)]
     {
@@ -132,11 +181,16 @@ fn connectors(mirror: &Place<'_>, ends: &Ends<'_>, findings: &mut Findings) -> V
         let mut connector = connector::read(&place, &ends.connector_name(class), class, WORKERS, findings);
         convert_removed(&mut connector.config);
         connector.config.extend(patterns.clone());
-        if let Some(source) = connectors.first().filter(|first| first.class() == SOURCE) {
-            align(&mut connector.config, &source.config, &place.field("config"), findings);
+        if class == SOURCE && ends.source.alias == ends.target_alias {
+            let message = format!(
+                "{} copies nothing, because its source has the alias of its target (got {:?}); give the source another",
+                place.path(),
+                ends.target_alias
+            );
+            findings.warn(WORKERS, Reason::Configuration, message);
         }
         mirror_connectors::complete(&mut connector, ends);
-        connectors.push(connector);
+        connectors.push((connector, place));
     }
     if connectors.is_empty() {
         let message = format!("{} has no effect without a connector: add sourceConnector: {{}}", mirror.path());
@@ -155,6 +209,18 @@ fn convert_removed(config: &mut Properties) {
     }
     if let Some(class) = config.get_mut("replication.policy.class").filter(|class| *class == STRIMZI_IDENTITY_POLICY) {
         IDENTITY_POLICY.clone_into(class);
+    }
+}
+
+/// Aligns each connector with the source connector between the same aliases, which another mirror may list. `places` has the
+/// `config` of each.
+fn align_all(connectors: &mut [Connector], places: &[Place<'_>], findings: &mut Findings) {
+    let aliases = |connector: &Connector| connector.name.rsplit_once('.').map(|(aliases, _)| aliases.to_owned());
+    let sources: Vec<Connector> = connectors.iter().filter(|one| one.class() == SOURCE).cloned().collect();
+    for (connector, place) in connectors.iter_mut().zip(places) {
+        if let Some(source) = sources.iter().find(|source| aliases(source) == aliases(connector)) {
+            align(&mut connector.config, &source.config, place, findings);
+        }
     }
 }
 

@@ -4,7 +4,7 @@
 use ottla_mirroring::Kind;
 
 use super::{Role, settings};
-use crate::model::{Connector, Metrics, Properties, Source};
+use crate::model::{Connection, Connector, Metrics, Properties, Source};
 use crate::{client, names};
 
 /// The class of the connector that copies records.
@@ -30,6 +30,8 @@ pub(super) struct Ends<'a> {
     pub(super) source_config: &'a Properties,
     pub(super) target_alias: &'a str,
     pub(super) target: &'a Role,
+    /// The connection and the settings of the target, if the mirror names it by another alias than the workers.
+    pub(super) other_target: Option<(&'a Connection, &'a Properties)>,
 }
 
 impl Ends<'_> {
@@ -44,6 +46,10 @@ impl Ends<'_> {
 pub(super) fn complete(connector: &mut Connector, ends: &Ends<'_>) {
     let mut config = defaults(connector, ends.target.replicas);
     let (source, target) = (ends.source, ends.target);
+    let (to_target, target_config) = match ends.other_target {
+        Some((connection, config)) => (client::properties(connection, Some(ends.target_alias)), config),
+        None => (client::properties(&target.connection, None), &target.config),
+    };
     let sides = [
         (
             "source",
@@ -51,7 +57,7 @@ pub(super) fn complete(connector: &mut Connector, ends: &Ends<'_>) {
             client::properties(&source.connection, Some(&source.alias)),
             ends.source_config,
         ),
-        ("target", ends.target_alias, client::properties(&target.connection, None), &target.config),
+        ("target", ends.target_alias, to_target, target_config),
     ];
     for (side, alias, properties, own) in sides {
         // MirrorMaker ignores all other settings under these prefixes, such as those of the workers.

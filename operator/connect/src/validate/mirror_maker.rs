@@ -40,7 +40,13 @@ pub(super) fn read(resource: &WorkerResource, spec: &Place<'_>, replicas: i32, f
     let source = Source { alias: SOURCE_ALIAS.to_owned(), connection: connection::read(&consumer, findings) };
     let config = connector_config(spec, replicas, findings);
     warn_of_successor(spec, &role, &config, findings);
-    let ends = Ends { source: &source, source_config: &Properties::new(), target_alias: TARGET_ALIAS, target: &role };
+    let ends = Ends {
+        source: &source,
+        source_config: &Properties::new(),
+        target_alias: TARGET_ALIAS,
+        target: &role,
+        other_target: None,
+    };
     let name = ends.connector_name(SOURCE);
     let mut connector = Connector {
         name: name.clone(),
@@ -82,7 +88,8 @@ fn worker_config(consumer: &Place<'_>, producer: &Place<'_>, findings: &mut Find
     match interval.whole() {
         Some(ms) if 0 < ms => drop(config.insert("offset.flush.interval.ms".to_owned(), ms.to_string())),
         Some(ms) => {
-            findings.refuse(WORKERS, interval.path(), format!("must be a positive number of milliseconds (got {ms})"));
+            let message = format!("{} must be above 0 (got {ms}); the default is used", interval.path());
+            findings.warn(WORKERS, Reason::UnsupportedFields, message);
         }
         None => {}
     }

@@ -1,7 +1,7 @@
 //! Reads client authentication of the type `oauth` into the options of Strimzi's login handler.
 
 use ottla_plan::document::Place;
-use ottla_plan::finding::Findings;
+use ottla_plan::finding::{Findings, Reason};
 
 use super::{WORKERS, connection};
 use crate::model::OAuth;
@@ -56,7 +56,9 @@ pub(super) fn read(place: &Place<'_>, findings: &mut Findings) -> OAuth {
     for (field, option, least) in NUMBERS {
         let number = place.field(field).whole();
         if let Some(number) = number.filter(|number| *number < least) {
-            findings.refuse(WORKERS, place.field(field).path(), format!("must be at least {least} (got {number})"));
+            let message =
+                format!("{} must be at least {least} (got {number}); the default is used", place.field(field).path());
+            findings.warn(WORKERS, Reason::Configuration, message);
         }
         set(option, number.filter(|number| 0 < *number).map(|number| number.to_string()));
     }

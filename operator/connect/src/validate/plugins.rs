@@ -36,6 +36,7 @@ pub(super) fn read(
             let images = artifacts(&plugin, findings).iter().map(|place| image(place, findings)).collect();
             mounted.push(MountedPlugin { name, images });
         }
+        mounted.retain(|plugin| !plugin.images.is_empty());
     }
     let mut plugins = Vec::new();
     for plugin in spec.field("build").field("plugins").elements() {
@@ -43,6 +44,7 @@ pub(super) fn read(
         let artifacts = artifacts(&plugin, findings).iter().map(|place| artifact(place, findings)).collect();
         plugins.push(Plugin { name, artifacts });
     }
+    plugins.retain(|plugin| !plugin.artifacts.is_empty());
     (mounted, (!plugins.is_empty()).then(|| build(plugins, spec, has_pods, findings)))
 }
 
@@ -72,7 +74,12 @@ fn artifacts<'a>(plugin: &Place<'a>, findings: &mut Findings) -> Vec<Place<'a>> 
     let place = plugin.field("artifacts");
     let artifacts = place.elements();
     if artifacts.is_empty() {
-        findings.refuse(WORKERS, place.path(), "must have at least one artifact");
+        place.take();
+        findings.warn(
+            WORKERS,
+            Reason::UnsupportedFields,
+            format!("{} is empty, so the plugin is left out", place.path()),
+        );
     }
     artifacts
 }

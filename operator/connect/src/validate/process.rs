@@ -5,6 +5,7 @@ use ottla_config::log4j::Log4j;
 use ottla_crds::Kind;
 use ottla_plan::document::Place;
 use ottla_plan::finding::{Findings, Reason};
+use ottla_plan::image::Image;
 use ottla_plan::validate::template;
 use serde_json::Value;
 
@@ -26,9 +27,14 @@ pub(super) fn image(kind: Kind, spec: &Place<'_>, findings: &mut Findings) -> Op
     }
     let place = spec.field("image");
     let image = place.text().filter(|image| !image.is_empty())?;
-    let strimzi_tag =
-        ["strimzi/kafka:", "strimzi/kafka-connect:"].iter().find_map(|name| Some(image.split_once(name)?.1));
-    if strimzi_tag.and_then(release).is_some_and(|release| release < STRIMZI_MIN) {
+    let parsed = Image::parse(image);
+    let is_old = parsed.is_strimzis() && release(parsed.tag).is_some_and(|release| release < STRIMZI_MIN);
+    // An image of another name has plugins, and may have been rebuilt under its old tag.
+    let is_plain = match parsed.name {
+        "kafka" | "strimzi-kafka" => true,
+        name => name == "kafka-connect" && image.contains("strimzi/"),
+    };
+    if is_old && is_plain {
         let message = format!(
             "{} has no effect: images of Strimzi before 0.46 cannot read the configuration (got {image}); the operator's \
              image is used",
@@ -38,13 +44,15 @@ pub(super) fn image(kind: Kind, spec: &Place<'_>, findings: &mut Findings) -> Op
         return None;
     }
     let version = spec.field("version");
-    if let Some(text) =
-        version.peek().and_then(Value::as_str).filter(|text| release(text).is_some_and(|release| release < KAFKA_MIN))
+    let old_version =
+        version.peek().and_then(Value::as_str).filter(|text| release(text).is_some_and(|release| release < KAFKA_MIN));
+    let sign = old_version.map(|text| format!("{} is {text}", version.path()));
+    if let Some(sign) =
+        sign.or_else(|| (is_old && parsed.has_strimzis_tag()).then(|| format!("the tag is {}", parsed.tag)))
     {
         let message = format!(
-            "{} is {text}, so {} may be based on Strimzi before 0.46, whose images cannot read the configuration; if the \
+            "{sign}, so {} may be based on Strimzi before 0.46, whose images cannot read the configuration; if the \
              workers do not start, rebuild the image on Ottla's connect image, or list its plugins in spec.build",
-            version.path(),
             place.path()
         );
         findings.warn(WORKERS, Reason::KafkaVersion, message);

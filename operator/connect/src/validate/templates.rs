@@ -73,6 +73,5 @@ fn of_process(pod: &Place<'_>, container: &Place<'_>, findings: &mut Findings) -
 
 /// Reads the labels and annotations of one template.
 pub(super) fn metadata(place: &Place<'_>, findings: &mut Findings) -> Metadata {
-    place.field("metadata").enter();
     template::metadata(place, WORKERS, findings)
 }

@@ -8,5 +8,6 @@ mod builds;
 mod convergence;
 mod golden;
 mod machine;
+mod older_manifests;
 mod restarts;
 mod support;

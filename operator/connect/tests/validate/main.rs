@@ -5,6 +5,7 @@
 mod conflicts;
 mod golden;
 mod laws;
+mod layouts;
 mod pages;
 mod rules;
 mod runtimes;

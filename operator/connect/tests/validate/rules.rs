@@ -45,12 +45,7 @@ const REFUSED_CONNECTS: [&str; 22] = [
 
 #[test]
 fn refusals_name_the_field_the_rule_and_the_remedy() {
-    let connectors = [
-        "spec: {class: null}",
-        "spec: {tasksMax: 0}",
-        "spec: {autoRestart: {maxRestarts: -1}}",
-        "spec: {listOffsets: {toConfigMap: {}}}",
-    ];
+    let connectors = ["spec: {class: null}", "spec: {tasksMax: 0}", "spec: {listOffsets: {toConfigMap: {}}}"];
     let mirrors = [
         "metadata: {annotations: {ottla.io/runtime: rust}}",
         "{metadata: {annotations: {ottla.io/runtime: native}}, spec: {tracing: {type: opentelemetry}}}",
@@ -58,7 +53,7 @@ fn refusals_name_the_field_the_rule_and_the_remedy() {
         "spec: {target: null, connectCluster: north}",
         "spec: {clusters: [{alias: a, bootstrapServers: 'a:1'}, {alias: a, bootstrapServers: 'b:1'}]}",
         "spec: {mirrors: [{targetCluster: north}]}",
-        "spec: {mirrors: [{source: {alias: west}}]}",
+        "spec: {mirrors: [{}, {source: {alias: east, bootstrapServers: 'east-kafka-bootstrap:9092'}, sourceConnector: {}}]}",
         "spec: {mirrors: [{}, {source: {alias: east, bootstrapServers: 'other:9092'}}]}",
         "spec: {mirrors: [{}, {source: {alias: again, bootstrapServers: 'other:9092'}}, {sourceConnector: {}}]}",
     ];
@@ -80,15 +75,22 @@ fn warnings_name_the_field_without_effect() {
         "spec: {groupId: one, config: {group.id: other}}",
         "spec: {config: {sasl.mechanism: PLAIN, ssl.protocol: TLSv1.3, plugin.path: /plugins}}",
         "spec: {image: 'strimzi/kafka:0.45.0-kafka-3.9.0'}",
+        "spec: {image: 'harbor.test/streaming/kafka:0.44.0-kafka-3.8.0'}",
+        "spec: {image: 'harbor.test/with-plugins:0.44.0-kafka-3.8.0'}",
         "spec: {image: 'example.com/connect:7', version: 3.5.1}",
+        "spec: {plugins: [{name: db, artifacts: []}]}",
         "spec: {authentication: {type: custom, username: me, config: {ssl.truststore.location: /ca}}}",
         "spec: {build: {output: {type: imagestream, image: db}, plugins: [{name: db, artifacts: [{type: zip, url: 'https://example.com/a', version: '1'}]}]}}",
         "spec: {template: {buildPod: {priorityClassName: batch}}}",
     ];
-    let connectors =
-        ["spec: {state: running, pause: true}", "spec: {config: {name: other, connector.class: FileStreamSink}}"];
+    let connectors = [
+        "spec: {state: running, pause: true}",
+        "spec: {autoRestart: {maxRestarts: -1}}",
+        "spec: {config: {name: other, connector.class: FileStreamSink}}",
+    ];
     let mirrors = [
         "spec: {mirrors: [{sourceConnector: null}]}",
+        "spec: {mirrors: [{source: {alias: west}}]}",
         "spec: {mirrors: [{topicsExcludePattern: a, topicsBlacklistPattern: b}]}",
         "spec: {mirrors: [{checkpointConnector: {config: {replication.policy.separator: _}}}]}",
     ];

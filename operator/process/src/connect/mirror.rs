@@ -34,9 +34,7 @@ pub(super) fn status(
 ) -> Value {
     let (old, current) = (&resource.status, version(resource));
     if planned["replicas"] == 0 {
-        let mut status = planned.clone();
-        status.as_object_mut().map(|fields| fields.remove("connectors"));
-        return status;
+        return merge_mirror_status(planned, &Value::Null, old, now());
     }
     // While workers are restarted for a new spec, the status still describes the previous generation.
     let is_updating = planned["observedGeneration"].as_i64() != current.1;
