@@ -14,7 +14,7 @@ use ottla_plan::platform::Platform;
 use ottla_plan::{ObjectKind, fingerprint};
 use serde_json::json;
 
-use crate::model::{Servers, management_port};
+use crate::model::Servers;
 
 /// The ConfigMap entry and file name of the properties. It is Strimzi's.
 pub(crate) const PROPERTIES_FILE: &str = "application.properties";
@@ -85,7 +85,7 @@ pub(crate) fn build(
         all.insert("bridge.metrics.exporter.config.path".to_owned(), format!("{directory}/{}", names::METRICS_FILE));
         files.insert(names::METRICS_FILE.to_owned(), rules);
     }
-    let of_pod = [role.port, management_port(servers.kind)].map(|port| SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)));
+    let of_pod = [role.port, servers.management_port()].map(|port| SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)));
     files.insert(PROPERTIES_FILE.to_owned(), properties_file(servers, &all, of_pod));
     // Servers reload the logging configuration, so that is left out.
     let fingerprint = fingerprint::of_value(&json!([files, references.digest()]));
@@ -123,7 +123,7 @@ pub(crate) fn properties_file(servers: &Servers, shared: &Properties, [api, mana
 /// Returns the addresses of the API and of the management port of a process on a machine.
 pub(crate) fn addresses(servers: &Servers, ordinal: i32, host: IpAddr, platform: &Platform) -> [SocketAddr; 2] {
     let pod = servers.names().pod(ordinal);
-    [servers.role.port, management_port(servers.kind)].map(|port| SocketAddr::new(host, platform.port(&pod, port)))
+    [servers.role.port, servers.management_port()].map(|port| SocketAddr::new(host, platform.port(&pod, port)))
 }
 
 /// Returns where the servers of a bridge find each other. On Kubernetes, this does not depend on their number.

@@ -80,12 +80,17 @@ pub(crate) struct Attachment {
     pub(crate) group: String,
 }
 
-/// Returns the port for health and metrics in a pod of this kind. The bridge's is Strimzi's.
-pub const fn management_port(kind: Kind) -> u16 {
-    if matches!(kind, Kind::KafkaBridge) { 8081 } else { 8082 }
+/// Returns the port for health and metrics in a pod of this kind. The bridge's is Strimzi's, unless its API has that port,
+/// which older releases of Strimzi allowed.
+pub fn management_port(kind: Kind, api_port: Option<u64>) -> u16 {
+    if kind == Kind::KafkaBridge && api_port != Some(8081) { 8081 } else { 8082 }
 }
 
 impl Servers {
+    pub(crate) fn management_port(&self) -> u16 {
+        management_port(self.kind, Some(self.role.port.into()))
+    }
+
     pub(crate) fn is_bridge(&self) -> bool {
         self.kind == Kind::KafkaBridge
     }

@@ -127,7 +127,7 @@ fn plan(inputs: &Inputs<'_>, inquiry: &Inquiry<'_>) -> ServersPlan {
     let own = Names { kind: resource.kind, resource: resource.name() };
     // Pods of a paused or refused resource can still be evicted, and their successors need a rack.
     let (rack_labels, without_rack) = racks::decide_labels(|pod| own.has_labels(pod), inquiry);
-    if resource.annotation(names::PAUSE) == Some("true") {
+    if names::is_true(resource.annotation(names::PAUSE)) {
         let status = ottla_connect_plan::status::paused(resource, now);
         return ServersPlan {
             plan: Plan { status, actions: rack_labels, ..Plan::default() },

@@ -23,7 +23,7 @@ use ottla_plan::{Object, ObjectKind, Settings, World, parts, surroundings};
 use serde_json::{Value, json};
 
 use crate::configuration::{self, Configuration, POD_IP, PROPERTIES_FILE};
-use crate::model::{MANAGEMENT_PORT_NAME, Servers, management_port};
+use crate::model::{MANAGEMENT_PORT_NAME, Servers};
 use crate::slot::Slot;
 
 const HEALTH: Health = Health { port: MANAGEMENT_PORT_NAME, liveness: "/healthy", readiness: "/ready" };
@@ -156,7 +156,7 @@ fn program(servers: &Servers) -> &'static str {
 
 /// Returns the ports of the API and for management, with their names.
 fn ports(servers: &Servers) -> [(&'static str, u16); 2] {
-    [(names::REST_PORT_NAME, servers.role.port), (MANAGEMENT_PORT_NAME, management_port(servers.kind))]
+    [(names::REST_PORT_NAME, servers.role.port), (MANAGEMENT_PORT_NAME, servers.management_port())]
 }
 
 /// Returns a port of a Service. It targets the pods' port by name, so that old pods serve while the number changes.

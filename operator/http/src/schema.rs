@@ -102,7 +102,7 @@ impl<'a> Pass<'a> {
         world: &World,
         now: Timestamp,
     ) -> Result<Pass<'a>, Value> {
-        if resource.annotation(names::PAUSE) == Some("true") {
+        if names::is_true(resource.annotation(names::PAUSE)) {
             return Err(with_conditions(
                 resource,
                 vec![json!({"type": "ReconciliationPaused", "status": "True"})],

@@ -11,6 +11,7 @@ use ottla_crds::{Kind, ServerResource};
 use ottla_plan::Settings;
 use ottla_plan::document::{Document, Place};
 use ottla_plan::finding::{Findings, Reason};
+use ottla_plan::image::Image;
 use ottla_plan::model::Probes;
 use ottla_plan::platform::Platform;
 use ottla_plan::validate::unread::report_with;
@@ -23,9 +24,6 @@ const NO_PODS: &str = "the servers are processes of this machine, not pods";
 
 /// The SASL mechanisms of the servers' Kafka client.
 const MECHANISMS: [&str; 4] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"];
-
-/// Parts of the names of images with Strimzi's bridge, including mirrored ones and Red Hat's.
-const JAVA_IMAGES: [&str; 4] = ["strimzi/", "/kafka-bridge", "amq-streams", "amq7/"];
 
 /// Why fields have no effect, in addition to the reasons for workers.
 const REASONS: [(&str, &str); 5] = [
@@ -128,7 +126,8 @@ fn check_login(key: &str, all: &Properties, connection: &Connection, findings: &
 
 fn image(place: &Place<'_>, findings: &mut Findings) -> Option<String> {
     let image = place.text().filter(|image| !image.is_empty())?;
-    if JAVA_IMAGES.iter().any(|part| image.contains(part)) {
+    let parsed = Image::parse(image);
+    if parsed.is_strimzis() || parsed.name == "kafka-bridge" || image.contains("/kafka-bridge") {
         let message = format!(
             "{} has no effect: images of Strimzi's bridge lack Ottla's programs (got {image}); the operator's image is used",
             place.path()
@@ -143,7 +142,7 @@ fn image(place: &Place<'_>, findings: &mut Findings) -> Option<String> {
 fn port(kind: Kind, http: &Place<'_>, default: u16, findings: &mut Findings) -> u16 {
     let place = http.field("port");
     let port = place.whole().and_then(|port| u16::try_from(port).ok()).unwrap_or(default);
-    if port == management_port(kind) {
+    if port == management_port(kind, Some(port.into())) {
         findings.refuse(
             WORKERS,
             place.path(),

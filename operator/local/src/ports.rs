@@ -23,7 +23,7 @@ pub(crate) fn assign(
     sockets: &BTreeSet<Socket>,
     taken: &BTreeSet<u16>,
     folder: &Path,
-    is_internal: fn(&Socket) -> bool,
+    is_internal: impl Fn(&Socket) -> bool,
     is_free: impl Fn(u16) -> bool,
 ) -> BTreeMap<Socket, u16> {
     let (mut taken, mut assigned) = (taken.clone(), BTreeMap::new());

@@ -385,7 +385,12 @@ impl Supervisor {
         })
     }
 
-    fn assign_ports(&mut self, home: &str, sockets: &BTreeSet<Socket>, is_internal: fn(&Socket) -> bool) -> Answer {
+    fn assign_ports(
+        &mut self,
+        home: &str,
+        sockets: &BTreeSet<Socket>,
+        is_internal: impl Fn(&Socket) -> bool,
+    ) -> Answer {
         let host = self.options.host;
         let taken = self.state.namespaces.values().flat_map(|namespace| namespace.ports().into_values());
         let ports =

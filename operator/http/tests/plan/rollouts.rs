@@ -143,10 +143,18 @@ fn the_status_says_why_a_new_pod_is_down() {
 }
 
 #[test]
+fn the_management_port_makes_way_for_the_api() {
+    let bridge = resource(Kind::KafkaBridge, json!({"bootstrapServers": "kafka:9092", "http": {"port": 8081}}));
+    let objects = Namespace::new().plan(&bridge).plan.objects;
+    let deployment = objects.iter().find(|object| object.key.kind == ObjectKind::Deployment).unwrap();
+    let ports = &deployment.body["spec"]["template"]["spec"]["containers"][0]["ports"];
+    assert_eq!([0, 1].map(|index| ports[index]["containerPort"].as_u64()), [Some(8081), Some(8082)]);
+}
+
+#[test]
 fn a_refused_or_paused_resource_changes_nothing() {
     let custom = json!({"type": "custom", "sasl": true, "config": {"sasl.mechanism": "GSSAPI"}});
     for (fields, reason, part) in [
-        (json!({"http": {"port": 8081}}), "InvalidResourceException", "spec.http.port must not be 8081"),
         (json!({"producer": {"config": {"acks": 7}}}), "InvalidResourceException", "kafka.producer.acks"),
         (
             json!({"http": {}, "config": {"bridge.http.authentication": "basic"}}),

@@ -72,10 +72,8 @@ impl Supervisor {
         let mut kafkas = self.manifests.kafkas.iter();
         let kafka = kafkas.find(|kafka| kafka.namespace() == home && Some(kafka.name()) == kafka_of(resource)).cloned();
         // A management port that the server of another state folder takes would report that server's health as ours.
-        let is_internal: fn(&Socket) -> bool = match resource.kind {
-            Kind::KafkaBridge => |socket| socket.port == management_port(Kind::KafkaBridge),
-            _ => |socket| socket.port == management_port(Kind::SchemaRegistry),
-        };
+        let management = management_port(resource.kind, resource.spec["http"]["port"].as_u64());
+        let is_internal = move |socket: &Socket| socket.port == management;
         for _ in 0..ROUNDS_MAX {
             let (kafka, settings, password) = (kafka.as_ref(), &self.settings, ottla_pki::random_password);
             let (others, now) = (&Vec::from_iter(&self.manifests.servers), now());
