@@ -77,6 +77,7 @@ impl First {
             binding: encode(self.header.as_bytes()),
             transcript: format!("{},{challenge}", self.bare),
             nonce,
+            client_nonce: self.nonce,
         };
         (challenge.into_bytes(), challenged)
     }
@@ -90,6 +91,7 @@ pub struct Challenged {
     server_key: Vec<u8>,
     binding: String,
     nonce: String,
+    client_nonce: String,
     /// The messages so far, as the proofs cover them.
     transcript: String,
 }
@@ -120,7 +122,9 @@ impl Challenged {
         if binding != self.binding {
             return Err(SaslError::Malformed("the client's messages disagree about channel binding"));
         }
-        if nonce != self.nonce {
+        // librdkafka before 2.6.1 sends its own nonce again before the combined one. That allows no replay, because the
+        // server's nonce must still follow, and the proof covers the challenge.
+        if nonce != self.nonce && nonce.strip_prefix(&self.client_nonce) != Some(&self.nonce) {
             return Err(SaslError::Malformed("the nonce is not that of this login"));
         }
         let proof = decode(proof, "the client's proof is not valid base64")?;

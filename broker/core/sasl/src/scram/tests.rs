@@ -3,9 +3,10 @@
 use ottla_vocabulary::{Login, SaslMechanism, ScramMechanism, Secret};
 
 use super::client::{self, Begun};
-use super::message::{escape, unescape};
+use super::message::{encode, escape, unescape};
 use super::server::First;
-use crate::credential::{Credential, ITERATIONS_MIN};
+use crate::credential::{Credential, ITERATIONS_MIN, salted_password};
+use crate::digest::{keyed_hash, xor};
 use crate::error::SaslError;
 
 const MECHANISM: ScramMechanism = ScramMechanism::Sha256;
@@ -97,6 +98,25 @@ fn only_the_proof_of_this_login_is_accepted() {
     ] {
         assert!(matches!(verify(&PROOF.replace(from, to)), Err(SaslError::Malformed(_))), "{from} → {to}");
     }
+}
+
+#[test]
+fn a_client_may_repeat_its_own_nonce_once_as_old_librdkafka_does() {
+    let log_in = |nonce: &str, server_nonce: &str| {
+        let (bare, proven) = (format!("n=user,r={CLIENT_NONCE}"), format!("c=biws,r={nonce}"));
+        let Credential { salt, stored_key, .. } = credential();
+        let salted = salted_password(MECHANISM, "pencil", &salt, ITERATIONS_MIN);
+        let signature = keyed_hash(MECHANISM, &stored_key, format!("{bare},{CHALLENGE},{proven}").as_bytes());
+        let proof = xor(&keyed_hash(MECHANISM, &salted, b"Client Key"), &signature).unwrap();
+        let first = First::read(format!("n,,{bare}").as_bytes()).unwrap();
+        let (_, server) = first.challenge(MECHANISM, &credential(), server_nonce);
+        server.verify(format!("{proven},p={}", encode(&proof)).as_bytes()).is_ok()
+    };
+    let repeated = format!("{CLIENT_NONCE}{CLIENT_NONCE}{SERVER_NONCE}");
+    assert!(log_in(&repeated, SERVER_NONCE));
+    assert!(!log_in(&repeated, "of-another-login"));
+    assert!(!log_in(&format!("{CLIENT_NONCE}{repeated}"), SERVER_NONCE));
+    assert!(!log_in(&format!("x{CLIENT_NONCE}{SERVER_NONCE}"), SERVER_NONCE));
 }
 
 #[test]
