@@ -228,13 +228,16 @@ pub fn format_if_new<F: Files>(
 }
 
 /// Returns whether a directory is empty, or holds only the leftovers of a [`format`] that was killed before it wrote
-/// `meta.properties`: the lock file and the bootstrap snapshot.
-fn was_never_formatted<F: Files>(files: &F, path: &Path) -> Result<bool, BootError> {
+/// `meta.properties`: the lock file and the bootstrap snapshot. The files that keep an empty folder in Git do not count.
+///
+/// # Errors
+/// On an I/O error.
+pub fn was_never_formatted<F: Files>(files: &F, path: &Path) -> Result<bool, BootError> {
     let metadata = metadata_partition().to_string();
     let beginning = SnapshotId::BOOTSTRAP.file_name();
     for entry in files.list(path)? {
         let is_left_over = match entry.name.as_str() {
-            "lost+found" | LOCK => true,
+            "lost+found" | ".gitkeep" | ".gitignore" | ".DS_Store" | LOCK => true,
             name if name == metadata => {
                 let mut inside = files.list(&path.join(name))?.into_iter();
                 inside.all(|entry| entry.name.strip_suffix(".tmp").unwrap_or(&entry.name) == beginning)
@@ -248,8 +251,11 @@ fn was_never_formatted<F: Files>(files: &F, path: &Path) -> Result<bool, BootErr
     Ok(true)
 }
 
-/// Fails with the reason unless the configuration names only this node's controller.
-fn only_voter(config: &BrokerConfig) -> Result<(), String> {
+/// Checks that the configuration names only this node's controller.
+///
+/// # Errors
+/// The reason why the node may not be the only voter.
+pub fn only_voter(config: &BrokerConfig) -> Result<(), String> {
     match (config.quorum.voters.as_slice(), config.quorum.bootstrap_servers.as_slice()) {
         ([only], _) if only.id == config.node_id => Ok(()),
         ([], [only]) if is_own_controller(config, only) => Ok(()),
