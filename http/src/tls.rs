@@ -93,6 +93,8 @@ impl TlsSettings {
     /// Builds the configurations. `previous` stays trusted, because replicas see a new certificate at different times.
     fn load(&self, contents: [Vec<u8>; 2], previous: Option<CertificateDer<'static>>) -> Result<Loaded> {
         let identity = self.stores.identity(&contents[0])?.context("there is no key store")?;
+        // Replicas verify each other by this certificate.
+        ensure!(!store::is_version_1(&identity.chain[0]), "the certificate of the key store {}", store::VERSION_1);
         let authorities = self.stores.trusted(&contents[1])?.map(store::authorities).transpose();
         let authorities = authorities.context("the trust store cannot be used")?.map(Arc::new);
         let provider = || Arc::clone(&self.provider);

@@ -4,8 +4,10 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use aws_lc_rs::digest::{SHA256, digest};
 use ottla_config::broker::tls::Store;
 use ottla_config::value::Secret;
-use rustls::RootCertStore;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::CertifiedKey;
+use rustls::{InconsistentKeys, RootCertStore};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 use x509_parser::x509::X509Version;
@@ -17,6 +19,9 @@ use super::{jks, pem, pkcs12};
 pub const WRONG_STORE_PASSWORD: &str = "the password of the store is wrong, or the file is damaged";
 /// The error for a private key that cannot be decrypted.
 pub const WRONG_KEY_PASSWORD: &str = "its private key cannot be decrypted; check ssl.key.password";
+/// The end of a sentence about a certificate that must be verified and is too old for that.
+pub const VERSION_1: &str = "is X.509 version 1, which cannot be verified; issue it again with an extension, as with \
+    `openssl x509 -req -extfile <(echo subjectAltName=DNS:HOST)`";
 
 /// A private key and its certificate chain, the key's own certificate first.
 pub struct Identity {
@@ -66,6 +71,23 @@ impl Identity {
         }
     }
 
+    /// Returns the key with its chain, for handshakes. Unlike rustls, this takes a certificate of any version, because
+    /// judging it is up to the peer.
+    ///
+    /// # Errors
+    /// If the key or the certificate is unusable, or they do not belong together.
+    pub fn certified(&self, provider: &CryptoProvider) -> Result<CertifiedKey, rustls::Error> {
+        let (chain, key) = (self.chain.clone(), self.key.clone_key());
+        let Some(own) = self.chain.first().and_then(version_1) else {
+            return CertifiedKey::from_der(chain, key, provider);
+        };
+        let key = provider.key_provider.load_private_key(key)?;
+        if key.public_key().is_some_and(|public| public.as_ref() != own.public_key().raw) {
+            return Err(InconsistentKeys::KeyMismatch.into());
+        }
+        Ok(CertifiedKey::new(chain, key))
+    }
+
     /// Creates an identity from a decrypted key in DER form and its certificates.
     pub(super) fn new(key: Vec<u8>, chain: Vec<CertificateDer<'static>>) -> Result<Identity> {
         ensure!(!chain.is_empty(), "it has no certificate for its private key");
@@ -73,6 +95,16 @@ impl Identity {
             .map_err(|_| anyhow!("its private key is neither PKCS#8 nor an RSA or EC key"))?;
         Ok(Identity { chain, key })
     }
+}
+
+/// Returns whether a certificate is X.509 version 1, which rustls does not verify.
+pub fn is_version_1(certificate: &CertificateDer<'_>) -> bool {
+    version_1(certificate).is_some()
+}
+
+fn version_1<'a>(certificate: &'a CertificateDer<'_>) -> Option<X509Certificate<'a>> {
+    let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
+    (parsed.version() == X509Version::V1).then_some(parsed)
 }
 
 /// Returns the one private key of a key store.

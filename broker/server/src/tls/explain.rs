@@ -2,6 +2,7 @@
 
 use std::io::{Error, ErrorKind};
 
+use ottla_keystores::store::VERSION_1;
 use rustls::{AlertDescription, CertificateError};
 
 /// Returns whether the peer just closed the connection, as health checks of load balancers do.
@@ -41,6 +42,10 @@ fn refusal(why: &CertificateError) -> String {
         CertificateError::NotValidForNameContext { expected, presented } => {
             let names: Vec<&str> = presented.iter().map(|name| bare(name)).collect();
             format!("is not for the host {}, but for {}", expected.to_str(), names.join(", "))
+        }
+        // rustls passes this error of webpki on without a variant of its own.
+        CertificateError::Other(cause) if format!("{cause:?}").contains("UnsupportedCertVersion") => {
+            VERSION_1.to_owned()
         }
         other => format!("is refused: {other}"),
     }

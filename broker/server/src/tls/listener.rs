@@ -18,6 +18,7 @@ use rustls::client::{Resumption, WebPkiServerVerifier, verify_server_cert_signed
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
+use rustls::sign::SingleCertAndKey;
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureAlgorithm, SupportedProtocolVersion, version};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
@@ -76,6 +77,14 @@ impl Tls {
         Ok(Tls { listener: listener.to_owned(), in_force, refusal: Mutex::new(None) })
     }
 
+    /// Checks that other nodes can verify the certificate, if they connect to this listener.
+    ///
+    /// # Errors
+    /// If the certificate is of version 1.
+    pub(crate) fn check_verifiable(&self) -> Result<()> {
+        self.in_force().check_verifiable()
+    }
+
     /// Returns the snapshot for the next handshake.
     pub(crate) fn in_force(&self) -> Arc<ActiveTls> {
         Arc::clone(&self.in_force.lock())
@@ -125,6 +134,9 @@ impl Tls {
         let after = ActiveTls::new(made_of)?;
         if let (Some(old), Some(new)) = (&before.certificate, &after.certificate) {
             check_succession(old, new, tls)?;
+            if !store::is_version_1(old) {
+                after.check_verifiable()?;
+            }
         }
         if before.suite_mismatch.is_none() {
             after.check_suites(host::is_pod())?;
@@ -186,7 +198,7 @@ impl ActiveTls {
         let certificate = identity.as_ref().and_then(|identity| identity.chain.first().cloned());
         let suite_mismatch = identity.as_ref().and_then(|identity| suite_mismatch(tls, &provider, identity));
         let server = match identity {
-            Some(identity) => Some(server(tls, &provider, identity, authorities)?),
+            Some(identity) => Some(server(tls, &provider, &identity, authorities)?),
             None => None,
         };
         Ok(ActiveTls {
@@ -208,6 +220,17 @@ impl ActiveTls {
             Some(why) => bail!("{why}"),
             None => {}
         }
+        Ok(())
+    }
+
+    fn check_verifiable(&self) -> Result<()> {
+        let tls = &self.made_of.tls;
+        ensure!(
+            !tls.reaches_nodes || !self.certificate.as_ref().is_some_and(store::is_version_1),
+            "nodes would refuse each other, because the certificate of {} {}",
+            keystore(tls),
+            store::VERSION_1
+        );
         Ok(())
     }
 
@@ -276,7 +299,7 @@ fn suite_mismatch(tls: &TlsConfig, provider: &CryptoProvider, identity: &Identit
 fn server(
     tls: &TlsConfig,
     provider: &Arc<CryptoProvider>,
-    identity: Identity,
+    identity: &Identity,
     authorities: Option<Arc<RootCertStore>>,
 ) -> Result<Arc<ServerConfig>> {
     let builder = ServerConfig::builder_with_provider(Arc::clone(provider));
@@ -292,8 +315,7 @@ fn server(
             builder.with_client_cert_verifier(verifier.context("use the trust store for clients")?)
         }
     };
-    let built = builder.with_single_cert(identity.chain, identity.key);
-    let mut config = built.map_err(|error| unusable_error(&error, tls))?;
+    let mut config = builder.with_cert_resolver(resolver(tls, provider, identity)?);
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     // The server chooses the cipher suite, as in Java. Scanners report a server that leaves the choice to clients.
@@ -318,13 +340,15 @@ fn client(
         builder.dangerous().with_custom_certificate_verifier(Arc::new(any_host))
     };
     let mut config = match identity {
-        Some(identity) => builder
-            .with_client_auth_cert(identity.chain.clone(), identity.key.clone_key())
-            .map_err(|error| unusable_error(&error, tls))?,
+        Some(identity) => builder.with_client_cert_resolver(resolver(tls, provider, identity)?),
         None => builder.with_no_client_auth(),
     };
     config.resumption = Resumption::disabled();
     Ok(Arc::new(config))
+}
+
+fn resolver(tls: &TlsConfig, provider: &CryptoProvider, identity: &Identity) -> Result<Arc<SingleCertAndKey>> {
+    Ok(Arc::new(identity.certified(provider).map_err(|error| unusable_error(&error, tls))?.into()))
 }
 
 fn unusable_error(error: &rustls::Error, tls: &TlsConfig) -> anyhow::Error {
@@ -341,6 +365,10 @@ fn unusable_error(error: &rustls::Error, tls: &TlsConfig) -> anyhow::Error {
 /// Checks that two brokers with these stores would accept each other, as Kafka does at startup.
 fn check_trust(identity: &Identity, authorities: &Arc<RootCertStore>, tls: &TlsConfig) -> Result<()> {
     let (own, issuers) = identity.chain.split_first().context("a key store has a certificate")?;
+    // `Tls::check_verifiable` has refused such a certificate, unless there are no other nodes.
+    if store::is_version_1(own) {
+        return Ok(());
+    }
     let (now, provider) = (UnixTime::now(), aws_lc_rs::default_provider());
     let algorithms = provider.signature_verification_algorithms.all;
     verify_server_cert_signed_by_trust_anchor(&own.try_into()?, authorities, issuers, now, algorithms)?;

@@ -15,6 +15,8 @@ mod store_tests;
 #[cfg(test)]
 pub(crate) mod tests;
 mod turns;
+#[cfg(test)]
+mod version_tests;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,6 +25,7 @@ use std::time::Duration;
 use anyhow::Result;
 use ottla_config::BrokerConfig;
 use ottla_config::broker::tls::TlsConfig;
+use ottla_node::format::only_voter;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
@@ -48,8 +51,10 @@ impl Stores {
     /// If a store cannot be read or used. The message lists the problems of all listeners.
     pub fn load(config: &BrokerConfig) -> Result<Stores> {
         let (mut found, mut refusals) = (BTreeMap::new(), Vec::new());
+        let is_alone = config.roles.broker && config.roles.controller && only_voter(config).is_ok();
         for (name, tls) in &config.tls {
-            match Tls::load(name, tls) {
+            let check = |loaded: Tls| if is_alone { Ok(loaded) } else { loaded.check_verifiable().map(|()| loaded) };
+            match Tls::load(name, tls).and_then(check) {
                 Ok(loaded) => drop(found.insert(name.clone(), Arc::new(loaded))),
                 Err(error) => refusals.push(format!("listener {name}: {error:#}")),
             }

@@ -57,7 +57,7 @@ pub(crate) struct Node {
     stores: Stores,
 }
 
-const NODE: &str = "process.roles=broker,controller\nnode.id=1\n\
+pub(super) const NODE: &str = "process.roles=broker,controller\nnode.id=1\n\
     listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093\ncontroller.listener.names=CONTROLLER\n\
     listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\n\
     controller.quorum.bootstrap.servers=localhost:9093\nssl.keystore.type=PEM\nssl.truststore.type=PEM\n";
@@ -89,7 +89,7 @@ impl Node {
     }
 
     /// Accepts connections, reports the principal or the rejection of each, and echoes frames.
-    async fn serve(&self) -> (u16, mpsc::UnboundedReceiver<Result<String, String>>) {
+    pub(super) async fn serve(&self) -> (u16, mpsc::UnboundedReceiver<Result<String, String>>) {
         let (security, socket) = (Arc::new(self.security()), TcpListener::bind("127.0.0.1:0").await.unwrap());
         let port = socket.local_addr().unwrap().port();
         let (tell, told) = mpsc::unbounded_channel();
@@ -111,7 +111,7 @@ impl Node {
         (port, told)
     }
 
-    async fn connect(&self, host: &str, port: u16) -> Result<Box<dyn Link>, Lost> {
+    pub(super) async fn connect(&self, host: &str, port: u16) -> Result<Box<dyn Link>, Lost> {
         let to = Address { listener: "CONTROLLER".to_owned(), host: host.to_owned(), port };
         TcpNetwork::new(self.fixed_config(), self.stores.clone()).connect(&to).await
     }
