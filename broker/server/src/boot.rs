@@ -25,7 +25,9 @@ use crate::audit::AuditLog;
 use crate::config_file;
 use crate::connection::Limits;
 use crate::connection_set::ConnectionSet;
+use crate::container;
 use crate::dynamic_listeners::DynamicListeners;
+use crate::environment::Environment;
 use crate::host;
 use crate::http::Health;
 use crate::kerberos::Kerberos;
@@ -138,8 +140,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     // 4. Open the log directories, the metadata log and the partitions.
     let threads: Arc<dyn Runtime> = Threads::new(clocks, config.log.dirs.len() + 1)?;
     let network = Arc::new(TcpNetwork::new(in_force.clone(), stores.clone()));
-    // In the operator's pods only the init container formats, because the operator decides who may found a cluster.
-    let may_format = options.keep.is_none() || std::env::var_os("POD_NAME").is_none();
+    let may_format = prepare_directories(options, &config).await?;
     let store = config.tiered.as_ref().map(open_store);
     let node =
         Box::pin(open(config.clone(), Arc::clone(&threads), network, store.clone(), descriptors.files, may_format));
@@ -173,9 +174,31 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     // 6. Accept connections.
     let accepting = serve_listeners(&shell, &config, (sockets, shown), stores, descriptors, &mut beside).await?;
     steps.done("entered service");
-    let (identity, millis) = (shell.node.identity(), steps.start.elapsed().as_millis() as u64);
-    tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id.0, millis, "serving");
+    announce_service(options, &shell.node, steps.start.elapsed());
     Ok(Running { shell, accepting, beside, health })
+}
+
+fn announce_service(options: &Serve, node: &Node<Disk>, startup: Duration) {
+    let (identity, millis) = (node.identity(), startup.as_millis() as u64);
+    tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id.0, millis, "serving");
+    if settings::uses_variables(options) {
+        container::announce(identity.node_id);
+    }
+}
+
+/// Formats the directories of a node that runs from variables. Returns whether any other node may format its own.
+async fn prepare_directories(options: &Serve, config: &BrokerConfig) -> Result<bool> {
+    // In the operator's pods only the init container formats, because the operator decides who may found a cluster.
+    let may_format = options.keep.is_none() || std::env::var_os("POD_NAME").is_none();
+    if !may_format || !settings::uses_variables(options) {
+        return Ok(may_format);
+    }
+    let config = config.clone();
+    let format = move || container::storage::format(&Environment::of_process(), &config);
+    for directory in tokio::task::spawn_blocking(format).await.context("format the log directories")?? {
+        tracing::info!(directory = %directory.display(), "formatted an empty log directory");
+    }
+    Ok(false)
 }
 
 /// Accepts other controllers first, because the quorum may need them to elect a leader. Accepts clients once the broker

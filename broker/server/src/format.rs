@@ -10,15 +10,15 @@ use ottla_vocabulary::{NodeId, Uuid};
 
 use crate::options::Format;
 use crate::random::{random_bytes, seed};
+use crate::settings;
 use crate::shell::Clocks;
-use crate::{providers, settings};
 
 /// Formats the directories and returns the lines to print.
 ///
 /// # Errors
 /// If the flags contradict each other or the configuration, a directory is already formatted, or a write fails.
 pub fn run(options: &Format) -> Result<Vec<String>> {
-    let properties = providers::resolve(&settings::read(&options.config)?)?;
+    let properties = options.config.as_deref().map_or_else(settings::of_variables, settings::read_resolved)?;
     let (config, _warnings) = settings::configure(&properties)?;
     let cluster_id = options.cluster_id.clone();
     if cluster_id.trim().is_empty() {
@@ -81,9 +81,8 @@ fn kind_of(config: &BrokerConfig, voters: &InitialVoters, path: &Path) -> &'stat
 }
 
 fn voters(options: &Format, config: &BrokerConfig) -> Result<InitialVoters> {
-    let is_dynamic = options.standalone || options.initial_controllers.is_some() || options.no_initial_controllers;
-    if is_dynamic && !config.quorum.voters.is_empty() {
-        bail!("the flags for initial controllers cannot be used when controller.quorum.voters is set");
+    if (options.standalone || options.initial_controllers.is_some()) && !config.quorum.voters.is_empty() {
+        bail!("--standalone and --initial-controllers cannot be used when controller.quorum.voters is set");
     }
     if options.standalone {
         if !config.roles.controller {
@@ -104,7 +103,7 @@ fn voters(options: &Format, config: &BrokerConfig) -> Result<InitialVoters> {
 }
 
 /// Reads `id@host:port:directory-id`.
-fn voter(text: &str) -> Result<InitialVoter> {
+pub(crate) fn voter(text: &str) -> Result<InitialVoter> {
     let refuse = || anyhow!("`{text}` is not of the form id@host:port:directory-id");
     let (id, rest) = text.trim().split_once('@').ok_or_else(refuse)?;
     let (address, directory) = rest.rsplit_once(':').ok_or_else(refuse)?;
@@ -190,6 +189,20 @@ mod tests {
         formatted(folder.path(), &["--standalone", "--ignore-formatted"]).unwrap();
         formatted(folder.path(), &["--standalone"]).unwrap_err();
         assert_eq!(markers.map(|marker| marker.exists()), [true, true]);
+    }
+
+    #[test]
+    fn static_voters_go_with_no_initial_controllers_only() {
+        use clap::Parser;
+        let node = "process.roles=broker\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.voters=0@c:1";
+        let config = settings::configure(&ottla_config::Properties::parse(node).unwrap()).unwrap().0;
+        for (flag, expected) in
+            [("-N", Some(InitialVoters::Unknown)), ("-s", None), ("-I0@c:1:vPeOCWypqUOSepEvx0cbog", None)]
+        {
+            let options = crate::options::Options::parse_from(["ottla-broker", "format", "-c", "f", "-t", "id", flag]);
+            let Some(crate::options::Command::Format(how)) = options.command else { panic!("not format") };
+            assert_eq!(voters(&how, &config).ok(), expected, "{flag}");
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@
 //! Reading order:
 //!
 //! - The process: [`program`], [`options`], [`settings`], [`boot`], [`format`], `volume`.
+//! - Settings from elsewhere: `container` and `jaas_file` read the `environment`, and complete the `declared` listeners.
 //! - Shared state and threads: `shell`, [`threads`], `reserve`.
 //! - The path of a request: `listener`, `security`, `login`, `connection`, `frames`, `responses`, `send`, over a
 //!   `stream` and its `socket`.
@@ -20,12 +21,16 @@ mod config_file;
 mod connection;
 mod connection_rate;
 mod connection_set;
+mod container;
+mod declared;
 mod dial;
 mod dynamic_listeners;
+mod environment;
 pub mod format;
 mod frames;
 mod host;
 mod http;
+mod jaas_file;
 mod kerberos;
 mod key_files;
 mod listener;

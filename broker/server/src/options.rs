@@ -15,6 +15,8 @@ Examples:
   ottla-broker --config server.properties
       Runs a node from Kafka's server.properties. A node that is its cluster's only controller and has empty
       directories formats them itself.
+  KAFKA_LOG_DIRS=./data KAFKA_NUM_PARTITIONS=3 ottla-broker
+      Runs a node from the variables of Kafka's container images, on all addresses of the machine.
 
 SIGTERM and SIGINT stop the node cleanly. A second signal skips the handover, for stopping a whole cluster.";
 
@@ -45,14 +47,18 @@ pub struct Serve {
     /// Run a single node for development: broker and controller in one, with no setup.
     #[arg(long)]
     pub dev: bool,
+    /// Read settings from the variables of apache/kafka, confluentinc/cp-kafka and bitnami/kafka, and format empty log
+    /// directories. This is the default without --config and --dev if such a variable is set.
+    #[arg(long, conflicts_with_all = ["config", "dev", "data_dir", "listen", "controller_listen"])]
+    pub from_env: bool,
     /// With --dev: the data directory.
-    #[arg(long, value_name = "DIRECTORY", default_value = "./ottla-data", conflicts_with = "config")]
+    #[arg(long, value_name = "DIRECTORY", default_value = "./ottla-data", requires = "dev", conflicts_with = "config")]
     pub data_dir: PathBuf,
     /// With --dev: the address for clients.
-    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9092", conflicts_with = "config")]
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9092", requires = "dev", conflicts_with = "config")]
     pub listen: SocketAddr,
     /// With --dev: the address for brokers and controllers.
-    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9093", conflicts_with = "config")]
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9093", requires = "dev", conflicts_with = "config")]
     pub controller_listen: SocketAddr,
     /// The address for health (/healthz), readiness (/readyz) and Prometheus metrics (/metrics), all read-only.
     /// Defaults to the setting ottla.metrics.listener, or else to 127.0.0.1:9404.
@@ -75,7 +81,7 @@ pub struct Serve {
     /// Stop when standard input is closed, so that the broker does not outlive the program that started it.
     #[arg(long)]
     pub stop_with_stdin: bool,
-    /// Set `key=value`, overriding the file and the defaults of --dev. May be repeated.
+    /// Set `key=value`, overriding the file, the variables and the defaults of --dev. May be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = key_and_value)]
     pub overrides: Vec<(String, String)>,
     /// What to log: a level (error, warn, info, debug, trace), or levels by module.
@@ -121,8 +127,11 @@ pub struct Volume {
 #[derive(Debug, Args)]
 pub struct Format {
     /// The settings of the node (server.properties).
-    #[arg(long, short = 'c', value_name = "FILE")]
-    pub config: PathBuf,
+    #[arg(long, short = 'c', value_name = "FILE", required_unless_present = "from_env")]
+    pub config: Option<PathBuf>,
+    /// Read the settings from the variables of Kafka's container images instead.
+    #[arg(long, conflicts_with = "config")]
+    pub from_env: bool,
     /// The id of the cluster, 22 characters of base64.
     #[arg(long, short = 't', value_name = "ID")]
     pub cluster_id: String,
@@ -177,9 +186,12 @@ mod tests {
 
     #[test]
     fn contradictory_options_are_rejected() {
-        for wrong in
-            [&["--dev", "--config", "f"][..], &["--config", "f", "--listen", "127.0.0.1:1"], &["--override", "a"]]
-        {
+        for wrong in [
+            &["--dev", "--config", "f"][..],
+            &["--config", "f", "--listen", "127.0.0.1:1"],
+            &["--override", "a"],
+            &["--data-dir", "d"],
+        ] {
             assert!(parse(wrong).is_err(), "{wrong:?}");
         }
     }

@@ -1,15 +1,17 @@
-//! Turns the options into a node's configuration: a file, or the defaults of `--dev`.
+//! Turns the options into a node's configuration: a file, variables, or the defaults of `--dev`.
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, bail};
 use ottla_api::ListenerRole;
 use ottla_config::{BrokerConfig, Endpoint, HostPort, Properties, Warnings};
 
+use crate::environment::Environment;
 use crate::listener::resolve;
 use crate::options::{LogFormat, Serve};
+use crate::{container, jaas_file, providers};
 
 /// The default address for health and metrics.
 pub const METRICS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9404);
@@ -20,32 +22,121 @@ pub const METRICS_SETTING: &str = "the option --metrics or the configuration key
 /// How messages refer to the setting for the addresses of listeners.
 pub(crate) const LISTENERS_SETTING: &str = "the configuration key listeners";
 
+/// The settings that let one broker hold the internal topics.
+pub(crate) const ONE_REPLICA: [(&str, &str); 5] = [
+    ("offsets.topic.replication.factor", "1"),
+    ("transaction.state.log.replication.factor", "1"),
+    ("transaction.state.log.min.isr", "1"),
+    ("share.coordinator.state.topic.replication.factor", "1"),
+    ("share.coordinator.state.topic.min.isr", "1"),
+];
+
+/// Shorter times than Kafka's defaults, so that a restarted single node serves after one second instead of nine.
+pub(crate) const QUICK_RESTART: [(&str, &str); 2] =
+    [("broker.heartbeat.interval.ms", "500"), ("broker.session.timeout.ms", "3000")];
+
 /// Returns the unparsed settings that the options specify.
 ///
 /// # Errors
-/// If the file cannot be read, or a placeholder in it cannot be resolved.
+/// If a file cannot be read, or a placeholder cannot be resolved.
 pub(crate) fn properties(options: &Serve) -> Result<Properties> {
-    let mut properties = match &options.config {
-        Some(path) => read(path)?,
-        None if options.dev => development(options),
-        None => return Err(anyhow!("--config FILE or --dev is required; see --help")),
-    };
-    for (key, value) in &options.overrides {
-        properties.set(key, value);
-    }
-    crate::providers::resolve(&properties)
+    gather(options, &Environment::of_process(), &mut Vec::new())
 }
 
 /// Returns the configuration that the options specify, and the warnings to log.
 ///
 /// # Errors
-/// If the file cannot be read or is invalid. The message lists all problems.
+/// If a file cannot be read or the settings are invalid. The message lists all problems.
 pub fn load(options: &Serve) -> Result<(BrokerConfig, Vec<String>)> {
-    let (config, warnings) = configure(&properties(options)?)?;
+    load_in(options, &Environment::of_process())
+}
+
+/// Like [`load`], in a given environment.
+pub(crate) fn load_in(options: &Serve, environment: &Environment) -> Result<(BrokerConfig, Vec<String>)> {
+    let mut remarks = Vec::new();
+    let (config, warnings) = configure(&gather(options, environment, &mut remarks)?)?;
     // Do not warn about the defaults of `--dev`.
     let is_requested = |key: &str| !options.dev || options.overrides.iter().any(|(name, _)| name == key);
-    let asked = warnings.iter().filter(|warning| is_requested(&warning.key));
-    Ok((config, asked.map(ToString::to_string).collect()))
+    remarks.extend(warnings.iter().filter(|warning| is_requested(&warning.key)).map(ToString::to_string));
+    Ok((config, remarks))
+}
+
+/// Returns whether the settings of a node come from variables.
+pub(crate) fn uses_variables(options: &Serve) -> bool {
+    options.config.is_none() && !options.dev
+}
+
+fn gather(options: &Serve, environment: &Environment, warnings: &mut Vec<String>) -> Result<Properties> {
+    let variables = container::variables::of_settings(environment);
+    let mut properties = match &options.config {
+        Some(path) => read(path)?,
+        None if options.dev => development(options),
+        None if options.from_env || !variables.is_empty() => {
+            return from_variables(environment, &options.overrides, warnings);
+        }
+        None => bail!("--config FILE, --dev or --from-env is required; see --help"),
+    };
+    if !variables.is_empty() {
+        let option = if options.dev { "--dev" } else { "--config" };
+        warnings.push(format!("{}: no effect, because variables are not read with {option}", variables.join(", ")));
+    }
+    for (key, value) in &options.overrides {
+        properties.set(key, value);
+    }
+    with_jaas_file(providers::resolve(&properties)?, jaas_file::named(environment), environment, warnings)
+}
+
+/// Returns the unparsed settings of this process's variables.
+///
+/// # Errors
+/// If a file cannot be read, or the variables are inconsistent.
+pub(crate) fn of_variables() -> Result<Properties> {
+    from_variables(&Environment::of_process(), &[], &mut Vec::new())
+}
+
+fn from_variables(
+    environment: &Environment,
+    overrides: &[(String, String)],
+    warnings: &mut Vec<String>,
+) -> Result<Properties> {
+    let mut properties = container::read(environment, warnings)?;
+    for (key, value) in overrides {
+        properties.set(key, value);
+    }
+    let mut properties = providers::resolve(&properties)?;
+    container::complete(environment, &mut properties, warnings)?;
+    with_jaas_file(properties, container::jaas_path(environment), environment, warnings)
+}
+
+/// Adds the login modules of a JAAS file. An unusable file does not stop a node whose settings are complete without it.
+fn with_jaas_file(
+    properties: Properties,
+    file: Option<PathBuf>,
+    environment: &Environment,
+    warnings: &mut Vec<String>,
+) -> Result<Properties> {
+    let Some(file) = file else { return Ok(properties) };
+    let completed = jaas_file::settings(&file, &properties, environment)
+        .map(|added| properties.iter().chain(added.iter()).collect::<Properties>());
+    let problem = match &completed {
+        Ok(completed) => BrokerConfig::load(completed).err().map(|errors| format!("with {}: {errors}", file.display())),
+        Err(error) => Some(format!("{error:#}")),
+    };
+    match problem {
+        Some(problem) if BrokerConfig::load(&properties).is_ok() => {
+            warnings.push(format!("{problem}; the file has no effect"));
+            Ok(properties)
+        }
+        _ => completed,
+    }
+}
+
+/// Reads a text file that a user wrote: settings, login modules or a password.
+///
+/// # Errors
+/// If the file cannot be read.
+pub(crate) fn read_text(path: &Path) -> Result<String> {
+    fs::read_to_string(path).with_context(|| format!("read {}", path.display()))
 }
 
 /// Reads a `server.properties`, without resolving its placeholders.
@@ -53,16 +144,16 @@ pub fn load(options: &Serve) -> Result<(BrokerConfig, Vec<String>)> {
 /// # Errors
 /// If the file cannot be read or has a malformed escape.
 pub(crate) fn read(path: &Path) -> Result<Properties> {
-    let text = fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
-    Properties::parse(&text).with_context(|| format!("read {}", path.display()))
+    Properties::parse(&read_text(path)?).with_context(|| format!("read {}", path.display()))
 }
 
-/// Reads a `server.properties`, and resolves its placeholders.
+/// Reads a `server.properties`, resolves its placeholders, and adds the JAAS file that `KAFKA_OPTS` names.
 ///
 /// # Errors
-/// If the file cannot be read, or a placeholder in it cannot be resolved.
+/// If a file cannot be read, or a placeholder cannot be resolved.
 pub fn read_resolved(path: &Path) -> Result<Properties> {
-    crate::providers::resolve(&read(path)?)
+    let environment = Environment::of_process();
+    with_jaas_file(providers::resolve(&read(path)?)?, jaas_file::named(&environment), &environment, &mut Vec::new())
 }
 
 /// Builds the configuration of a node on this machine.
@@ -70,7 +161,17 @@ pub fn read_resolved(path: &Path) -> Result<Properties> {
 /// # Errors
 /// If the settings are invalid. The message lists all problems.
 pub(crate) fn configure(properties: &Properties) -> Result<(BrokerConfig, Warnings)> {
-    let (mut config, warnings) = BrokerConfig::load(properties)?;
+    let (mut config, warnings) = BrokerConfig::load(properties).map_err(|errors| {
+        let lacks_module = |key: &str| key.ends_with(".sasl.jaas.config") && !properties.contains(key);
+        if errors.0.iter().any(|error| lacks_module(&error.key)) {
+            let option = jaas_file::PROPERTY;
+            anyhow!(
+                "{errors}\nlogin modules can also be in the section KafkaServer of a file: KAFKA_OPTS=-D{option}=FILE"
+            )
+        } else {
+            errors.into()
+        }
+    })?;
     config.listeners.advertise_machine(&machine_name());
     Ok((config, warnings))
 }
@@ -123,16 +224,11 @@ fn development(options: &Serve) -> Properties {
         ("controller.listener.names", "CONTROLLER".to_owned()),
         ("controller.quorum.bootstrap.servers", controller.to_string()),
         ("log.dirs", options.data_dir.display().to_string()),
-        ("offsets.topic.replication.factor", "1".to_owned()),
-        ("transaction.state.log.replication.factor", "1".to_owned()),
-        ("transaction.state.log.min.isr", "1".to_owned()),
-        ("share.coordinator.state.topic.replication.factor", "1".to_owned()),
-        ("share.coordinator.state.topic.min.isr", "1".to_owned()),
-        // Shorter than Kafka's defaults, so that a restarted broker serves after one second instead of nine.
-        ("broker.heartbeat.interval.ms", "500".to_owned()),
-        ("broker.session.timeout.ms", "3000".to_owned()),
     ] {
         properties.set(key, &value);
+    }
+    for (key, value) in ONE_REPLICA.into_iter().chain(QUICK_RESTART) {
+        properties.set(key, value);
     }
     properties
 }
@@ -192,7 +288,6 @@ mod tests {
     fn an_error_names_the_key_and_the_value() {
         let error = load(&options(&["--dev", "--override", "num.partitions=many"])).unwrap_err().to_string();
         assert!(error.contains("num.partitions") && error.contains("many"), "{error}");
-        assert!(load(&options(&[])).is_err());
     }
 
     #[test]

@@ -10,6 +10,7 @@ mod policy;
 mod quotas;
 mod telemetry;
 mod traces;
+mod variables;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
