@@ -1,6 +1,6 @@
 //! `cargo xtask images`: builds our images with buildah. Each holds static binaries and their SBOM on an empty base, and
-//! `connect` also the file system of [`java`]. Any other builder produces the same from the contexts that `--prepare`
-//! writes (see images/README.md).
+//! `connect` and `kafka` also the file systems of [`java`] and [`kafka`]. Any other builder produces the same from the
+//! contexts that `--prepare` writes (see images/README.md).
 //!
 //! An image's tag ends in a digest of its inputs, so a changed binary causes a rollout and an unchanged one is not
 //! built again. In a registry and on the nodes of the local cluster, the image is also tagged with the plain project
@@ -9,6 +9,7 @@
 mod contents;
 mod debian;
 mod java;
+mod kafka;
 mod postgres;
 
 use std::collections::BTreeSet;
@@ -35,7 +36,7 @@ const REPOSITORY: &str = "ottla";
 /// The software bill of materials in each image, under a name that vulnerability scanners look for.
 const SBOM: &str = "sbom.cdx.json";
 
-/// The licenses of the contents of the image `connect`.
+/// The licenses of the contents of the images `connect` and `kafka`.
 const NOTICES: &str = "THIRD-PARTY-LICENSES";
 
 /// The chart's default tag, which is its appVersion.
@@ -44,7 +45,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The arguments of `cargo xtask images`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// The images to build. By default, all.
+    /// The images to build. By default, all that the chart uses.
     images: Vec<Name>,
     /// Only write the build contexts, for another builder.
     #[arg(long)]
@@ -96,6 +97,8 @@ enum Name {
     Mirror,
     /// The HTTP bridge, the schema registry and the web console.
     Http,
+    /// A broker for compose files and Testcontainers.
+    Kafka,
 }
 
 /// The inputs of an image.
@@ -104,7 +107,7 @@ struct Recipe {
     name: &'static str,
     /// The packages and their binaries.
     programs: &'static [(&'static str, &'static str)],
-    /// The key of the image's settings in the chart's values.
+    /// The key of the image's settings in the chart's values; empty if the chart does not use it.
     values: &'static str,
 }
 
@@ -124,6 +127,8 @@ const HTTP: Recipe = Recipe {
     ],
     values: "kafkaBridge.image",
 };
+const KAFKA: Recipe =
+    Recipe { name: "kafka", programs: &[("ottla-server", "ottla-broker"), ("ottla-cli", "ottla")], values: "" };
 
 /// An image in an archive.
 #[derive(Debug, Clone)]
@@ -196,14 +201,14 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Name::Connect => &CONNECT,
         Name::Mirror => &MIRROR,
         Name::Http => &HTTP,
+        Name::Kafka => &KAFKA,
     };
     let names = if arguments.images.is_empty() { &all[..] } else { &arguments.images };
     let recipes: Vec<&Recipe> = names.iter().map(recipe).collect();
     build_together(&recipes, &host)?;
     for recipe in recipes {
         if arguments.prepare {
-            let binaries = binaries(recipe, &host)?;
-            println!("{}", prepare(recipe, &binaries, root(recipe, &binaries)?.as_ref(), &host)?.display());
+            println!("{}", context(recipe, &host)?.display());
             continue;
         }
         let image = image(recipe, &host)?;
@@ -249,7 +254,17 @@ pub fn connect() -> Result<Image> {
     image(&CONNECT, &Target::host()?)
 }
 
-/// Returns all images for `target`, and builds them if they changed. `connect` is made of this machine's packages, so
+/// Returns the image for compose files and Testcontainers, and builds it if it changed.
+pub fn kafka() -> Result<Image> {
+    image(&KAFKA, &Target::host()?)
+}
+
+/// Writes the build context of that image, and returns its folder.
+pub fn kafka_context() -> Result<PathBuf> {
+    context(&KAFKA, &Target::host()?)
+}
+
+/// Returns the chart's images for `target`, and builds them if they changed. `connect` is made of this machine's packages, so
 /// it is left out for other targets.
 pub fn all(target: &Target) -> Result<Vec<Image>> {
     let recipes = [&BROKER, &OPERATOR, &MIRROR, &HTTP];
@@ -264,7 +279,9 @@ pub fn all(target: &Target) -> Result<Vec<Image>> {
 }
 
 fn build_together(recipes: &[&Recipe], target: &Target) -> Result<()> {
-    let names: BTreeSet<&str> = recipes.iter().flat_map(|recipe| recipe.programs).map(|(_, binary)| *binary).collect();
+    let programs = recipes.iter().flat_map(|recipe| recipe.programs);
+    let together = programs.filter(|(package, _)| build::IN_IMAGES.contains(package));
+    let names: BTreeSet<&str> = together.map(|(_, binary)| *binary).collect();
     build::release_together(&build::Directories::current()?, &Vec::from_iter(names), target)
 }
 
@@ -293,7 +310,15 @@ fn image(recipe: &Recipe, target: &Target) -> Result<Image> {
 
 /// Returns the file system below the binary, if the image has one.
 fn root(recipe: &Recipe, binaries: &[Binary]) -> Result<Option<Root>> {
+    if recipe.name == KAFKA.name {
+        return kafka::root(binaries).map(Some);
+    }
     (recipe.name == CONNECT.name).then(|| java::root(&binaries[0].path)).transpose()
+}
+
+fn context(recipe: &Recipe, target: &Target) -> Result<PathBuf> {
+    let binaries = binaries(recipe, target)?;
+    prepare(recipe, &binaries, root(recipe, &binaries)?.as_ref(), target)
 }
 
 /// Writes the build context of `recipe`: a folder with the static binaries, their SBOM, its Dockerfile and its `root`.

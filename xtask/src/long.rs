@@ -5,6 +5,7 @@
 //! reproduces the failure.
 
 pub mod adoption;
+mod containers;
 mod fire;
 mod hostile;
 mod http;
@@ -106,6 +107,8 @@ enum Run {
     },
     /// `cargo xtask demo connect`: the database example on the local Kubernetes, with three faults.
     ConnectDemo,
+    /// The image `kafka` in the compose example and in Testcontainers, on a Docker of its own. Needs root.
+    Containers,
     /// Upgrade a cluster on the local Kubernetes from an earlier version, and downgrade it again, while records are
     /// written.
     Upgrade {
@@ -213,6 +216,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Run::Ecosystem => ecosystem()?,
         Run::Connect { scenarios, only, seed } => connect(scenarios, only.as_deref(), *seed)?,
         Run::ConnectDemo => connect_demo(),
+        Run::Containers => containers::run()?,
         Run::Upgrade { from } => upgrade(from)?,
         Run::Strimzi => strimzi()?,
         Run::Monitoring => monitoring()?,

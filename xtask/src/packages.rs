@@ -87,6 +87,15 @@ pub const IMAGES: &[Package] = &[package("buildah", "buildah")];
 /// A shell and small tools for images, and a web server.
 pub const BUSYBOX: Package = package("busybox-static", "busybox");
 
+/// For health checks in the image `kafka`.
+pub const NETCAT: Package = package("netcat-openbsd", "/usr/bin/nc.openbsd");
+
+/// Sets up network namespaces.
+pub const IPROUTE: Package = package("iproute2", "ip");
+
+/// For the networks of nodes and containers.
+pub const IPTABLES: Package = package("iptables", "iptables");
+
 /// The contents of the image `connect`, and the tools that assemble it. jlink strips libraries with objcopy.
 pub const CONNECT_IMAGE: &[Package] = &[
     package("maven", "mvn"),
@@ -103,9 +112,9 @@ pub const REGISTRY: Package = package("docker-registry", "docker-registry");
 /// For nodes: the network, the sandbox of each pod, a shell for the pods that make volumes, and disks that tests can fill.
 const NODES: &[Package] = &[
     package("containernetworking-plugins", "/usr/lib/cni/bridge"),
-    package("iproute2", "ip"),
+    IPROUTE,
     package("nftables", "nft"),
-    package("iptables", "iptables"),
+    IPTABLES,
     package("conntrack", "conntrack"),
     package("catatonit", "catatonit"),
     package("e2fsprogs", "mkfs.ext4"),
@@ -140,25 +149,30 @@ pub fn ensure(packages: &[Package]) -> Result<()> {
     Ok(())
 }
 
-/// Unpacks Debian's Prometheus and promtool into the cache, for `tests/monitoring`. Installing the package would add a
-/// user and start a service.
+/// Unpacks Debian's Prometheus and promtool into the cache, for `tests/monitoring`.
 pub fn unpack_prometheus() -> Result<()> {
-    let folder = cache::folder("programs")?.join("prometheus");
+    unpack("prometheus", &["prometheus"]).map(drop)
+}
+
+/// Unpacks packages into the cache's folder `name`, and returns it. Installing them would add users and start services.
+pub fn unpack(name: &str, packages: &[&str]) -> Result<PathBuf> {
+    let folder = cache::folder("programs")?.join(name);
     let _lock = cache::fill(&folder)?;
     if folder.exists() {
-        return Ok(());
+        return Ok(folder);
     }
-    let step = progress::step("unpack prometheus");
-    let draft = cache::folder("programs/prometheus.draft")?;
-    let download = || program::run(apt().args(["download", "prometheus"]).current_dir(&draft));
+    let step = progress::step(format!("unpack {name}"));
+    let draft = cache::folder(&format!("programs/{name}.draft"))?;
+    let download = || program::run(apt().arg("download").args(packages).current_dir(&draft));
     // The list of packages may be missing or stale, and only root can update it.
     download()
         .or_else(|_| program::run(apt().arg("update")).and_then(|()| download()))
-        .context("download prometheus")?;
-    program::run(Command::new("sh").args(["-c", "dpkg-deb --extract *.deb . && rm *.deb"]).current_dir(&draft))?;
+        .with_context(|| format!("download {name}"))?;
+    let extract = r#"for file in *.deb; do dpkg-deb --extract "$file" . && rm "$file" || exit; done"#;
+    program::run(Command::new("sh").args(["-c", extract]).current_dir(&draft))?;
     fs::rename(&draft, &folder).with_context(|| format!("make {}", folder.display()))?;
     step.done();
-    Ok(())
+    Ok(folder)
 }
 
 fn apt() -> Command {

@@ -90,7 +90,10 @@ impl Release {
     /// Builds and packs the platform-specific files.
     fn add_target(&mut self, target: &Target) -> Result<()> {
         let ottla = build::release("ottla-cli", "ottla", target)?;
-        let images = images::all(target)?;
+        let mut images = images::all(target)?;
+        if *target == Target::host()? {
+            images.push(images::kafka()?);
+        }
         let step = progress::step(format!("pack for {}", target.triple));
         let (metadata, mut system) = (sbom::metadata()?, sbom::system(target)?);
         self.add_program(&ottla, target)?;
@@ -98,7 +101,9 @@ impl Release {
         for image in images {
             self.add_image(&image, target)?;
             crates.extend(image.binaries.into_iter().flat_map(|binary| binary.crates));
-            system.extend(image.components);
+            // Two images may have the same package.
+            let added: Vec<_> = image.components.into_iter().filter(|one| !system.contains(one)).collect();
+            system.extend(added);
         }
         let description =
             format!("the {} crates, jars and packages in them, as CycloneDX", crates.len() + system.len());

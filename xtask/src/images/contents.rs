@@ -1,5 +1,5 @@
-//! Lists the third-party contents of the image `connect`, for its SBOM and its notices: Debian's packages, the JRE and
-//! the jars.
+//! Lists the third-party contents of the images `connect` and `kafka`, for their SBOMs and notices: Debian's packages,
+//! the JRE and the jars.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -52,7 +52,19 @@ pub(super) fn package_names(root: &Path) -> Result<Vec<PathBuf>> {
     Ok(list(&root.join(PACKAGES))?.iter().filter_map(|file| file.file_name()).map(PathBuf::from).collect())
 }
 
-/// Returns the contents of `root` as CycloneDX components.
+/// Returns the packages that are recorded in `root` as CycloneDX components.
+pub(super) fn packages(root: &Path) -> Result<Vec<Value>> {
+    let mut components = Vec::new();
+    for file in list(&root.join(PACKAGES))? {
+        let status = fs::read_to_string(file)?;
+        let (name, version) = (field(&status, "Package: ")?, field(&status, "Version: ")?);
+        let purl = format!("pkg:deb/debian/{name}@{}", version.replace('+', "%2B"));
+        components.push(component(&purl, name, version, &format!("see /usr/share/doc/{name}/copyright")));
+    }
+    Ok(components)
+}
+
+/// Returns all contents of the image `connect` as CycloneDX components.
 pub(super) fn components(root: &Path) -> Result<Vec<Value>> {
     let release = fs::read_to_string(root.join("opt/java/release"))?;
     let java = field(&release, "JAVA_VERSION=")?.trim_matches('"');
@@ -61,12 +73,7 @@ pub(super) fn components(root: &Path) -> Result<Vec<Value>> {
         "licenses": [{"expression": "GPL-2.0-only WITH Classpath-exception-2.0"}],
         "cpe": format!("cpe:2.3:a:oracle:openjdk:{java}:*:*:*:*:*:*:*"),
     })];
-    for file in list(&root.join(PACKAGES))? {
-        let status = fs::read_to_string(file)?;
-        let (name, version) = (field(&status, "Package: ")?, field(&status, "Version: ")?);
-        let purl = format!("pkg:deb/debian/{name}@{}", version.replace('+', "%2B"));
-        components.push(component(&purl, name, version, &format!("see /usr/share/doc/{name}/copyright")));
-    }
+    components.extend(packages(root)?);
     let home = root.join("opt/kafka");
     let mut jars = parse_jars(&fs::read_to_string(home.join("jars.txt"))?);
     ensure!(jars.len() == list(&home.join("libs"))?.len(), "Maven's jars.txt does not list the files in libs");
