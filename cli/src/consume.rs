@@ -63,7 +63,7 @@ pub(crate) struct Arguments {
     #[arg(long, group = "start", conflicts_with = "group")]
     new: bool,
     /// Begin at a time, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m.
-    #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = values::time)]
+    #[arg(long, group = "start", conflicts_with = "group", value_name = "TIME", value_parser = values::time_or_ago)]
     since: Option<Timestamp>,
     /// Begin at this offset in each partition: a number, -COUNT before the end, `beginning` or `end`.
     #[arg(long, group = "start", conflicts_with = "group", allow_negative_numbers = true, value_parser = Position::parse)]

@@ -3,6 +3,7 @@
 //! The file may be an application's, so keys such as `acks` are ignored. An unsupported security setting is an error,
 //! because the user may be relying on it.
 
+use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
@@ -33,7 +34,8 @@ const IDENTIFICATION: &str = "ssl.endpoint.identification.algorithm";
 /// # Errors
 /// If the file cannot be read or is invalid. The error names the key.
 pub(crate) fn read(file: Option<&Path>, overrides: &[Override]) -> Result<(Vec<String>, Settings)> {
-    let properties = load(file, overrides)?;
+    let mut properties = load(file, overrides)?;
+    read_pipes(&mut properties)?;
     let sources = file.map(|file| file.display().to_string()).into_iter().chain(overrides.first().map(|_| "-X".into()));
     let (addresses, settings) = settings(&properties).with_context(|| sources.collect::<Vec<_>>().join(" with "))?;
     if settings.tls.is_some() && properties.get(IDENTIFICATION).is_some_and(|value| value.trim().is_empty()) {
@@ -52,11 +54,38 @@ pub(crate) fn load(file: Option<&Path>, overrides: &[Override]) -> Result<Proper
     Ok(properties)
 }
 
+/// Replaces the PEM stores that are pipes, such as `/dev/stdin`, with their text. Servers accept only regular files.
+fn read_pipes(properties: &mut Properties) -> Result<()> {
+    for (kind, location, inline) in [
+        ("ssl.truststore.type", "ssl.truststore.location", "ssl.truststore.certificates"),
+        ("ssl.keystore.type", "ssl.keystore.location", "ssl.keystore.certificate.chain"),
+        ("ssl.keystore.type", "ssl.keystore.key.location", "ssl.keystore.key"),
+    ] {
+        let is_pem = properties.get(kind).is_some_and(|kind| kind.trim().eq_ignore_ascii_case("PEM"));
+        let is_pipe = |path: &&Path| path.metadata().is_ok_and(|found| found.file_type().is_fifo());
+        if let Some(path) =
+            properties.get(location).map(|path| Path::new(path.trim())).filter(is_pipe).filter(|_| is_pem)
+        {
+            let text = ottla_text::read(path).with_context(|| format!("read {}", path.display()))?;
+            properties.remove(location);
+            properties.set(inline, text);
+        }
+    }
+    Ok(())
+}
+
 fn settings(properties: &Properties) -> Result<(Vec<String>, Settings)> {
     if let Some((key, _)) = properties.iter().find(|(key, value)| !is_supported(key, value.trim())) {
         bail!(
             "{key:?} is not supported here, or not with this value; it concerns security, so remove it or correct it"
         );
+    }
+    let is_protocol = |value: &str| ["SSL", "SASL_PLAINTEXT"].iter().any(|end| value.trim_end().ends_with(end));
+    if !properties.contains("security.protocol")
+        && let Some((key, _)) =
+            properties.iter().find(|(key, value)| is_protocol(value) && !Endpoint::honors(key, value))
+    {
+        bail!("{key:?} has no effect, so the connection would be plaintext; set security.protocol");
     }
     let defaults = Settings::default();
     let Endpoint { bootstrap, mut settings } = Endpoint::with_optional_addresses(properties, &defaults.client_id)?;
@@ -114,6 +143,7 @@ mod tests {
             ("security.protokol=SSL", "\"security.protokol\" is not supported"),
             ("ssl.cipher.suites=TLS_AES_256_GCM_SHA384", "\"ssl.cipher.suites\" is not supported"),
             ("ssl.enabled.protocols=TLSv1.3", "\"ssl.enabled.protocols\" is not supported"),
+            ("spring.kafka.security.protocol=SSL", "\"spring.kafka.security.protocol\" has no effect"),
             ("security.protocol=TLS", "security.protocol: must be"),
             ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI", "sasl.mechanism: must be PLAIN,"),
             ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN", "sasl.jaas.config: "),

@@ -70,7 +70,7 @@ pub(crate) struct Arguments {
     partition: Option<i32>,
     /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m [default: that in
     /// the JSON, or now].
-    #[arg(long, value_name = "TIME", value_parser = values::time)]
+    #[arg(long, value_name = "TIME", value_parser = values::time_or_ago)]
     timestamp: Option<Timestamp>,
     #[command(flatten)]
     sending: sender::Options,

@@ -108,6 +108,11 @@ pub(crate) fn time(text: &str) -> Result<Timestamp> {
     )
 }
 
+/// Reads a time as [`time`] does, except that `01:30:00` stands for ninety minutes ago.
+pub(crate) fn time_or_ago(text: &str) -> Result<Timestamp> {
+    duration(text).map(ago).or_else(|_| time(text))
+}
+
 /// Reads a duration such as `90s`, `2h` or `PT2H`.
 pub(crate) fn duration(text: &str) -> Result<Duration> {
     ottla_text::duration::parse(text).context("expected a duration such as 90s, 15m, 2h, 7d or PT2H")

@@ -95,8 +95,11 @@ impl Lines {
             Encoding::Utf8 => rest[..length].to_vec(),
             _ => encoding.decode(&rest[..length]).map_err(|why| invalid(format!("line {number}: {why}")))?.into_bytes(),
         };
-        if end.is_some() && self.mode != Mode::Raw {
+        if self.mode != Mode::Raw {
             line.pop_if(|last| *last == b'\r');
+        }
+        if self.mode == Mode::Marked(Encoding::Utf8) && line.contains(&0) {
+            return Err(invalid(format!("line {number} has a zero byte, so it is partly UTF-16; save it as UTF-8")));
         }
         if matches!(self.mode, Mode::Marked(_)) && line.starts_with(MARK.as_bytes()) {
             line.drain(..MARK.len());
@@ -165,7 +168,7 @@ mod tests {
     fn unmarked_bytes_lose_only_their_line_ends() {
         check(b"", &[]);
         check(b"\xef\xbb", &[b"\xef\xbb"]);
-        check(b"a\0b\0\r\n\xff\xfe\xe9 \n\xef\xbb\xbfc\r", &[b"a\0b\0", b"\xff\xfe\xe9 ", b"\xef\xbb\xbfc\r"]);
+        check(b"a\0b\0\r\n\xff\xfe\xe9 \n\xef\xbb\xbfc\r", &[b"a\0b\0", b"\xff\xfe\xe9 ", b"\xef\xbb\xbfc"]);
     }
 
     #[test]

@@ -186,7 +186,8 @@ fn time_of_day(text: &str) -> Option<(jiff::civil::Time, i64)> {
     if text.contains('.') {
         return Some((text.parse().ok()?, 1));
     }
-    let parts: Vec<i8> = text.split(':').map(|part| part.parse().ok()).collect::<Option<_>>()?;
+    let parts: Vec<i8> =
+        text.split(':').map(|part| part.parse().ok().filter(|_| part.len() <= 2)).collect::<Option<_>>()?;
     let length = *[HOUR, MINUTE, SECOND].get(parts.len() - 1)?;
     let part = |place: usize| parts.get(place).copied().unwrap_or(0);
     Some((jiff::civil::Time::new(part(0), part(1), part(2), 0).ok()?, length))
@@ -216,6 +217,7 @@ mod tests {
         check("2026-03-01T14:05", "03-01 14:05:00 CET / 03-01 14:06:00 CET");
         check("2026-03-01T14:05:00Z", "03-01 15:05:00 CET / 03-01 15:05:01 CET");
         check("2026-03-01..2026-03-02", "03-01 00:00:00 CET / 03-03 00:00:00 CET");
+        assert_eq!(zone.moment("2026-03-01T0010", now), zone.moment("2026-03-01 00:10", now));
         check("10m ago", "03-29 13:50:00 CEST / 03-29 14:00:00 CEST");
         check("2h..1h", "03-29 12:00:00 CEST / 03-29 13:00:00 CEST");
         check("1772370300", "03-01 14:05:00 CET / 03-01 14:05:01 CET");
@@ -238,6 +240,7 @@ mod tests {
         let moment = |phrase: &str| Zone::default().moment(phrase, at("2026-07-05T10:00:00Z"));
         for phrase in [
             "2026-07-04T08:00:00",
+            "2026-07-04T0800",
             "2026-07-04T08:00:00.000Z",
             "2026-07-04 08:00:00 UTC",
             "2026-07-04 8:00 gmt",

@@ -63,19 +63,33 @@ fn bytes(field: Option<Value>) -> Result<Option<Vec<u8>>> {
             let Value::String(encoded) = &fields["base64"] else { bail!("`base64` must be a text") };
             BASE64_STANDARD.decode(encoded).map_err(|why| anyhow!("it is not base64: {why}"))?
         }
-        Some(other) => other.to_string().into_bytes(),
+        Some(other) => compact(&other).into_bytes(),
     }))
 }
 
+/// Returns JSON without spaces. `Display` would spell the numbers as Java does.
+fn compact(value: &Value) -> String {
+    let member = |(name, value): (&String, &Value)| format!("{}:{}", serde_json::json!(name), compact(value));
+    match value {
+        Value::Number(number) => number.as_str().to_owned(),
+        Value::Array(items) => format!("[{}]", items.iter().map(compact).collect::<Vec<_>>().join(",")),
+        Value::Object(fields) => format!("{{{}}}", fields.iter().map(member).collect::<Vec<_>>().join(",")),
+        other => other.to_string(),
+    }
+}
+
 fn timestamp(field: Option<&Value>) -> Result<Option<Timestamp>> {
-    let text = match field {
+    let (text, time) = match field {
         None | Some(Value::Null) => return Ok(None),
-        Some(Value::String(text)) => text,
-        Some(Value::Number(number)) => number.as_str(),
+        // `ottla consume` prints a time beyond the calendar as its milliseconds.
+        Some(Value::String(text)) => {
+            (text.as_str(), values::time(text).or_else(|why| text.parse().map(Timestamp).map_err(|_| why))?)
+        }
+        Some(Value::Number(number)) => {
+            (number.as_str(), Timestamp(number.as_str().parse().context("a number must be whole milliseconds")?))
+        }
         Some(_) => bail!("expected a time, a number or null"),
     };
-    // `ottla consume` prints a time beyond the calendar as its milliseconds.
-    let time = values::time(text).or_else(|why| text.parse().map(Timestamp).map_err(|_| why))?;
     ensure!(0 <= time.0, "it must not be before 1970 (got {text:?})");
     Ok(Some(time))
 }
@@ -91,6 +105,7 @@ mod tests {
                 r#"{ "z": 1.10, "a": [12345678901234567890123, true] }"#,
                 r#"{"z":1.10,"a":[12345678901234567890123,true]}"#,
             ),
+            ("[0.00000001, -0.0, 1.5e3]", "[0.00000001,-0.0,1.5e3]"),
             ("42", "42"),
             (r#""42""#, "42"),
             (r#"{"base64": "Zmln"}"#, "fig"),
@@ -107,6 +122,7 @@ mod tests {
             (r#""2001-09-09T01:46:40.001Z""#, Some(1_000_000_000_001)),
             ("1000000000001", Some(1_000_000_000_001)),
             (r#""9223372036854775807""#, Some(i64::MAX)),
+            ("1000000000", Some(1_000_000_000)),
             ("0", Some(0)),
             ("null", None),
         ] {

@@ -47,9 +47,17 @@ fn split_header(rows: &[Row]) -> (Columns, &[Row]) {
         first.cells.len() == 3 && !first.cells[1..].concat().contains(|letter: char| letter.is_ascii_digit());
     match Columns::named(first) {
         Some(named) => (named, &rows[place + 1..]),
-        None if is_header && !first.cells[1].is_empty() => (plain, &rows[place + 1..]),
+        None if is_header && may_be_plain(first, &rows[place + 1..]) => (plain, &rows[place + 1..]),
         None => (plain, rows),
     }
+}
+
+/// Returns whether a row of three words can be the header of topic, partition and offset, in this order.
+fn may_be_plain(header: &Row, rows: &[Row]) -> bool {
+    let [topic, partition, offset] = [0, 1, 2].map(|place| header.cells[place].to_lowercase());
+    let has_other_columns =
+        partition.contains("offset") || offset.contains("partition") || (topic == "topic" && partition == "partition");
+    !partition.is_empty() && !has_other_columns && rows.iter().all(|row| row.cells.first() != header.cells.first())
 }
 
 impl Columns {
@@ -112,6 +120,8 @@ mod tests {
             ("fares;0;4.711", "line 1: the offset must be a whole number"),
             ("fares,0,end\nfares,1,5", "line 1: the offset must be a whole number"),
             ("group,topic,partition,offset\nh,fares,0,70", "line 2: the group must be \"g\""),
+            ("Topic,Partition,Lag\nfares,0,5", "line 1: "),
+            ("Topic name,Offset,Partition\nfares,2,1", "line 1: "),
             ("topic,partition,offset\n", "the file has no offsets"),
         ] {
             let error = format!("{:#}", offsets(text, "g").unwrap_err());
