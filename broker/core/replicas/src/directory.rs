@@ -1,7 +1,7 @@
 //! A log directory of the running node. Its partitions share its disk, its health and its checkpoint files.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicI8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI8, AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use ottla_commit_log::{Checkpointed, Files, LogDirectory, RecoveryPoints};
@@ -51,6 +51,8 @@ pub struct Directory<F: Files> {
     pub(crate) has_refused: AtomicBool,
     /// The usage of its volume at the last measurement; negative if that is unknown.
     pub(crate) used_percent: AtomicI8,
+    /// The number of replicas in it. Counting them for each new one would take quadratic time.
+    pub(crate) replica_count: AtomicI64,
 }
 
 impl<F: Files> Directory<F> {
@@ -71,6 +73,7 @@ impl<F: Files> Directory<F> {
             recovery: OnceLock::new(),
             has_refused: AtomicBool::new(false),
             used_percent: AtomicI8::new(-1),
+            replica_count: AtomicI64::new(0),
             recovery_points: files.as_ref().map(LogDirectory::recovery_points),
             files: Lock::new(ranks::DIRECTORY, files),
         }

@@ -25,7 +25,7 @@ mod write;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use arc_swap::{ArcSwap, Guard};
+use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 use ottla_commit_log::{Files, Log};
 use ottla_vocabulary::{Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp, TopicPartition};
 use ottla_waiting::{Disk, Disks, Lock, MaybeReady, Seen, Watched, Woken, Work, ranks};
@@ -60,6 +60,8 @@ pub struct Partition<F: Files> {
     pub name: TopicPartition,
     /// Its log directory. Changes only while the log is locked.
     directory: ArcSwap<Directory<F>>,
+    /// The directory in whose `replica_count` it is, until it is deleted.
+    counted_in: ArcSwapOption<Directory<F>>,
     pub(crate) settings: ArcSwap<TopicSettings>,
     pub(crate) counts: Arc<TrafficCounts>,
     pub(crate) load: LoadMeter,
@@ -296,6 +298,7 @@ impl<F: Files> Partition<F> {
         };
         Partition {
             name,
+            counted_in: ArcSwapOption::empty(),
             directory: ArcSwap::new(directory),
             settings: ArcSwap::from_pointee(settings),
             counts,

@@ -356,6 +356,7 @@ impl<F: Files> Replicas<F> {
         let partition = Arc::new(Partition::new(name, directory, settings, counts, followers, remote));
         partition.join_agenda(topic.id);
         self.restore_load(topic.id, &partition);
+        partition.count();
         self.table.insert((topic.id, index), Arc::clone(&partition));
         match id {
             Some(_) => self.queue_open(&partition, topic.id),
@@ -406,6 +407,7 @@ impl<F: Files> Replicas<F> {
     /// Removes a deleted or reassigned partition and wakes its waiters. Its files are deleted later.
     pub fn delete(self: &Arc<Self>, topic: TopicId, index: PartitionIndex) {
         let Some(partition) = self.table.remove((topic, index)) else { return };
+        partition.uncount();
         partition.enter(Phase::Closed);
         self.fetchers.assign(topic, &partition, None);
         self.moves.on_partition_changed();

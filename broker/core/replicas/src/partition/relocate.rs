@@ -1,6 +1,7 @@
 //! Moves a partition to another log directory: a copy replicates the log like a follower, and then replaces it.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_commit_log::{
     AppendError, Descriptor, FileError, Files, Log, LogCopy, ReadError, ReadLimits, Replaced, Span, SpanOf,
@@ -101,6 +102,20 @@ impl<F: Files> Partition<F> {
         Ok(found.ok_or(NotRelocated::Closed)??.read()?)
     }
 
+    /// Adds a new replica to the count of its directory.
+    pub(crate) fn count(&self) {
+        let directory = self.directory.load_full();
+        directory.replica_count.fetch_add(1, Ordering::Relaxed);
+        self.counted_in.store(Some(directory));
+    }
+
+    /// Removes a deleted replica from the count of its directory.
+    pub(crate) fn uncount(&self) {
+        if let Some(directory) = self.counted_in.swap(None) {
+            directory.replica_count.fetch_sub(1, Ordering::Relaxed);
+        }
+    }
+
     /// Replaces the log with its copy in another directory. Writes are blocked while the remainder is copied, so that
     /// should be small. The syncs take 4 ms on an idle SSD and 36 ms on a saturated one.
     pub(crate) fn relocate(
@@ -128,6 +143,11 @@ impl<F: Files> Partition<F> {
             }
             let replaced = copy.replace(&mut state.log, unique, now)?;
             self.directory.store(Arc::clone(to));
+            // A deletion in the meantime has taken it out of the counts.
+            if let Some(from) = self.counted_in.rcu(|from| from.as_ref().map(|_| Arc::clone(to))) {
+                from.replica_count.fetch_sub(1, Ordering::Relaxed);
+                to.replica_count.fetch_add(1, Ordering::Relaxed);
+            }
             self.entries.forget();
             (state.unsynced_since, state.rolled) = (None, false);
             Ok((replaced, self.show(state).1))

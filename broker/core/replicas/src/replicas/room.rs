@@ -34,18 +34,17 @@ impl<F: Files> Replicas<F> {
     /// Returns the best directory for a new replica. Among those with room it is, as in Kafka, the one with the fewest
     /// partitions.
     pub(super) fn roomiest(&self, config: &BrokerConfig) -> usize {
-        let mut logs = vec![0usize; self.directories.len()];
-        for place in self.table.select(|_, partition| Some(partition.directory().place)) {
-            logs[place] += 1;
-        }
         let emptiest = self.used_percent().unwrap_or(0);
         let rank = |place: &usize| {
             let directory = &self.directories[*place];
             let used = directory.used_percent().filter(|used| EMPTIER_PERCENT_MIN <= used.saturating_sub(emptiest));
             let is_above = FULL_PERCENTS.map(|limit| used.is_some_and(|used| limit < used));
-            (self.objections(directory, config), is_above, logs[*place])
+            (self.objections(directory, config), is_above, directory.replica_count.load(Ordering::Relaxed))
         };
-        (0..logs.len()).filter(|place| self.directories[*place].keeps_partitions).min_by_key(rank).unwrap_or(0)
+        (0..self.directories.len())
+            .filter(|place| self.directories[*place].keeps_partitions)
+            .min_by_key(rank)
+            .unwrap_or(0)
     }
 
     /// Returns whether a directory has failed, is cordoned, and has been emptied.
