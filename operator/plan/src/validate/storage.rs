@@ -181,7 +181,7 @@ fn read_source(place: &Place<'_>, subject: &Subject, findings: &mut Findings) ->
 fn warn_of_loss(wanted: &Storage, place: &Place<'_>, subject: &Subject, findings: &mut Findings) {
     if wanted.volumes.iter().any(|volume| matches!(volume.source, VolumeSource::Ephemeral { .. })) {
         let message = format!(
-            "{} is ephemeral: a node loses its records whenever its pod is restarted, and a cluster of one node all that it has",
+            "{} is ephemeral: a node loses its records whenever its pod is restarted, and only their replicas on other nodes remain",
             place.path()
         );
         findings.warn(subject, Reason::KafkaStorage, message);
