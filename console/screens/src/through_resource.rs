@@ -11,7 +11,7 @@ use ottla_http::StatusCode;
 pub(crate) async fn preview(call: &Call, preview: Preview, change: &Change, field: &str) -> Preview {
     let resource = format!("{} {}", change.kind.map_or("Pod", Kind::name), change.name);
     let part = serde_json::json!({"spec": {field: change.manifest()["spec"][field]}});
-    let yaml = serde_yaml::to_string(&part).expect("a manifest is a tree of plain values");
+    let yaml = ottla_yaml::write(&part);
     let preview = Preview { command: None, ..preview }.yaml(format!("# Part of the {resource}\n{yaml}"));
     if let Some(owner) = &change.owner {
         return preview.refused(format!("The {resource} is managed by {owner}."), owner.remedy());

@@ -2,7 +2,7 @@
 //!
 //! What the exporter would reject is an error. What only the exporter supports is left out, with a warning.
 
-use serde_yaml::{Mapping, Value};
+use serde_json::{Map, Value};
 
 use super::object_name::ObjectName;
 use super::{Rule, Rules};
@@ -23,16 +23,15 @@ impl Rules {
         if BYTES_MAX < text.len() {
             return Err(format!("must have at most {BYTES_MAX} bytes; got {}", text.len()));
         }
-        let mut document: Value = serde_yaml::from_str(text).map_err(|error| format!("must be YAML ({error})"))?;
-        document.apply_merge().map_err(|error| format!("must be YAML ({error})"))?;
+        let document = ottla_yaml::java_configuration(text).map_err(|error| format!("must be YAML ({error})"))?;
         // Without rules, every attribute gets the exporter's default name.
         let mut rules = Rules { rules: vec![Rule::default()], ..Rules::default() };
         if document.is_null() {
             return Ok(rules);
         }
-        let settings = document.as_mapping().ok_or_else(|| format!("must be a map; got {}", shown(&document)))?;
+        let settings = document.as_object().ok_or_else(|| format!("must be a map; got {}", shown(&document)))?;
         for (key, value) in settings {
-            let key = key.as_str().unwrap_or_default();
+            let key = key.as_str();
             match key {
                 "rules" => rules.read_rules(value)?,
                 "lowercaseOutputName" => rules.lowercases_names = flag(key, value)?,
@@ -83,9 +82,14 @@ impl Rules {
 }
 
 /// Completes a rule that has its pattern.
-fn read_rule(place: &str, entry: &Mapping, mut rule: Rule, warnings: &mut Vec<String>) -> Result<Rule, String> {
+fn read_rule(
+    place: &str,
+    entry: &Map<String, Value>,
+    mut rule: Rule,
+    warnings: &mut Vec<String>,
+) -> Result<Rule, String> {
     for (key, value) in entry {
-        let key = key.as_str().unwrap_or_default();
+        let key = key.as_str();
         let field = format!("{place}.{key}");
         let template = |value: &Value| {
             let text = scalar(&field, value)?;
@@ -100,7 +104,8 @@ fn read_rule(place: &str, entry: &Mapping, mut rule: Rule, warnings: &mut Vec<St
             "value" => rule.value = Some(template(value)?),
             "labels" if value.is_null() => {}
             "labels" => {
-                let label = |(name, value)| Ok::<_, String>((template(name)?, template(value)?));
+                let label =
+                    |(name, value): (&String, _)| Ok::<_, String>((template(&name.as_str().into())?, template(value)?));
                 rule.labels = map(&field, value)?.iter().map(label).collect::<Result<_, _>>()?;
             }
             "valueFactor" => {
@@ -128,9 +133,9 @@ fn object_names(field: &str, value: &Value) -> Result<Vec<ObjectName>, String> {
 }
 
 fn attributes(field: &str, value: &Value) -> Result<Vec<(ObjectName, Vec<String>)>, String> {
-    let entry = |(name, attributes): (&Value, &Value)| {
+    let entry = |(name, attributes): (&String, &Value)| {
         let attributes = list(field, attributes)?.iter().map(|attribute| scalar(field, attribute));
-        Ok((object_name(field, name)?, attributes.collect::<Result<_, String>>()?))
+        Ok((object_name(field, &name.as_str().into())?, attributes.collect::<Result<_, String>>()?))
     };
     map(field, value)?.iter().map(entry).collect()
 }
@@ -141,11 +146,11 @@ fn object_name(field: &str, value: &Value) -> Result<ObjectName, String> {
 }
 
 fn list<'a>(field: &str, value: &'a Value) -> Result<&'a [Value], String> {
-    value.as_sequence().map(Vec::as_slice).ok_or_else(|| format!("{field}: must be a list; got {}", shown(value)))
+    value.as_array().map(Vec::as_slice).ok_or_else(|| format!("{field}: must be a list; got {}", shown(value)))
 }
 
-fn map<'a>(field: &str, value: &'a Value) -> Result<&'a Mapping, String> {
-    value.as_mapping().ok_or_else(|| format!("{field}: must be a map; got {}", shown(value)))
+fn map<'a>(field: &str, value: &'a Value) -> Result<&'a Map<String, Value>, String> {
+    value.as_object().ok_or_else(|| format!("{field}: must be a map; got {}", shown(value)))
 }
 
 fn flag(field: &str, value: &Value) -> Result<bool, String> {
@@ -166,7 +171,7 @@ fn shown(value: &Value) -> String {
         Value::Number(number) => number.to_string(),
         Value::Bool(flag) => flag.to_string(),
         Value::Null => "nothing".to_owned(),
-        Value::Sequence(_) => "a list".to_owned(),
-        Value::Mapping(_) | Value::Tagged(_) => "a map".to_owned(),
+        Value::Array(_) => "a list".to_owned(),
+        Value::Object(_) => "a map".to_owned(),
     }
 }

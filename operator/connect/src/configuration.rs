@@ -147,7 +147,7 @@ fn read_rules(
         Metrics::Exporter(entry) => entry,
     };
     let field = "spec.metricsConfig.valueFrom";
-    let why = match serde_yaml::from_str(&references.text(entry, field)?) {
+    let why = match ottla_yaml::java_configuration(&references.text(entry, field)?) {
         Ok(Value::Null) => return Some("{}".to_owned()),
         Ok(rules @ Value::Object(_)) => return Some(rules.to_string()),
         Ok(_) => "it is not a map".to_owned(),

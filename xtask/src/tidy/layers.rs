@@ -226,11 +226,12 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     ("schema-log", &[]),
     ("registry-api", &["formats", "schema-log"]),
     ("registry", &["client", "http", "metrics", "registry-api", "schema-log"]),
-    ("crds", &[]),
-    ("metrics", &[]),
+    ("yaml", &[]),
+    ("crds", &["yaml"]),
+    ("metrics", &["yaml"]),
     ("pki", &["vocabulary"]),
-    ("plan", &["metrics", "balance", "crds", "config", "vocabulary", "authorization", "pki"]),
-    ("connect-plan", &["metrics", "plan", "crds", "mirroring", "vocabulary", "config", "pki"]),
+    ("plan", &["metrics", "balance", "crds", "config", "vocabulary", "authorization", "pki", "yaml"]),
+    ("connect-plan", &["metrics", "plan", "crds", "mirroring", "vocabulary", "config", "pki", "yaml"]),
     ("http-plan", &["connect-plan", "plan", "crds", "bridge-api", "config", "vocabulary", "pki"]),
     ("balancing", &["balance", "plan", "crds", "vocabulary"]),
     ("coordination", &["config"]),
@@ -254,7 +255,19 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     ),
     (
         "local",
-        &["balancing", "administration", "plan", "connect-plan", "http-plan", "crds", "client", "vocabulary", "pki"],
+        &[
+            "balancing",
+            "administration",
+            "plan",
+            "connect-plan",
+            "http-plan",
+            "crds",
+            "client",
+            "vocabulary",
+            "pki",
+            "config",
+            "yaml",
+        ],
     ),
     ("advice", &["authorization", "vocabulary"]),
     ("search", &["vocabulary", "wire", "records", "formats"]),
@@ -262,6 +275,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     (
         "console-cluster",
         &[
+            "yaml",
             "endpoint",
             "administration",
             "advice",
@@ -283,7 +297,18 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     ),
     (
         "console-screens",
-        &["records", "search", "plan", "registry-api", "advice", "client", "console-cluster", "http", "vocabulary"],
+        &[
+            "records",
+            "search",
+            "plan",
+            "registry-api",
+            "advice",
+            "client",
+            "console-cluster",
+            "http",
+            "vocabulary",
+            "yaml",
+        ],
     ),
     (
         "console",
@@ -303,6 +328,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     (
         "cli",
         &[
+            "yaml",
             "backup",
             "console",
             "console-cluster",
@@ -331,6 +357,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     (
         "operator",
         &[
+            "local",
             "balancing",
             "metrics",
             "administration",

@@ -138,7 +138,7 @@ impl Change {
 
     /// Returns [`Change::manifest`] as YAML. For a deletion, it is the resource to remove.
     pub fn yaml(&self) -> String {
-        let yaml = serde_yaml::to_string(&self.manifest).expect("a manifest is a tree of plain values");
+        let yaml = ottla_yaml::write(&self.manifest);
         match self.edit {
             Edit::Delete => format!("# Remove this resource.\n{yaml}"),
             Edit::Create | Edit::Spec(_) | Edit::Annotate(..) => yaml,

@@ -146,8 +146,7 @@ impl fmt::Display for Plan {
             writeln!(f, "#   {wait}")?;
         }
         for object in &self.objects {
-            let yaml = serde_yaml::to_string(&object.shown()).map_err(|_| fmt::Error)?;
-            write!(f, "---\n{yaml}")?;
+            write!(f, "---\n{}", ottla_yaml::write(&object.shown()))?;
         }
         Ok(())
     }
