@@ -270,7 +270,8 @@ impl Kind {
         schema
     }
 
-    const fn short_name(self) -> &'static str {
+    /// Returns the abbreviation that kubectl accepts.
+    pub const fn short_name(self) -> &'static str {
         match self {
             Kind::Kafka => "k",
             Kind::KafkaNodePool => "knp",

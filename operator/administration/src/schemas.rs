@@ -1,12 +1,13 @@
 //! Registers the Schemas of one registry through its API. `ottla_http_plan::schema` decides each call.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hyper::Method;
 use ottla_crds::SchemaResource;
 use ottla_http::Peers;
 use ottla_http_plan::RegistryApi;
-use ottla_http_plan::schema::{Call, OUT_OF_TURN, Pass, REFUSED, REGISTRY_NOT_READY};
+use ottla_http_plan::schema::{Call, OUT_OF_TURN, Pass, REFUSED, REGISTRY_NOT_READY, subject_of};
 use ottla_plan::World;
 use ottla_plan::status::condition;
 use ottla_vocabulary::{Secret, Timestamp};
@@ -29,11 +30,17 @@ pub async fn reconcile(
 ) -> Vec<Value> {
     let mut registry = api.ok_or_else(|| "it is not ready, and its status says why".to_owned()).and_then(client);
     let (mut statuses, mut open) = (vec![Value::Null; resources.len()], Vec::from_iter(0..resources.len()));
+    // Only the Schemas of one subject concern each other. Comparing all pairs would take quadratic time.
+    let mut by_subject: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    open.iter().for_each(|&index| by_subject.entry(subject_of(resources[index])).or_default().push(index));
     for _ in 0..ROUNDS_MAX {
         for &index in &open {
-            statuses[index] = match Pass::start(resources[index], &resources[..index], world, now()) {
+            let earlier = by_subject[subject_of(resources[index])].iter().take_while(|other| **other < index);
+            let (earlier, theirs): (Vec<_>, Vec<_>) =
+                earlier.map(|&other| (resources[other], statuses[other].clone())).unzip();
+            statuses[index] = match Pass::start(resources[index], &earlier, world, now()) {
                 Ok(mut pass) => {
-                    pass.follow(&resources[..index], &statuses);
+                    pass.follow(&earlier, &theirs);
                     drive(pass, &mut registry, now).await
                 }
                 Err(status) => status,

@@ -38,4 +38,5 @@ pub use figures::{Balance, Entries, Gauges, config_map_names, refer_to_config_ma
 pub use memory::Memory;
 pub use pass::{Event, Inputs, Observed, Pass, Update, plan_pass};
 pub use rebalance::unserved;
+pub use spec::check;
 pub use state::{ANNOTATION, AUTO_APPROVAL, State, TEMPLATE, awaits_release, is_active, is_auto_approved, is_template};

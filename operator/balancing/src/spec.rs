@@ -68,6 +68,12 @@ impl Spec {
     }
 }
 
+/// Returns the refusal and the warnings that a KafkaRebalance gets before any broker is asked.
+pub fn check(resource: &KafkaRebalance, cluster: &Cluster) -> (Option<String>, Vec<Finding>) {
+    let (spec, warnings) = Spec::read(resource, cluster);
+    (spec.err(), warnings)
+}
+
 /// Returns the topics whose whole names match a pattern.
 pub(crate) fn matching_topics(pattern: &KeyPattern, world: &World) -> Vec<TopicName> {
     let topics: BTreeSet<_> = world.partitions.iter().map(|partition| &partition.name.topic).collect();

@@ -231,7 +231,8 @@ impl<'a> Pass<'a> {
     }
 }
 
-fn subject_of(resource: &SchemaResource) -> &str {
+/// Returns the subject of a Schema.
+pub fn subject_of(resource: &SchemaResource) -> &str {
     resource.spec["subject"].as_str().unwrap_or(resource.name())
 }
 

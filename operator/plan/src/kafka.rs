@@ -127,6 +127,7 @@ pub(crate) fn plan(
     let pool_statuses = status::of_pools(&report, pools);
     let Some(cluster) = cluster else {
         let mut plan = Plan { notes, status, pool_statuses, ..suspended::plan(kafka, inquiry, settings) };
+        plan.refusals.clone_from(&findings.refusals);
         if let Some(renewal) = renewal {
             renewal.add_to(&mut plan, inquiry);
         }

@@ -37,6 +37,8 @@ pub struct Plan {
     pub waits: Vec<Wait>,
     /// The certificates that the actions issue, with the reasons.
     pub issued: Vec<String>,
+    /// The refusals of a Kafka resource and its pools. The statuses have them too, but joined.
+    pub refusals: Vec<crate::finding::Finding>,
     /// Messages about settings that are not needed.
     pub notes: Vec<String>,
     /// The time of restarts that are deferred after an operator upgrade.
