@@ -8,7 +8,10 @@ use clap::Args;
 use ottla_client::{Settings, Tls};
 use ottla_config::Properties;
 use ottla_crds::{CustomResource, Kafka, WorkerResource, resource::Marker};
+use ottla_local::manifests::title;
+use ottla_local::view::Node;
 use ottla_local::{View, folder};
+use ottla_plan::binding::ClientListener;
 use ottla_plan::{names, topics::topic_name};
 use serde_json::Value;
 
@@ -199,34 +202,73 @@ pub(crate) fn process(state: &Path) -> Result<Option<i32>> {
 /// A resource of any kind.
 pub(crate) trait Resource {
     fn name_and_status(&self) -> (&str, &Value);
+
+    /// Returns its kind, namespace and name.
+    fn title(&self) -> String;
 }
 
 impl<K: Marker> Resource for CustomResource<K> {
     fn name_and_status(&self) -> (&str, &Value) {
         (self.name(), &self.status)
     }
+
+    fn title(&self) -> String {
+        title(K::NAME, self.namespace(), self.name())
+    }
 }
 
 impl Resource for WorkerResource {
+    fn title(&self) -> String {
+        title(self.kind.name(), self.namespace(), self.name())
+    }
+
     fn name_and_status(&self) -> (&str, &Value) {
         (self.name(), &self.status)
     }
 }
 
-/// Returns the state of a resource in one word, and the reason if it is not ready.
+/// Escapes the control characters of a text that may come from a manifest, so that it stays one line.
+pub(crate) fn shown(text: &str) -> String {
+    if text.is_empty() { String::new() } else { crate::output::cell(&text.into()) }
+}
+
+/// Escapes the control characters of a text, except for its line breaks.
+pub(crate) fn shown_lines(text: &str) -> String {
+    text.split('\n').map(shown).collect::<Vec<_>>().join("\n")
+}
+
+/// Formats JSON for a terminal. `serde_json` escapes only the control characters below the space.
+pub(crate) fn shown_json(value: &Value) -> String {
+    let is_raw = |letter: &char| letter.is_control() && *letter != '\n';
+    format!("{value:#}").chars().fold(String::new(), |mut text, letter| {
+        match is_raw(&letter) {
+            true => text += &format!("\\u{:04x}", u32::from(letter)),
+            false => text.push(letter),
+        }
+        text
+    })
+}
+
+/// Returns the file and line of a resource's fault as an addition to a message, if they are known.
+pub(crate) fn place_of(view: &View, resource: &dyn Resource) -> String {
+    view.places.get(&resource.title()).map(|place| format!(" ({place})")).unwrap_or_default()
+}
+
+/// Returns the state of a resource in one word, and the escaped reason if it is not ready.
 pub(crate) fn readiness<R: Resource>(resource: &R) -> (String, Option<String>) {
     let conditions = conditions(resource);
     let find = |kind: &str| conditions.iter().find(|one| one["type"] == kind && one["status"] == "True");
     if find("Ready").is_some() {
         return ("Ready".to_owned(), None);
     }
-    let text = |value: &Value| value.as_str().map(str::to_owned);
+    let text = |value: &Value| value.as_str().map(shown);
     // Topics use Kubernetes' `Ready=False`; others use Strimzi's `NotReady`, which is `Unknown` while they only need time.
     let refused = conditions.iter().find(|one| one["type"] == "Ready" && one["status"] == "False");
     let unready = conditions.iter().find(|one| one["type"] == "NotReady" && one["status"] != "False");
     match unready.or(refused) {
         Some(condition) => (text(&condition["reason"]).unwrap_or_default(), text(&condition["message"])),
         None if find("ReconciliationPaused").is_some() => ("Paused".to_owned(), None),
+        None if find("Unmanaged").is_some() => ("Unmanaged".to_owned(), None),
         None => ("Pending".to_owned(), None),
     }
 }
@@ -250,7 +292,7 @@ pub(crate) fn warnings(view: &View) -> Vec<String> {
 fn warnings_of<R: Resource>(resource: &R) -> Vec<String> {
     let warnings = conditions(resource).iter().filter(|condition| condition["type"] == "Warning");
     let texts = warnings.filter_map(|condition| condition["message"].as_str());
-    texts.map(|text| format!("warning about {}: {text}", resource.name_and_status().0)).collect()
+    texts.map(|text| format!("warning about {}: {}", resource.name_and_status().0, shown(text))).collect()
 }
 
 /// Returns the bootstrap address of each listener of a cluster.
@@ -259,22 +301,68 @@ pub(crate) fn addresses(kafka: &Kafka) -> Vec<String> {
     listeners.filter_map(|listener| listener["bootstrapServers"].as_str().map(str::to_owned)).collect()
 }
 
-/// Finds a node by its name or by a suffix of it, such as `0`.
+/// Returns the name, the addresses and the security of each open listener of a cluster.
+pub(crate) fn listeners(kafka: &Kafka) -> Vec<[String; 3]> {
+    let describe = |listener: ClientListener| {
+        let login = match listener.authentication.as_deref() {
+            None => "no login".to_owned(),
+            Some("tls") => "login with a client certificate".to_owned(),
+            Some(other) => format!("login with {other}"),
+        };
+        let security = format!("{}, {login}", listener.protocol);
+        Some([&listener.name, &listener.bootstrap?, &security].map(|text| shown(text)))
+    };
+    ClientListener::all(kafka).into_iter().filter_map(describe).collect()
+}
+
+/// Finds a node by its name, by the name of its resource, or by a suffix such as `0`. For a suffix, brokers and
+/// controllers take precedence over workers and servers.
 ///
 /// # Errors
 /// If no node or several nodes match.
-pub(crate) fn node<'v>(view: &'v View, name: &str) -> Result<&'v ottla_local::view::Node> {
-    let meant: Vec<_> =
-        view.nodes.iter().filter(|node| node.name == name || node.name.ends_with(&format!("-{name}"))).collect();
-    let names: Vec<&str> = view.nodes.iter().map(|node| node.name.as_str()).collect();
-    match meant.as_slice() {
+pub(crate) fn node<'v>(view: &'v View, name: &str) -> Result<&'v Node> {
+    // kubectl writes `pod/NAME`.
+    let name = name.rsplit('/').next().unwrap_or(name);
+    let has_suffix = |node: &Node| node.name.ends_with(&format!("-{name}"));
+    let has_role = |node: &Node, role: &str| node.roles.iter().any(|own| own == role);
+    let rules: [&dyn Fn(&Node) -> bool; 4] = [
+        &|node| node.name == name,
+        &|node| node.cluster == name,
+        &|node| has_suffix(node) && (has_role(node, "broker") || has_role(node, "controller")),
+        &has_suffix,
+    ];
+    let mut matching = rules.iter().map(|rule| view.nodes.iter().filter(|node| rule(node)).collect::<Vec<_>>());
+    let names = |nodes: &[&Node]| nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ");
+    match matching.find(|nodes| !nodes.is_empty()).unwrap_or_default().as_slice() {
         [node] => Ok(node),
-        [] if names.is_empty() => bail!("there never was a node here"),
-        [] => bail!("there is no node {name}: there are {}", names.join(", ")),
-        _ => bail!("several nodes end with {name}: {}", names.join(", ")),
+        [] if view.nodes.is_empty() => bail!("there never was a node here"),
+        [] => bail!("there is no node {}: there are {}", shown(name), names(&Vec::from_iter(&view.nodes))),
+        several => bail!("{name} may mean several nodes, so name one of them: {}", names(several)),
     }
 }
 
 fn conditions(resource: &impl Resource) -> &[Value] {
     resource.name_and_status().1["conditions"].as_array().map_or(&[], Vec::as_slice)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_means_a_broker_before_a_server() {
+        let nodes =
+            [("shop", "shop-all-0", "broker"), ("shop", "shop-all-1", "broker"), ("web", "web-bridge-0", "server")];
+        let nodes = nodes.map(|(cluster, name, role)| Node {
+            cluster: cluster.to_owned(),
+            name: name.to_owned(),
+            roles: vec![role.to_owned()],
+            ..Node::default()
+        });
+        let view = View { nodes: nodes.into(), ..View::default() };
+        for (asked, found) in [("0", "shop-all-0"), ("web", "web-bridge-0"), ("pod/shop-all-1", "shop-all-1")] {
+            assert_eq!(node(&view, asked).unwrap().name, found);
+        }
+        assert!(node(&view, "shop").unwrap_err().to_string().ends_with("shop-all-0, shop-all-1"));
+    }
 }

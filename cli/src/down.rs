@@ -2,7 +2,7 @@
 //! deleted.
 
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use clap::Args;
@@ -10,10 +10,12 @@ use ottla_local::{Folder, folder};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::clusters;
-use crate::print::print_line;
+use crate::print::{print_error, print_line};
 
 /// How often to check whether the supervisor has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a stop may take before it is explained.
+const SILENCE: Duration = Duration::from_secs(1);
 
 /// Options of `ottla down`.
 #[derive(Debug, Args)]
@@ -29,11 +31,20 @@ pub(crate) struct Arguments {
 /// If the supervisor cannot be signalled, or the data cannot be deleted.
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     match clusters::process(state)? {
-        None => print_line("nothing runs"),
+        None => match crate::state::above().filter(|_| arguments.delete && !state.exists()) {
+            Some(above) => print_line(&format!("nothing runs here; to delete {0}, add --state {0}", above.display())),
+            None => print_line("nothing runs"),
+        },
         Some(process) => {
             let pid = Pid::from_raw(process).context("the lock names no process")?;
             kill_process(pid, Signal::TERM).with_context(|| format!("tell process {process} to end"))?;
-            while clusters::process(state)?.is_some() {
+            let mut explanation = Some(Instant::now() + SILENCE);
+            // The process releases its lock before it has freed its memory. One that has ended has no command line.
+            let is_there = || std::fs::read(format!("/proc/{process}/cmdline")).is_ok_and(|words| !words.is_empty());
+            while clusters::process(state)? == Some(process) || is_there() {
+                if explanation.take_if(|due| *due < Instant::now()).is_some() {
+                    print_error("  … waiting for the nodes to write their data to disk");
+                }
                 std::thread::sleep(POLL_INTERVAL);
             }
             print_line("everything has ended");

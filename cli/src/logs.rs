@@ -18,14 +18,21 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Options of `ottla logs`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// The node's name or a suffix of it, such as `0`. Without it, the log files of all nodes are listed.
+    /// The node's name, a suffix of it such as `0`, or the name of its resource. Without it, the log files of all nodes are listed.
     node: Option<String>,
     /// Keep printing new lines as they are written.
     #[arg(long, short)]
     follow: bool,
-    /// The number of most recent lines to print.
-    #[arg(long, short = 'n', default_value_t = 100, value_name = "COUNT")]
-    lines: usize,
+    /// The number of most recent lines to print; -1 prints all.
+    #[arg(
+        long,
+        short = 'n',
+        visible_alias = "tail",
+        default_value_t = 100,
+        value_name = "COUNT",
+        allow_negative_numbers = true
+    )]
+    lines: isize,
 }
 
 /// Prints the last lines of a node's log.
@@ -40,10 +47,11 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     };
     let path = &clusters::node(&view, name)?.log;
     let mut file = File::open(path).with_context(|| format!("read {path}"))?;
-    let mut text = String::new();
-    file.read_to_string(&mut text).with_context(|| format!("read {path}"))?;
+    let mut bytes = Vec::new();
+    file.read_to_end(&mut bytes).with_context(|| format!("read {path}"))?;
+    let (text, count) = (String::from_utf8_lossy(&bytes), usize::try_from(arguments.lines).unwrap_or(usize::MAX));
     let lines: Vec<&str> = text.lines().collect();
-    let mut goes_on = try_print_line(&lines[lines.len().saturating_sub(arguments.lines)..].join("\n"));
+    let mut goes_on = try_print_line(&lines[lines.len().saturating_sub(count)..].join("\n"));
     while arguments.follow && goes_on {
         std::thread::sleep(POLL_INTERVAL);
         let position = file.stream_position()?;

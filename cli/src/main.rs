@@ -9,6 +9,7 @@ mod acls;
 mod adopt;
 mod backup;
 mod balance;
+mod check;
 mod clusters;
 mod configs;
 mod console;
@@ -80,6 +81,10 @@ struct Arguments {
 enum Command {
     /// Start the clusters in manifests, and apply changes to the files.
     Up(up::Arguments),
+    /// Add manifests to the local clusters, and wait until everything is ready.
+    Apply(up::ApplyArguments),
+    /// Say what the operator would refuse or ignore in manifests, without a cluster.
+    Check(check::Arguments),
     /// Say how a cluster is doing and what to do; list the local clusters, nodes, topics and connectors.
     Status(status::Arguments),
     /// Say why a consumer group is behind.
@@ -89,6 +94,7 @@ enum Command {
     /// Show the log output of a node, a Connect worker or an HTTP server.
     Logs(logs::Arguments),
     /// Print resources and planned objects as YAML.
+    #[command(visible_alias = "describe")]
     Get(get::Arguments),
     /// Stop the clusters. Their data is kept.
     Down(down::Arguments),
@@ -177,6 +183,8 @@ fn main() -> ExitCode {
     let (state, command) = parse();
     let done = match command {
         Command::Up(arguments) => up::run(&state, &arguments),
+        Command::Apply(arguments) => up::apply(&state, &arguments),
+        Command::Check(arguments) => check::run(&arguments),
         Command::Status(arguments) => status::run(&state, &arguments),
         Command::Why(arguments) => why::run(&state, &arguments),
         Command::Console(arguments) => console::run(&state, &arguments),
@@ -240,6 +248,7 @@ fn parse() -> (PathBuf, Command) {
 fn program() -> clap::Command {
     state::with_option(Arguments::command()).mut_subcommands(|command| {
         let examples = match command.get_name() {
+            "check" => check::EXAMPLES,
             "status" => status::EXAMPLES,
             "why" => why::EXAMPLES,
             "console" => console::EXAMPLES,

@@ -13,7 +13,9 @@ use ottla_local::View;
 use ottla_observer::{Observer, conditions, gap, now};
 use serde_json::{Value, json};
 
-use crate::clusters::{self, Target, addresses, readiness};
+use crate::clusters::{
+    self, Resource, Target, addresses, listeners, place_of, readiness, shown, shown_json, shown_lines,
+};
 use crate::help::Examples;
 use crate::output::Output;
 use crate::print::print_line;
@@ -53,12 +55,20 @@ pub(crate) fn run(state: &Path, Arguments { target, output }: &Arguments) -> Res
             report["cluster"] = json!(clusters::full_name(&view, kafka));
             report
         });
-        print_line(&format!("{:#}", reports.collect::<Value>()));
+        print_line(&shown_json(&reports.collect()));
         return Ok(());
     }
     print_line(&text(&view, is_running));
     for kafka in kafkas.filter(|_| is_running) {
-        print_line(&format!("\n{}: {}", clusters::full_name(&view, kafka), inspect_local(state, kafka, true)));
+        // The advice quotes the conditions, which quote the manifest.
+        let mut kafka = kafka.clone();
+        for condition in kafka.status["conditions"].as_array_mut().into_iter().flatten() {
+            if let Some(Value::String(message)) = condition.get_mut("message") {
+                *message = shown(message);
+            }
+        }
+        let advice = shown_lines(&inspect_local(state, &kafka, true).to_string());
+        print_line(&format!("\n{}: {advice}", clusters::full_name(&view, &kafka)));
     }
     Ok(())
 }
@@ -90,6 +100,16 @@ fn text(view: &View, is_running: bool) -> String {
         [clusters::full_name(view, kafka), of_run(readiness(kafka).0), brokers.to_owned(), addresses(kafka).join(" ")]
     });
     parts.extend((!view.kafkas.is_empty()).then(|| table(["KAFKA", "STATUS", "BROKERS", "ADDRESSES"], kafkas)));
+    let of_kafka = |kafka| {
+        let cluster = clusters::full_name(view, kafka);
+        listeners(kafka)
+            .into_iter()
+            .map(move |[name, addresses, security]| [name, cluster.clone(), addresses, security])
+    };
+    let listeners: Vec<[String; 4]> = view.kafkas.iter().flat_map(of_kafka).collect();
+    parts.extend(
+        (!listeners.is_empty()).then(|| table(["LISTENER", "KAFKA", "ADDRESSES", "SECURITY"], listeners.into_iter())),
+    );
     parts.extend(connect_tables(view, is_running));
     if is_running && !view.nodes.is_empty() {
         let nodes = view.nodes.iter().map(|node| {
@@ -175,30 +195,31 @@ fn server_tables(view: &View, is_running: bool) -> Vec<String> {
 fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
     let mut problem_reports = Vec::new();
     if is_running {
-        let of_pools = view.pools.iter().filter_map(|pool| Some((pool.name(), readiness(pool).1?)));
-        let of_topics = view.topics.iter().filter_map(|topic| Some((topic.name(), readiness(topic).1?)));
-        let of_nodes = view.nodes.iter().filter_map(|node| Some((node.name.as_str(), node.trouble.clone()?)));
-        let of_users = view.users.iter().filter_map(|user| Some((user.name(), readiness(user).1?)));
-        let of_accesses = view.accesses.iter().filter_map(|access| Some((access.name(), readiness(access).1?)));
-        let of_schemas = view.schemas.iter().filter_map(|one| Some((one.name(), readiness(one).1?)));
-        let of_workers = view
-            .workers
-            .iter()
-            .chain(&view.servers)
-            .filter_map(|workers| Some((workers.name(), readiness(workers).1?)));
-        let of_connectors = view.connectors.iter().filter_map(|one| Some((one.name(), readiness(one).1?)));
-        let all = of_pools.chain(of_topics).chain(of_users).chain(of_accesses);
-        let all = all.chain(of_workers).chain(of_connectors).chain(of_schemas).chain(of_nodes);
-        problem_reports = all.map(|(name, trouble)| format!("{name}: {trouble}")).collect();
+        let problem = |resource: &dyn Resource, why: Option<String>| {
+            Some(format!("{}: {}{}", resource.name_and_status().0, why?, place_of(view, resource)))
+        };
+        problem_reports.extend(view.pools.iter().filter_map(|one| problem(one, readiness(one).1)));
+        problem_reports.extend(view.topics.iter().filter_map(|one| problem(one, readiness(one).1)));
+        problem_reports.extend(view.users.iter().filter_map(|one| problem(one, readiness(one).1)));
+        problem_reports.extend(view.accesses.iter().filter_map(|one| problem(one, readiness(one).1)));
+        problem_reports
+            .extend(view.workers.iter().chain(&view.servers).filter_map(|one| problem(one, readiness(one).1)));
+        problem_reports.extend(view.connectors.iter().filter_map(|one| problem(one, readiness(one).1)));
+        problem_reports.extend(view.schemas.iter().filter_map(|one| problem(one, readiness(one).1)));
+        let troubles = view.nodes.iter().filter_map(|node| Some((&node.name, node.trouble.as_ref()?)));
+        problem_reports.extend(troubles.map(|(name, trouble)| format!("{name}: {}", shown_lines(trouble))));
     }
-    problem_reports.extend(view.complaints.iter().cloned());
+    problem_reports.extend(view.complaints.iter().map(|complaint| shown(complaint)));
     let warnings = clusters::warnings(view);
     [problem_reports, warnings].into_iter().filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n")).collect()
 }
 
-/// Formats rows as aligned columns without borders.
+/// Formats rows as aligned columns without borders, and escapes their cells.
 pub(crate) fn table<const N: usize>(heads: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
-    crate::output::aligned(heads.map(str::to_owned).into(), rows.map(Vec::from))
+    crate::output::aligned(
+        heads.map(str::to_owned).into(),
+        rows.map(|row| row.iter().map(|text| shown(text)).collect()),
+    )
 }
 
 /// Formats the time since `since` in a single unit.

@@ -22,8 +22,8 @@ fn files_that_cannot_be_used_are_named_before_anything_is_written() {
     .expect("it is written");
     std::fs::write(place.path().join("broken.yaml"), "kind: [").expect("it is written");
     for (file, words) in [
-        ("missing.yaml", "missing.yaml cannot be read"),
-        ("broken.yaml", "broken.yaml is not a valid manifest"),
+        ("missing.yaml", "missing.yaml: cannot be read"),
+        ("broken.yaml", "broken.yaml:1: kind: not valid YAML"),
         ("topic.yaml", "there is no Kafka resource in topic.yaml"),
     ] {
         let said = refused(place.path(), &["up", "-f", file]);

@@ -8,6 +8,7 @@ mod adopt;
 mod advice;
 mod backup;
 mod balance;
+mod check;
 mod directories;
 mod dump_log;
 mod examples;

@@ -1,6 +1,7 @@
 //! The KafkaAccess resources of the manifests. Each Secret becomes a folder with a file for each entry, the layout that applications
 //! expect under `SERVICE_BINDING_ROOT`.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -13,19 +14,18 @@ use crate::manifests::Manifests;
 use crate::state::State;
 use crate::{client_files, files, now};
 
+/// Resources by their namespaces and names.
+type Index<'a, R> = BTreeMap<(&'a str, &'a str), &'a R>;
+
 /// Brings all bindings up to date, and removes those that are no longer in the manifests.
 pub(crate) fn pass(manifests: &mut Manifests, state: &mut State, root: &Path) -> io::Result<()> {
     let Manifests { accesses, kafkas, users, .. } = manifests;
-    let kind = Kind::KafkaAccess;
-    for (namespace, name) in state.known(kind.name()) {
-        if !accesses.iter().any(|access| access.namespace() == namespace && access.name() == name) {
-            files::remove_folder(&folder(root, &namespace, &name))?;
-            state.forget(kind.name(), &namespace, &name);
-            state.namespaces.entry(namespace).or_default().objects.remove_secrets_of(kind, &name);
-        }
-    }
+    let removed = state.removed(accesses);
+    removed.iter().try_for_each(|(namespace, name)| files::remove_folder(&folder(root, namespace, name)))?;
+    state.forget_with_secrets(Kind::KafkaAccess, &removed);
+    let (kafkas, users) = (index(kafkas), index(users));
     for access in accesses {
-        let status = reconcile(access, kafkas, users, state)?;
+        let status = reconcile(access, &kafkas, &users, state)?;
         let place = folder(root, access.namespace(), access.name());
         match status["binding"]["name"].as_str() {
             Some(secret) => files::write_folder(&place, &client_files::entries(state, access.namespace(), secret))?,
@@ -37,7 +37,12 @@ pub(crate) fn pass(manifests: &mut Manifests, state: &mut State, root: &Path) ->
 }
 
 /// Brings the Secret up to date, and returns the status of the KafkaAccess.
-fn reconcile(access: &KafkaAccess, kafkas: &[Kafka], users: &[KafkaUser], state: &mut State) -> io::Result<Value> {
+fn reconcile(
+    access: &KafkaAccess,
+    kafkas: &Index<'_, Kafka>,
+    users: &Index<'_, KafkaUser>,
+    state: &mut State,
+) -> io::Result<Value> {
     let binding = match Binding::read(access, now()) {
         Ok(binding) => binding,
         Err(status) => return Ok(status),
@@ -53,8 +58,12 @@ fn reconcile(access: &KafkaAccess, kafkas: &[Kafka], users: &[KafkaUser], state:
     Ok(plan.status)
 }
 
-fn find<K: Marker>(resources: &[CustomResource<K>], reference: &Reference) -> Option<CustomResource<K>> {
-    resources.iter().find(|each| each.namespace() == reference.namespace && each.name() == reference.name).cloned()
+fn index<K: Marker>(resources: &[CustomResource<K>]) -> Index<'_, CustomResource<K>> {
+    resources.iter().map(|resource| ((resource.namespace(), resource.name()), resource)).collect()
+}
+
+fn find<R: Clone>(resources: &Index<'_, R>, reference: &Reference) -> Option<R> {
+    resources.get(&(reference.namespace.as_str(), reference.name.as_str())).map(|found| R::clone(found))
 }
 
 fn folder(root: &Path, namespace: &str, name: &str) -> PathBuf {

@@ -3,13 +3,13 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use ottla_crds::Kafka;
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};
-use ottla_plan::{Access, World};
+use ottla_plan::{Access, Object, World};
 use rustix::fs::{FlockOperation, flock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -24,6 +24,10 @@ use crate::supervisor::WORKERS;
 const STATE: &str = "state.json";
 /// The view that other commands read.
 const VIEW: &str = "view.json";
+/// One line about a long step of the supervisor, during which it writes no view.
+const PROGRESS: &str = "progress";
+/// The manifests that `ottla apply` has added to those of this run.
+const ADDED: &str = "added.json";
 /// Locked by the process that uses the folder, and holds its process id. Its presence marks a folder as a state folder.
 const LOCK: &str = "ottla.lock";
 /// The log of `ottla up --detach`.
@@ -112,6 +116,9 @@ impl Folder {
         written.map_err(refused(&file))?;
         let ignore = path.join(IGNORE);
         files::write(&ignore, b"*\n").map_err(refused(&ignore))?;
+        for of_last_run in [PROGRESS, ADDED] {
+            let _ = std::fs::remove_file(path.join(of_last_run));
+        }
         Ok(Folder { path, _lock: lock })
     }
 
@@ -138,6 +145,17 @@ impl Folder {
         let text = serde_json::to_string(view).expect("a view is a tree of plain values");
         // On a full disk, overwrite the previous view in place rather than leave it stale.
         files::write(&file, text.as_bytes()).or_else(|_| std::fs::write(&file, &text)).map_err(refused(&file))
+    }
+
+    /// Publishes the progress of a long step, or its end. A failure costs only the message.
+    pub(crate) fn show_progress(&self, line: Option<&str>) {
+        let file = self.path.join(PROGRESS);
+        let _ = line.map_or_else(|| std::fs::remove_file(&file), |line| std::fs::write(&file, line));
+    }
+
+    /// Returns the manifests that were added to this run.
+    pub(crate) fn added(&self) -> Vec<PathBuf> {
+        read(&self.path.join(ADDED)).ok().flatten().unwrap_or_default()
     }
 
     /// Returns whether the folder still exists.
@@ -172,14 +190,50 @@ pub fn view<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, FolderError> 
     read(&path.join(VIEW))
 }
 
+/// Returns a value that changes whenever the view in a folder does. Reading a view of many topics is slow.
+pub fn view_stamp(path: &Path) -> Option<(u64, u64, SystemTime)> {
+    let facts = path.join(VIEW).metadata().ok()?;
+    Some((facts.ino(), facts.len(), facts.modified().ok()?))
+}
+
+/// Returns the progress of the supervisor of a folder, if it is in a long step.
+pub fn progress(path: &Path) -> Option<String> {
+    std::fs::read_to_string(path.join(PROGRESS)).ok().filter(|line| !line.is_empty())
+}
+
+/// Asks the supervisor of a folder to follow these manifests too. The paths must be absolute.
+///
+/// # Errors
+/// When I/O fails, or a path is not UTF-8.
+pub fn add_manifests(path: &Path, manifests: &[PathBuf]) -> Result<(), FolderError> {
+    let file = path.join(ADDED);
+    let text = serde_json::to_vec(manifests).map_err(io::Error::other);
+    text.and_then(|text| files::write(&file, &text)).map_err(refused(&file))
+}
+
+/// Returns whether a folder is a state folder of this user. That of another user could send commands anywhere.
+pub fn is_own(path: &Path) -> bool {
+    let is_own = |path: &Path| path.metadata().is_ok_and(|facts| facts.uid() == rustix::process::geteuid().as_raw());
+    is_own(path) && is_own(&path.join(LOCK))
+}
+
 /// Returns the objects stored in a folder, with the data of Secrets redacted.
 ///
 /// # Errors
 /// When the state cannot be read.
 pub fn objects(path: &Path) -> Result<Vec<Value>, FolderError> {
     let state: State = read(&path.join(STATE))?.unwrap_or_default();
-    let objects = state.namespaces.values().flat_map(|namespace| namespace.objects.iter().map(|object| object.shown()));
-    Ok(objects.collect())
+    let shown = |home: &str, object: Object| {
+        let mut body = object.shown();
+        // Pods and claims are stored as their templates have them.
+        if body["kind"].is_null() {
+            (body["apiVersion"], body["kind"]) = ("v1".into(), object.key.kind.name().into());
+            body["metadata"]["namespace"] = home.into();
+        }
+        body
+    };
+    let namespaces = state.namespaces.iter();
+    Ok(namespaces.flat_map(|(home, namespace)| namespace.objects.iter().map(|object| shown(home, object))).collect())
 }
 
 /// Returns the operator's own access to a cluster that runs in a folder. It works whatever authentication the client
@@ -232,6 +286,8 @@ pub fn delete(folder: &Folder) -> Result<Vec<String>, FolderError> {
         kept.extend(of_namespace);
     }
     state.forget_resources();
+    // The view names the manifests, which `ottla apply` would start again.
+    let _ = std::fs::remove_file(path.join(VIEW));
     if !kept.is_empty() {
         folder.save(&state)?;
         return Ok(kept);
@@ -241,7 +297,7 @@ pub fn delete(folder: &Folder) -> Result<Vec<String>, FolderError> {
         let _ = std::fs::remove_dir(path.join(home).join("volumes"));
         let _ = std::fs::remove_dir(path.join(home));
     }
-    for file in [STATE, VIEW, LOG, IGNORE, LOCK] {
+    for file in [STATE, LOG, IGNORE, LOCK] {
         let _ = std::fs::remove_file(path.join(file));
     }
     let _ = std::fs::remove_dir(path);

@@ -8,9 +8,11 @@
 //! Reading order: [`supervisor`] is the main loop; [`manifests`] is the input; `state` and `objects` are the persistent
 //! state; `process` runs a node or a worker; `topics`, `users`, `rebalances` and `connectors` reconcile those resources; `localize`
 //! translates addresses and paths for workers; [`client_files`] and `bindings` write
-//! client credentials; [`folder`] is the layout on disk; [`view`] is the output for other commands.
+//! client credentials; [`folder`] is the layout on disk; [`view`] is the output for other commands. [`check`] plans
+//! the same input without running anything.
 
 mod bindings;
+pub mod check;
 pub mod client_files;
 mod connectors;
 mod files;
@@ -33,7 +35,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 pub use folder::{Folder, FolderError};
 use ottla_vocabulary::Timestamp;
 pub use process::Program;
-pub use supervisor::{LocalError, Options, run};
+pub use supervisor::{Input, LocalError, Options, run};
 pub use view::View;
 
 /// Returns the wall-clock time.

@@ -1,17 +1,28 @@
-//! Reads the resources in the user's files, as kubectl would submit them.
+//! Reads the resources in the user's files, as kubectl would submit them and an API server would admit them.
+//!
+//! `paths` finds the files, `ottla-yaml` parses them, `admission` checks each document, and `remark` says where a fault is.
 
-use std::collections::BTreeSet;
-use std::fmt::Write;
+mod admission;
+mod paths;
+mod remark;
+
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::sync::Arc;
 
-use ottla_crds::manifest::{DEFAULT_NAMESPACE, documents};
+use ottla_crds::manifest::DEFAULT_NAMESPACE;
 use ottla_crds::{
     Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, Kind, SchemaResource,
     ServerResource, WorkerResource,
 };
-use ottla_plan::{Object, ObjectKind, names};
-use serde_json::Value;
+use ottla_plan::Object;
+use ottla_yaml::Document;
+use serde_json::{Value, from_value};
+
+use self::admission::Class;
+pub use self::paths::{absolute, fingerprint};
+pub use self::remark::{Level, Remark, escaped, title};
+use self::remark::{Origin, Origins};
 
 /// The resources of all files.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -36,70 +47,27 @@ pub struct Manifests {
     pub servers: Vec<ServerResource>,
     /// The Schemas.
     pub schemas: Vec<SchemaResource>,
-    /// Secrets and ConfigMaps, with their namespaces.
+    /// Secrets and ConfigMaps, with their namespaces. A [`survey`] adds the other objects that plans look at.
     pub objects: Vec<(String, Object)>,
-    /// A message for each resource whose kind is ignored without Kubernetes.
-    pub unserved: Vec<String>,
+    /// The remarks about the files and their documents. A document with an error is left out.
+    pub remarks: Vec<Remark>,
+    origins: Origins,
 }
 
-/// Why manifests cannot be used.
+/// Why manifests cannot be run.
 #[derive(Debug, thiserror::Error)]
 pub enum ManifestError {
-    /// A file cannot be read.
-    #[error("{path} cannot be read: {cause}")]
-    Unreadable {
-        /// The file or folder.
-        path: String,
-        /// The underlying error.
-        cause: std::io::Error,
+    /// A file cannot be read, or has a document that cannot be used.
+    #[error("{first}{}", further(*.more))]
+    Invalid {
+        /// The first error.
+        first: Box<Remark>,
+        /// The number of further errors.
+        more: usize,
     },
     /// The path is a stream, such as standard input, which cannot be read again.
     #[error("{0} cannot be read again when it changes: write it into a file")]
     Fleeting(String),
-    /// A file is neither YAML nor JSON.
-    #[error("{path} is not a valid manifest: {cause}")]
-    Invalid {
-        /// The file.
-        path: String,
-        /// The parser's message, including the line.
-        cause: String,
-    },
-    /// A resource has no name.
-    #[error("{path}: a {kind} has no metadata.name")]
-    Nameless {
-        /// The file.
-        path: String,
-        /// The kind.
-        kind: String,
-    },
-    /// A name that Kubernetes would reject.
-    #[error("{path}: `{name}` is not a valid name; use lowercase letters, digits, `-` and, except in namespaces, `.`")]
-    Misnamed {
-        /// The file.
-        path: String,
-        /// The name.
-        name: String,
-    },
-    /// An API version that the kind has never had.
-    #[error("{path}: {version} is not a version of {kind}; the newest is {newest}")]
-    Misversioned {
-        /// The file.
-        path: String,
-        /// The version in the manifest.
-        version: String,
-        /// The kind.
-        kind: String,
-        /// The newest version.
-        newest: &'static str,
-    },
-    /// Two documents define the same resource.
-    #[error("{path}: {resource} is defined twice; remove one of the definitions")]
-    Twice {
-        /// The file with the second document.
-        path: String,
-        /// The resource's kind, namespace and name.
-        resource: String,
-    },
     /// There is nothing to run.
     #[error(
         "there is no Kafka resource in {paths}, and no KafkaConnect, KafkaMirrorMaker2, KafkaBridge or SchemaRegistry"
@@ -110,48 +78,28 @@ pub enum ManifestError {
     },
 }
 
-/// Reads the manifests in the given files and folders.
+/// The place where the resources are meant to run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Target {
+    Machine,
+    Kubernetes,
+}
+
+/// The usable documents with their titles, in the order of the files. Of two with the same title, the last counts.
+type Admitted = Vec<(String, Class, Value)>;
+
+/// Reads the manifests in the given files and folders, to run them on this machine.
 ///
 /// # Errors
 /// When any file is unusable. Nothing is returned for the others.
 pub fn read(paths: &[PathBuf]) -> Result<Manifests, ManifestError> {
-    let (mut manifests, mut seen) = (Manifests::default(), BTreeSet::new());
-    for file in files(paths)? {
-        let path = file.display().to_string();
-        let text = std::fs::read_to_string(&file);
-        let text = text.map_err(|cause| ManifestError::Unreadable { path: path.clone(), cause })?;
-        let invalid = |cause: String| ManifestError::Invalid { path: path.clone(), cause };
-        for mut document in documents(&text).map_err(|error| invalid(error.to_string()))? {
-            let kind = document["kind"].as_str().unwrap_or("document without a kind").to_owned();
-            let Some(name) = document["metadata"]["name"].as_str().filter(|name| !name.is_empty()) else {
-                return Err(ManifestError::Nameless { path, kind });
-            };
-            let namespace = namespace_of(&document);
-            // Both are used in file paths.
-            if let Some(name) = [name, namespace]
-                .into_iter()
-                .find(|name| !names::is_valid(name))
-                .or(Some(namespace).filter(|name| name.contains('.')))
-            {
-                return Err(ManifestError::Misnamed { path, name: name.to_owned() });
-            }
-            if let Some(known) = Kind::from_name(&kind) {
-                let version = document["apiVersion"].as_str().unwrap_or("a missing apiVersion");
-                let number = version.strip_prefix(known.group()).and_then(|rest| rest.strip_prefix('/'));
-                if !number.is_some_and(|number| known.versions().contains(&number)) {
-                    let (version, newest) = (version.to_owned(), known.api_version());
-                    return Err(ManifestError::Misversioned { path, version, kind, newest });
-                }
-            }
-            let resource = format!("{kind} {namespace}/{name}");
-            if document["metadata"]["namespace"].is_null() {
-                document["metadata"]["namespace"] = DEFAULT_NAMESPACE.into();
-            }
-            if !seen.insert(resource.clone()) {
-                return Err(ManifestError::Twice { path, resource });
-            }
-            manifests.take(&kind, &resource, document).map_err(|error| invalid(error.to_string()))?;
-        }
+    if let Some(path) = paths.iter().find(|path| path.as_os_str() == "-" || path.starts_with("/dev")) {
+        return Err(ManifestError::Fleeting(path.display().to_string()));
+    }
+    let manifests = Manifests::read(paths, Target::Machine);
+    let mut errors = manifests.remarks.iter().filter(|remark| remark.level == Level::Error);
+    if let Some(first) = errors.next() {
+        return Err(ManifestError::Invalid { first: Box::new(first.clone()), more: errors.count() });
     }
     if manifests.kafkas.is_empty() && manifests.workers.is_empty() && manifests.servers.is_empty() {
         let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
@@ -160,143 +108,153 @@ pub fn read(paths: &[PathBuf]) -> Result<Manifests, ManifestError> {
     Ok(manifests)
 }
 
+/// Reads the manifests in the given files and folders as Kubernetes would take them, and notes all faults in
+/// [`Manifests::remarks`]. The path `-` is standard input.
+pub fn survey(paths: &[PathBuf]) -> Manifests {
+    Manifests::read(paths, Target::Kubernetes)
+}
+
 impl Manifests {
-    fn take(&mut self, kind: &str, resource: &str, document: Value) -> Result<(), serde_json::Error> {
-        match kind {
-            "Kafka" => self.kafkas.push(serde_json::from_value(document)?),
-            "KafkaNodePool" => self.pools.push(serde_json::from_value(document)?),
-            "KafkaTopic" => self.topics.push(serde_json::from_value(document)?),
-            "Secret" | "ConfigMap" => {
-                for field in ["data", "stringData"] {
-                    let mut entries = document[field].as_object().into_iter().flatten();
-                    if let Some((key, _)) = entries.find(|(_, value)| !value.is_string() && !value.is_null()) {
-                        return Err(serde::de::Error::custom(format!(
-                            "{resource}: {field}.{key} must be a string; put it in quotes"
-                        )));
-                    }
+    /// Returns the number of resources, Secrets and ConfigMaps in the files.
+    pub fn count(&self) -> usize {
+        self.origins.len()
+    }
+
+    /// Returns a remark about a resource at its place in the files, or `None` if the resource was generated.
+    pub(crate) fn remark(&self, level: Level, resource: &str, message: &str) -> Option<Remark> {
+        Some(self.origins.get(resource)?.remark(level, Some(resource), message.to_owned()))
+    }
+
+    fn read(paths: &[PathBuf], target: Target) -> Manifests {
+        let (mut manifests, mut admitted) = (Manifests::default(), Admitted::new());
+        for file in paths::files(paths, &mut manifests.remarks) {
+            let source = if file.as_os_str() == "-" { Path::new("/dev/stdin") } else { &file };
+            let text = std::fs::read_to_string(source);
+            match text {
+                Ok(text) => manifests.add_file(&file.display().to_string().into(), &text, target, &mut admitted),
+                Err(error) => {
+                    manifests.remarks.push(Remark::about_file(
+                        Level::Error,
+                        &file,
+                        &format!("cannot be read: {error}"),
+                    ));
                 }
-                let namespace = namespace_of(&document).to_owned();
-                self.objects.extend(Object::observed(with_data(document)).map(|object| (namespace, object)));
             }
-            "KafkaUser" => self.users.push(serde_json::from_value(document)?),
-            "KafkaAccess" => self.accesses.push(serde_json::from_value(document)?),
-            "KafkaRebalance" => self.rebalances.push(serde_json::from_value(document)?),
-            "KafkaConnector" => self.connectors.push(serde_json::from_value(document)?),
-            _ if Kind::WORKERS.iter().any(|one| one.name() == kind) => {
-                self.workers.push(serde_json::from_value(document)?);
+        }
+        let last: BTreeMap<String, usize> =
+            admitted.iter().enumerate().map(|(place, (key, ..))| (key.clone(), place)).collect();
+        for (place, (key, class, document)) in admitted.into_iter().enumerate() {
+            if last[&key] == place
+                && let Err(error) = manifests.take(class, document)
+            {
+                let remark = manifests.remark(Level::Error, &key, &error.to_string());
+                manifests.remarks.extend(remark);
             }
-            "KafkaBridge" | "SchemaRegistry" => self.servers.push(serde_json::from_value(document)?),
-            "Schema" => self.schemas.push(serde_json::from_value(document)?),
-            "Namespace" => {}
-            _ => self.unserved.push(format!("{resource}: ignored, because this kind needs Kubernetes")),
+        }
+        manifests
+    }
+
+    fn add_file(&mut self, file: &Arc<str>, text: &str, target: Target, admitted: &mut Admitted) {
+        for document in ottla_yaml::resources(text) {
+            match document {
+                Ok(document) => self.add(file, document, target, admitted),
+                Err(ottla_yaml::Error { line, field, message, partial }) => self.remarks.push(Remark {
+                    level: Level::Error,
+                    file: file.to_string(),
+                    line: Some(line),
+                    resource: title_of(&partial),
+                    message: if field.is_root() { message } else { format!("{field}: {message}") },
+                }),
+            }
+        }
+    }
+
+    fn add(&mut self, file: &Arc<str>, document: Document, target: Target, admitted: &mut Admitted) {
+        let Document { mut value, lines, repeated } = document;
+        let (origin, resource) = (Origin { file: Arc::clone(file), lines }, title_of(&value));
+        let remark = |level, message| origin.remark(level, resource.as_deref(), message);
+        let class = match admission::classify(&value) {
+            Ok(class) => class,
+            Err(message) => return self.remarks.push(remark(Level::Error, message)),
+        };
+        // This includes foreign documents: without a separator, one of them swallows the resource before it.
+        for (field, line) in repeated {
+            let advice = if field.to_string() == "kind" { "put --- between documents" } else { "remove one" };
+            let message = format!("{field} is set twice, and the last value counts; {advice}");
+            self.remarks.push(Remark { line: Some(line), ..remark(Level::Warning, message) });
+        }
+        if class == Class::Foreign {
+            let why = match value["kind"].as_str() {
+                Some("Kustomization") => Some(paths::KUSTOMIZATION),
+                Some("Namespace") => None,
+                _ => (target == Target::Machine).then_some("ignored, because this kind needs Kubernetes"),
+            };
+            self.remarks.extend(why.map(|why| remark(Level::Note, why.to_owned())));
+            return self.objects.extend((target == Target::Kubernetes).then(|| object(value)).flatten());
+        }
+        let faults = admission::admit(&mut value, class);
+        let is_usable = faults.errors.is_empty();
+        // A repeated definition is usually a forgotten copy of a file. It must not replace a running cluster's.
+        let (of_kubernetes, of_repetition, outcome) = match target {
+            Target::Machine => (Level::Warning, Level::Error, "remove one of the definitions"),
+            Target::Kubernetes => {
+                (Level::Error, Level::Warning, "kubectl applies this one last, and `ottla up` refuses both")
+            }
+        };
+        for (level, messages) in
+            [(Level::Error, faults.errors), (of_kubernetes, faults.on_kubernetes), (Level::Warning, faults.warnings)]
+        {
+            self.remarks.extend(messages.into_iter().map(|message| remark(level, message)));
+        }
+        let Some(key) = resource.clone().filter(|_| is_usable) else { return };
+        if let Some(earlier) = self.origins.get(&key) {
+            let message = format!("is also defined at {}:{}; {outcome}", earlier.file, earlier.lines.of(""));
+            self.remarks.push(Remark { line: Some(origin.lines.of("")), ..remark(of_repetition, message) });
+        }
+        self.origins.insert(key.clone(), origin);
+        admitted.push((key, class, value));
+    }
+
+    fn take(&mut self, class: Class, document: Value) -> Result<(), serde_json::Error> {
+        let Class::Resource(kind) = class else {
+            self.objects.extend(object(document));
+            return Ok(());
+        };
+        match kind {
+            Kind::Kafka => self.kafkas.push(from_value(document)?),
+            Kind::KafkaNodePool => self.pools.push(from_value(document)?),
+            Kind::KafkaTopic => self.topics.push(from_value(document)?),
+            Kind::KafkaUser => self.users.push(from_value(document)?),
+            Kind::KafkaAccess => self.accesses.push(from_value(document)?),
+            Kind::KafkaRebalance => self.rebalances.push(from_value(document)?),
+            Kind::KafkaConnector => self.connectors.push(from_value(document)?),
+            Kind::KafkaConnect | Kind::KafkaMirrorMaker2 | Kind::KafkaMirrorMaker | Kind::KafkaConnectS2I => {
+                self.workers.push(from_value(document)?);
+            }
+            Kind::KafkaBridge | Kind::SchemaRegistry => self.servers.push(from_value(document)?),
+            Kind::Schema => self.schemas.push(from_value(document)?),
         }
         Ok(())
     }
 }
 
-fn namespace_of(document: &Value) -> &str {
-    document["metadata"]["namespace"].as_str().unwrap_or(DEFAULT_NAMESPACE)
+fn further(errors: usize) -> String {
+    if errors == 0 { String::new() } else { format!(" (and {errors} more: `ottla check` lists them)") }
 }
 
-/// Converts a Secret's `stringData` into `data`, as the API server does.
-fn with_data(mut document: Value) -> Value {
-    if document["kind"] == ObjectKind::Secret.name()
-        && let Some(Value::Object(texts)) = document.get_mut("stringData").map(Value::take)
-    {
-        for (entry, text) in texts {
-            let bytes = k8s_openapi::ByteString(text.as_str().unwrap_or_default().as_bytes().to_vec());
-            document["data"][entry] = serde_json::to_value(bytes).unwrap_or_default();
-        }
-    }
-    document
+/// Returns the title of a document, as far as it has one.
+fn title_of(document: &Value) -> Option<String> {
+    let (kind, metadata) = (document["kind"].as_str()?, &document["metadata"]);
+    let namespace = metadata["namespace"].as_str().filter(|name| !name.is_empty()).unwrap_or(DEFAULT_NAMESPACE);
+    let name = ottla_plan::document::plain_text(&metadata["name"]);
+    Some(name.map_or_else(|| kind.to_owned(), |name| title(kind, namespace, &name)))
 }
 
-/// Expands each folder in `paths` into its manifest files, sorted by name.
-fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, ManifestError> {
-    let mut files = Vec::new();
-    if let Some(path) = paths.iter().find(|path| path.as_os_str() == "-" || path.starts_with("/dev")) {
-        return Err(ManifestError::Fleeting(path.display().to_string()));
-    }
-    for path in paths {
-        let unreadable = |cause| ManifestError::Unreadable { path: path.display().to_string(), cause };
-        if !std::fs::metadata(path).map_err(unreadable)?.is_dir() {
-            files.push(path.clone());
-            continue;
-        }
-        let entries = std::fs::read_dir(path).map_err(unreadable)?;
-        let mut inside: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
-        inside.retain(|path| is_manifest(path));
-        inside.sort();
-        files.extend(inside);
-    }
-    Ok(files)
-}
-
-fn is_manifest(path: &Path) -> bool {
-    path.extension().is_some_and(|suffix| ["yaml", "yml", "json"].iter().any(|one| suffix == *one))
-}
-
-/// Returns the names, sizes and modification times of the files, as a string that changes whenever a file does.
-pub(crate) fn fingerprint(paths: &[PathBuf]) -> String {
-    let mut text = String::new();
-    for file in files(paths).unwrap_or_default() {
-        let file_info = std::fs::metadata(&file).ok();
-        let time = file_info.as_ref().and_then(|file_info| file_info.modified().ok()).unwrap_or(SystemTime::UNIX_EPOCH);
-        let _ = writeln!(text, "{} {:?} {time:?}", file.display(), file_info.map(|file_info| file_info.len()));
-    }
-    text
+/// Returns a document as an object with its namespace, if plans know its kind.
+fn object(document: Value) -> Option<(String, Object)> {
+    let namespace = document["metadata"]["namespace"].as_str().unwrap_or(DEFAULT_NAMESPACE).to_owned();
+    Some((namespace, Object::observed(document)?))
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read_text(text: &str) -> Result<Manifests, String> {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("a.yaml");
-        std::fs::write(&file, text).unwrap();
-        read(&[folder.path().to_owned()]).map_err(|error| error.to_string().replace(file.to_str().unwrap(), "a.yaml"))
-    }
-
-    #[test]
-    fn every_document_is_taken_or_named() {
-        let text = "apiVersion: kafka.strimzi.io/v1beta1\nkind: Kafka\nmetadata: {name: a}\n---\nkind: Secret\nmetadata: {name: s, namespace: other}\nstringData: {k: v}\n\
-                    ---\napiVersion: kafka.strimzi.io/v1\nkind: KafkaUser\nmetadata: {name: u}\n---\nkind: Deployment\nmetadata: {name: d}\n";
-        let manifests = read_text(text).unwrap();
-        assert_eq!(manifests.kafkas[0].namespace(), "default");
-        let (namespace, secret) = &manifests.objects[0];
-        assert_eq!((namespace.as_str(), &secret.body["data"]["k"]), ("other", &Value::from("dg==")));
-        assert_eq!((manifests.users[0].name(), manifests.unserved.len()), ("u", 1));
-    }
-
-    #[test]
-    fn what_cannot_be_used_is_named_with_its_file() {
-        const KAFKA: &str = "apiVersion: kafka.strimzi.io/v1\nkind: Kafka\n";
-        let kafka = format!("{KAFKA}metadata: {{name: a}}\n");
-        for (text, words) in [
-            (
-                "apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nmetadata: {name: t}\n",
-                "there is no Kafka resource in",
-            ),
-            (
-                "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\nstringData: {pin: 1234}\n",
-                "a.yaml is not a valid manifest: Secret default/s: stringData.pin must be a string",
-            ),
-            ("kind: [\n", "a.yaml is not a valid manifest: "),
-            ("kind: Kafka\nmetadata: {}\n", "a.yaml: a Kafka has no metadata.name"),
-            (&format!("{kafka}---\n{kafka}"), "a.yaml: Kafka default/a is defined twice"),
-            (&format!("{KAFKA}metadata: {{name: a, namespace: ../b}}\n"), "a.yaml: `../b` is not a valid name"),
-            (
-                &format!("{KAFKA}metadata: {{name: a, namespace: ottla.lock}}\n"),
-                "a.yaml: `ottla.lock` is not a valid name",
-            ),
-            (
-                "apiVersion: kafka.strimzi.io/v9\nkind: Kafka\nmetadata: {name: a}\n",
-                "a.yaml: kafka.strimzi.io/v9 is not a version of Kafka",
-            ),
-        ] {
-            let refused = read_text(text).unwrap_err();
-            assert!(refused.starts_with(words), "{refused}");
-        }
-    }
-}
+mod tests;

@@ -1,7 +1,7 @@
 //! The object store of a namespace, in place of the API server: the fields that plans have applied, and those that
 //! Kubernetes would have added. Only the metadata of objects is interpreted here.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::Kind;
 use ottla_plan::{Action, Object, ObjectKey, ObjectKind};
@@ -115,16 +115,13 @@ impl Objects {
         self.0.retain(|key, _| is_kept(key));
     }
 
-    /// Deletes the Secrets that a resource owns, as the garbage collector of Kubernetes would.
-    pub(crate) fn remove_secrets_of(&mut self, kind: Kind, name: &str) {
-        self.remove_owned(ObjectKind::Secret, kind, name);
-    }
-
-    /// Deletes the objects of one kind that a resource owns.
-    pub(crate) fn remove_owned(&mut self, owned: ObjectKind, kind: Kind, name: &str) {
+    /// Deletes the objects of one kind that the named resources own, as the garbage collector of Kubernetes would.
+    pub(crate) fn remove_owned(&mut self, owned: ObjectKind, kind: Kind, names: &BTreeSet<&str>) {
         for object in self.of_kind(owned) {
-            let mut owners = object.body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-            if owners.any(|owner| owner["kind"] == kind.name() && owner["name"] == name) {
+            let owners = object.body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
+            let mut owners =
+                owners.filter(|owner| owner["kind"] == kind.name()).filter_map(|owner| owner["name"].as_str());
+            if owners.any(|name| names.contains(name)) {
                 self.remove(&object.key);
             }
         }

@@ -58,10 +58,8 @@ impl Balancers {
         state.rebalances.retain(has_cluster);
         pass_on_requests(&rebalances.extract_if(.., names_generated).collect::<Vec<_>>(), state);
         rebalances.extend(state.rebalances.iter().cloned());
-        for (namespace, name) in state.known(KIND) {
-            if !rebalances.iter().any(|resource| resource.namespace() == namespace && resource.name() == name) {
-                forget(state, &namespace, &name);
-            }
+        for (namespace, name) in state.removed(rebalances) {
+            forget(state, &namespace, &name);
         }
         for resource in rebalances {
             state.identify(resource)?;
@@ -159,7 +157,7 @@ fn pass_on_requests(manifests: &[KafkaRebalance], state: &mut State) {
 fn forget(state: &mut State, namespace: &str, name: &str) {
     state.forget(KIND, namespace, name);
     if let Some(namespace) = state.namespaces.get_mut(namespace) {
-        namespace.objects.remove_owned(ObjectKind::ConfigMap, Kind::KafkaRebalance, name);
+        namespace.objects.remove_owned(ObjectKind::ConfigMap, Kind::KafkaRebalance, &[name].into());
     }
 }
 

@@ -1,12 +1,12 @@
 //! The state that persists between runs: the objects, nodes and ports of each namespace, and for each resource the
 //! fields that an API server would keep (uid, generation and status).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_connect_plan::WantedWorker;
 use ottla_connect_plan::connector::still_answered;
-use ottla_crds::{CustomResource, KafkaRebalance, WorkerResource, resource::Marker};
+use ottla_crds::{CustomResource, KafkaRebalance, Kind, WorkerResource, resource::Marker};
 use ottla_plan::names::Keys;
 use ottla_plan::platform::Socket;
 use ottla_plan::{Object, ObjectKey, ObjectKind, WantedNode, World, names, world};
@@ -110,10 +110,9 @@ impl State {
         for (home, object) in objects {
             self.namespaces.entry(home.clone()).or_default().objects.bring(&object.key, object.body.clone())?;
         }
+        let listed: BTreeSet<_> = objects.iter().map(|(home, object)| (home, &object.key)).collect();
         for (name, namespace) in &mut self.namespaces {
-            namespace
-                .objects
-                .remove_unlisted(|key| objects.iter().any(|(home, object)| home == name && object.key == *key));
+            namespace.objects.remove_unlisted(|key| listed.contains(&(name, key)));
         }
         Ok(())
     }
@@ -141,6 +140,28 @@ impl State {
     pub(crate) fn forget_resources(&mut self) {
         self.resources.clear();
         self.rebalances.clear();
+    }
+
+    /// Returns the namespaces and names of the recorded resources of a kind that are not among those `present`.
+    pub(crate) fn removed<K: Marker>(&self, present: &[CustomResource<K>]) -> Vec<(String, String)> {
+        let present: BTreeSet<_> = present.iter().map(|resource| (resource.namespace(), resource.name())).collect();
+        let mut removed = self.known(K::NAME);
+        removed.retain(|(home, name)| !present.contains(&(home.as_str(), name.as_str())));
+        removed
+    }
+
+    /// Deletes the Secrets of resources of a kind, and forgets the resources.
+    pub(crate) fn forget_with_secrets(&mut self, kind: Kind, resources: &[(String, String)]) {
+        let mut by_namespace: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for (home, name) in resources {
+            self.forget(kind.name(), home, name);
+            by_namespace.entry(home).or_default().insert(name);
+        }
+        for (home, names) in by_namespace {
+            if let Some(namespace) = self.namespaces.get_mut(home) {
+                namespace.objects.remove_owned(ObjectKind::Secret, kind, &names);
+            }
+        }
     }
 
     /// Returns the namespaces and names of all recorded resources of a kind.

@@ -5,6 +5,7 @@
 //! Between passes, the results of the connectors' jobs are recorded.
 
 mod connectors;
+mod input;
 mod nodes;
 mod servers;
 mod view;
@@ -21,12 +22,14 @@ use ottla_crds::Kafka;
 use ottla_pki::{CryptoError, KeySize, PrivateKey};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
 use ottla_plan::question::ROUNDS_MAX;
+use ottla_plan::status::condition;
 use ottla_plan::{Action, Answer, ObjectKind, Plan, Progress, Question, Settings, World, names, plan_kafka, world};
 use serde_json::Value;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::connectors::Group;
+pub use self::input::Input;
 use self::nodes::refused;
 pub(crate) use self::workers::WORKERS;
 use crate::connectors::{Jobs, Key};
@@ -35,8 +38,8 @@ use crate::manifests::{self, ManifestError, Manifests};
 use crate::process::{Process, Program, Stop};
 use crate::rebalances::{Balancers, FolderStore};
 use crate::state::{Namespace, State};
-use crate::topics::{self, Topics};
-use crate::users::{self, Users};
+use crate::topics::Topics;
+use crate::users::Users;
 use crate::{bindings, now, ports, random};
 
 /// How often the manifests are polled for changes.
@@ -96,6 +99,10 @@ struct Supervisor {
     options: Options,
     settings: Settings,
     state: State,
+    /// The paths of the manifests: those of the options, and those that were added since.
+    files: Vec<PathBuf>,
+    /// Their fingerprint when they were last read.
+    fingerprint: String,
     manifests: Manifests,
     processes: BTreeMap<NodeKey, Process>,
     topics: Topics,
@@ -114,15 +121,21 @@ struct Supervisor {
 /// Runs the clusters until `stop` completes, and then stops their nodes.
 ///
 /// # Errors
-/// When the manifests are unusable at startup. If they become unusable later, the clusters keep running unchanged.
-pub async fn run(folder: Folder, options: Options, stop: impl Future<Output = ()>) -> Result<(), LocalError> {
-    let seen = manifests::fingerprint(&options.files);
-    let manifests = manifests::read(&options.files)?;
+/// When the folder cannot be used. If the manifests become unusable, the clusters keep running unchanged.
+pub async fn run(
+    folder: Folder,
+    options: Options,
+    input: Input,
+    stop: impl Future<Output = ()>,
+) -> Result<(), LocalError> {
+    let Input { fingerprint, manifests } = input;
     // There is no pod network to protect, and nothing drains machines.
     let settings = Settings { network_policies: false, disruption_budgets: false, ..Settings::default() };
     let state = folder.load()?;
     let mut supervisor = Supervisor {
         folder,
+        files: options.files.clone(),
+        fingerprint,
         options,
         settings,
         state,
@@ -140,7 +153,7 @@ pub async fn run(folder: Folder, options: Options, stop: impl Future<Output = ()
     };
     supervisor.begin().await;
     supervisor.take(manifests)?;
-    supervisor.work(seen, stop).await;
+    supervisor.work(stop).await;
     match supervisor.folder.exists() {
         true => supervisor.end().await,
         // The folder is gone, so there is nowhere to save the state. Dropping the processes stops them.
@@ -179,49 +192,9 @@ impl Supervisor {
         }
     }
 
-    /// Adopts newly read manifests.
-    fn take(&mut self, mut manifests: Manifests) -> Result<(), LocalError> {
-        manifests.kafkas.iter_mut().try_for_each(|kafka| self.state.identify(kafka))?;
-        manifests.pools.iter_mut().try_for_each(|pool| self.state.identify(pool))?;
-        manifests.topics.iter_mut().try_for_each(|topic| self.state.identify(topic))?;
-        manifests.users.iter_mut().try_for_each(|user| self.state.identify(user))?;
-        manifests.accesses.iter_mut().try_for_each(|access| self.state.identify(access))?;
-        manifests.workers.iter_mut().try_for_each(|workers| self.state.identify(workers))?;
-        manifests.connectors.iter_mut().try_for_each(|connector| self.state.identify(connector))?;
-        manifests.servers.iter_mut().try_for_each(|servers| self.state.identify(servers))?;
-        manifests.schemas.iter_mut().try_for_each(|schema| self.state.identify(schema))?;
-        servers::add_generated_users(&mut manifests, &mut self.state)?;
-        servers::forget_removed_schemas(&manifests, &mut self.state);
-        self.schemas_due.clear();
-        self.state.import(&manifests.objects)?;
-        self.balancers.take(&mut manifests, &mut self.state)?;
-        topics::report_unserved(&mut manifests.topics, &manifests.kafkas, &mut self.state);
-        self.topics.make_due();
-        users::report_unserved(&mut manifests.users, &manifests.kafkas, &mut self.state);
-        self.users.make_due();
-        let path = self.folder.path();
-        users::delete_removed(&manifests.users, &mut self.state, path).map_err(refused(path))?;
-        (self.manifests, self.complaint) = (manifests, None);
-        self.forget_removed_topics();
-        Ok(())
-    }
-
-    /// Forgets KafkaTopics that are no longer in the manifests. Their topics stay: a line deleted by mistake must not
-    /// delete records.
-    fn forget_removed_topics(&mut self) {
-        for (namespace, name) in self.state.known("KafkaTopic") {
-            let is_there =
-                self.manifests.topics.iter().any(|topic| topic.namespace() == namespace && topic.name() == name);
-            if !is_there {
-                tracing::info!("KafkaTopic {namespace}/{name} was removed from the manifests; its topic stays");
-                self.state.forget("KafkaTopic", &namespace, &name);
-            }
-        }
-    }
-
-    async fn work(&mut self, mut seen: String, stop: impl Future<Output = ()>) {
+    async fn work(&mut self, stop: impl Future<Output = ()>) {
         let mut stop = std::pin::pin!(stop);
-        let (mut last, mut passes) = (seen.clone(), 0);
+        let (mut last, mut passes) = (self.fingerprint.clone(), 0);
         loop {
             let next = tokio::select! {
                 // Do not wait for the pass to finish: each hung broker would delay the shutdown.
@@ -250,29 +223,18 @@ impl Supervisor {
                         if !self.folder.exists() {
                             return tracing::error!("the folder {} was removed; stopping all nodes", self.folder.path().display());
                         }
-                        let present = manifests::fingerprint(&self.options.files);
+                        let files = self.wanted_files();
+                        let present = manifests::fingerprint(&files);
                         // A file that is still changing may be half written.
                         let is_settled = present == last;
                         last = present;
-                        if is_settled && last != seen {
-                            seen.clone_from(&last);
+                        if is_settled && last != self.fingerprint {
+                            (self.files, self.fingerprint) = (files, last.clone());
                             self.reread();
                             break;
                         }
                     }
                 }
-            }
-        }
-    }
-
-    /// Reads the manifests again. If they are invalid, the previous ones stay in effect.
-    fn reread(&mut self) {
-        let taken = manifests::read(&self.options.files).map_err(LocalError::from);
-        match taken.and_then(|manifests| self.take(manifests)) {
-            Ok(()) => tracing::info!("the manifests have changed"),
-            Err(error) => {
-                tracing::error!("{error}; everything goes on as it was");
-                self.complaint = Some(format!("{error}; everything goes on as it was"));
             }
         }
     }
@@ -314,12 +276,21 @@ impl Supervisor {
             }
         }
         self.settle_nodes(&kafka, &plan)?;
+        if condition(&kafka.status, "Ready").is_none() && condition(&plan.status, "Ready").is_some() {
+            // Topics and users that found no broker need not wait for their retry.
+            if self.topics.are_behind() {
+                self.topics.make_due();
+            }
+            if self.users.are_behind() {
+                self.users.make_due();
+            }
+        }
         let cluster = Cluster::of(&kafka, &plan, &self.world(&home));
         let of_topics = match (&plan.access, &plan.topics) {
             // A new cluster may not have enough brokers yet for a topic's replicas.
             (Some(access), Some(controller)) if can_serve(&plan) => {
                 let topics = &mut self.manifests.topics;
-                self.topics.pass(&cluster, access, controller, topics, &mut self.state).await
+                self.topics.pass(&cluster, (access, controller), topics, &mut self.state, &self.folder).await
             }
             _ => IDLE,
         };

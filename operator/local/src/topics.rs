@@ -14,71 +14,128 @@ use ottla_plan::topics::{topic_name, topic_unserved};
 use ottla_plan::{Access, names};
 use tokio::time::Instant;
 
+use crate::folder::Folder;
 use crate::now;
 use crate::state::State;
 
 /// The retry delay after a broker failed to respond or rejected a change.
 const RETRY: Duration = Duration::from_secs(2);
+/// The most topics that are reconciled together. The brokers must describe all their settings within one timeout.
+const BATCH_MAX: usize = 500;
 
-/// When the topics of each cluster are due, by its namespace and name.
+/// The schedule of the topics of each cluster, by its namespace and name.
 #[derive(Debug, Default)]
-pub(crate) struct Topics(BTreeMap<(String, String), Instant>);
+pub(crate) struct Topics(BTreeMap<(String, String), Schedule>);
+
+#[derive(Debug, Default)]
+struct Schedule {
+    /// The time at which each resource is due, by its place in the manifests. One that is absent is due now. A refused
+    /// topic is retried alone, because describing thousands of others takes seconds.
+    due: BTreeMap<usize, Instant>,
+    /// The earliest time at which any is due.
+    next: Option<Instant>,
+    /// True if the brokers did not answer, so that the statuses may be those of an earlier run.
+    is_behind: bool,
+}
+
+/// The KafkaTopics by the topic that they claim.
+pub(crate) struct Claims<'a>(BTreeMap<(&'a str, Option<&'a str>, &'a str), Vec<&'a KafkaTopic>>);
 
 impl Topics {
-    /// Makes all topics due in the next pass.
+    /// Makes all topics due in the next pass. It must be called when the manifests change.
     pub(crate) fn make_due(&mut self) {
         self.0.clear();
     }
 
-    /// Reconciles the topics of a cluster if they are due. Returns the time until they are due again.
+    /// Returns whether the topics of a cluster wait for its brokers to answer.
+    pub(crate) fn are_behind(&self) -> bool {
+        self.0.values().any(|schedule| schedule.is_behind)
+    }
+
+    /// Reconciles the topics of a cluster that are due. Returns the time until the next pass.
     pub(crate) async fn pass(
         &mut self,
         cluster: &Cluster,
-        access: &Access,
-        controller: &TopicController,
+        (access, controller): (&Access, &TopicController),
         topics: &mut [KafkaTopic],
         state: &mut State,
+        folder: &Folder,
     ) -> Duration {
-        let key = (cluster.namespace.clone(), cluster.name.clone());
-        if let Some(rest) = self.0.get(&key).and_then(|due| due.checked_duration_since(Instant::now())) {
+        let (schedule, began) =
+            (self.0.entry((cluster.namespace.clone(), cluster.name.clone())).or_default(), Instant::now());
+        if let Some(rest) = schedule.next.and_then(|next| next.checked_duration_since(began)) {
             return rest;
         }
-        let is_of = |topic: &&KafkaTopic| {
-            topic.namespace() == controller.namespace && topic.label(names::CLUSTER) == Some(&cluster.name)
-        };
-        let own: Vec<Arc<KafkaTopic>> = topics.iter().filter(is_of).cloned().map(Arc::new).collect();
-        let interval = Duration::from_millis(u64::try_from(controller.interval_ms).unwrap_or(u64::MAX));
-        let (mut next, mut verdicts) = (interval, Vec::new());
-        if let Err(error) = work(access, cluster, &own, &mut verdicts).await {
-            tracing::debug!("topics of {} have to wait: {error}", cluster.name);
-            next = RETRY;
-        }
-        for Verdict { resource, status, next: again, .. } in verdicts {
-            next = next.min(again.unwrap_or(Some(RETRY)).unwrap_or(interval));
-            let topic = topics.iter_mut().find(|topic| topic.metadata.uid == resource.metadata.uid);
-            if let Some((topic, status)) = topic.zip(status) {
-                if topic.status != status {
-                    // The plan may have waited for this change.
-                    next = next.min(RETRY);
-                }
-                state.report(topic, status);
+        let due = (0..topics.len()).filter(|place| {
+            let topic = &topics[*place];
+            let is_own =
+                topic.namespace() == controller.namespace && topic.label(names::CLUSTER) == Some(&cluster.name);
+            is_own && schedule.due.get(place).is_none_or(|due| *due <= began)
+        });
+        let due: Vec<usize> = due.collect();
+        let (claims, mut verdicts) = (Claims::of(topics), Vec::new());
+        schedule.is_behind = false;
+        for batch in due.chunks(BATCH_MAX) {
+            let tasks = batch.iter().map(|place| claims.task(&topics[*place])).collect();
+            if let Err(error) = work(access, cluster, tasks, &mut verdicts).await {
+                tracing::debug!("topics of {} have to wait: {error}", cluster.name);
+                schedule.is_behind = true;
+                break;
+            }
+            if BATCH_MAX < due.len() {
+                folder.show_progress(Some(&format!("{}: {} of {} topics", cluster.name, verdicts.len(), due.len())));
             }
         }
-        self.0.insert(key, Instant::now() + next);
-        next
+        let interval = Duration::from_millis(u64::try_from(controller.interval_ms).unwrap_or(u64::MAX));
+        let places: BTreeMap<String, usize> =
+            due.iter().map(|place| (topics[*place].name().to_owned(), *place)).collect();
+        let (ended, mut has_changed) = (Instant::now(), false);
+        schedule.due.extend(due.iter().map(|place| (*place, ended + RETRY)));
+        for Verdict { resource, status, next, .. } in verdicts {
+            let place = places[resource.name()];
+            schedule.due.insert(place, ended + next.unwrap_or(Some(RETRY)).unwrap_or(interval).min(interval));
+            if let Some(status) = status.filter(|status| *status != topics[place].status) {
+                has_changed = true;
+                state.report(&mut topics[place], status);
+            }
+        }
+        let next = schedule.due.values().min().copied().unwrap_or(ended + interval);
+        schedule.next = Some(next);
+        // The plan may have waited for a change.
+        if has_changed { RETRY.min(next - ended) } else { next - ended }
     }
+}
+
+impl<'a> Claims<'a> {
+    pub(crate) fn of(topics: &'a [KafkaTopic]) -> Claims<'a> {
+        let mut claims: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        topics.iter().for_each(|topic| claims.entry(claim(topic)).or_default().push(topic));
+        Claims(claims)
+    }
+
+    /// Returns the other resources that claim the topic of this one.
+    pub(crate) fn rivals<'s>(&'s self, topic: &'s KafkaTopic) -> impl Iterator<Item = &'s KafkaTopic> {
+        let claims: &BTreeMap<(&str, Option<&str>, &str), Vec<&KafkaTopic>> = &self.0;
+        claims.get(&claim(topic)).into_iter().flatten().copied().filter(move |other| other.name() != topic.name())
+    }
+
+    fn task(&self, topic: &KafkaTopic) -> Task<KafkaTopic> {
+        Task { resource: Arc::new(topic.clone()), siblings: self.rivals(topic).cloned().map(Arc::new).collect() }
+    }
+}
+
+fn claim(topic: &KafkaTopic) -> (&str, Option<&str>, &str) {
+    (topic.namespace(), topic.label(names::CLUSTER), topic_name(topic))
 }
 
 async fn work(
     access: &Access,
     cluster: &Cluster,
-    topics: &[Arc<KafkaTopic>],
+    tasks: Vec<Task<KafkaTopic>>,
     verdicts: &mut Vec<Verdict<KafkaTopic>>,
 ) -> Result<(), ClientError> {
     let mut open = Vec::new();
-    for topic in topics {
-        let rivals = topics.iter().filter(|other| !Arc::ptr_eq(other, topic) && topic_name(other) == topic_name(topic));
-        let task = Task { resource: Arc::clone(topic), siblings: rivals.cloned().collect() };
+    for task in tasks {
         match task.early_verdict(now()) {
             Some(verdict) => verdicts.push(verdict),
             None => open.push(task),

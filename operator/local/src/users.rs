@@ -32,12 +32,19 @@ struct Due {
     at: Instant,
     access: Access,
     controller: UserController,
+    /// True if the brokers did not answer, so that the statuses may be those of an earlier run.
+    is_behind: bool,
 }
 
 impl Users {
     /// Makes all users due in the next pass.
     pub(crate) fn make_due(&mut self) {
         self.0.clear();
+    }
+
+    /// Returns whether the users of a cluster wait for its brokers to answer.
+    pub(crate) fn are_behind(&self) -> bool {
+        self.0.values().any(|due| due.is_behind)
     }
 
     /// Reconciles the users of a cluster if they are due. Returns the time until they are due again.
@@ -62,7 +69,9 @@ impl Users {
         };
         let mut own: Vec<&mut KafkaUser> = users.iter_mut().filter(is_of).collect();
         let mut next = Duration::from_millis(u64::try_from(controller.interval_ms).unwrap_or(u64::MAX));
-        match work(kafka, access, controller, &own, state).await {
+        let worked = work(kafka, access, controller, &own, state).await;
+        let is_behind = worked.is_err() && !own.is_empty();
+        match worked {
             Ok((plans, refused)) => {
                 for (user, plan) in own.iter_mut().zip(plans) {
                     if plan.is_waiting || refused.contains_key(user.name()) {
@@ -79,7 +88,10 @@ impl Users {
         for user in own {
             client_files::write(kafka, user, state, folder)?;
         }
-        self.0.insert(key, Due { at: Instant::now() + next, access: access.clone(), controller: controller.clone() });
+        self.0.insert(
+            key,
+            Due { at: Instant::now() + next, access: access.clone(), controller: controller.clone(), is_behind },
+        );
         Ok(next)
     }
 }
@@ -160,15 +172,8 @@ pub(crate) fn report_unserved(users: &mut [KafkaUser], kafkas: &[Kafka], state: 
 /// Deletes the Secrets and files of users that are no longer in the manifests. Unlike topics and clusters, users have
 /// no data to lose, and a removed user must not be able to log in.
 pub(crate) fn delete_removed(users: &[KafkaUser], state: &mut State, folder: &Path) -> std::io::Result<()> {
-    for (home, name) in state.known("KafkaUser") {
-        if users.iter().any(|user| user.namespace() == home && user.name() == name) {
-            continue;
-        }
-        if let Some(namespace) = state.namespaces.get_mut(&home) {
-            namespace.objects.remove_secrets_of(Kind::KafkaUser, &name);
-        }
-        client_files::remove(folder, &home, &name)?;
-        state.forget("KafkaUser", &home, &name);
-    }
+    let removed = state.removed(users);
+    removed.iter().try_for_each(|(home, name)| client_files::remove(folder, home, name))?;
+    state.forget_with_secrets(Kind::KafkaUser, &removed);
     Ok(())
 }

@@ -1,6 +1,9 @@
 //! The snapshot that other commands read during and after a run: resources with their statuses, and nodes. It contains
 //! no keys.
 
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
 use ottla_crds::{
     Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, SchemaResource,
     ServerResource, WorkerResource,
@@ -43,6 +46,24 @@ pub struct View {
     pub nodes: Vec<Node>,
     /// Problems that belong to no resource's status, such as an unreadable file.
     pub complaints: Vec<String>,
+    /// The file and the line of the fault of each resource that is not ready, by [`crate::manifests::title`].
+    #[serde(default)]
+    pub places: BTreeMap<String, String>,
+    /// True while topics or users wait for their brokers to answer. Their statuses may then be outdated.
+    #[serde(default)]
+    pub is_behind: bool,
+    /// The absolute paths of the manifests.
+    #[serde(default)]
+    pub files: Vec<String>,
+    /// The [`crate::manifests::fingerprint`] of those files when they were last read.
+    #[serde(default)]
+    pub fingerprint: String,
+    /// The address at which clients reach the nodes.
+    #[serde(default)]
+    pub host: Option<IpAddr>,
+    /// The racks that were assigned to nodes.
+    #[serde(default)]
+    pub racks: BTreeMap<String, String>,
 }
 
 /// A node, a Connect worker or an HTTP server that runs as a process.

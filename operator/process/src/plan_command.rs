@@ -1,55 +1,21 @@
-//! `ottla-operator plan -f FILE`: prints the plan for resources, without a cluster.
+//! `ottla-operator plan -f FILE`: prints the plan for resources, without a cluster. `ottla_local::check` makes the plans,
+//! as it does for `ottla check`.
 
-use std::fmt::Write as _;
-use std::io::{Read, Write};
-use std::path::{Path, PathBuf};
+use std::io::Write;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail};
 use ottla_connect_plan::model::Connector;
-use ottla_connect_plan::{Inputs, plan_workers, validate};
-use ottla_crds::manifest::{DEFAULT_NAMESPACE, documents};
-use ottla_crds::{Kafka, KafkaConnector, KafkaNodePool, Kind, ServerResource, WorkerResource};
-use ottla_http_plan::{kafka_of, plan_servers};
-use ottla_pki::PrivateKey;
-use ottla_plan::platform::Platform;
-use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Answer, Object, Plan, Settings, World, plan_kafka};
+use ottla_connect_plan::validate;
+use ottla_crds::{KafkaConnector, Kind};
+use ottla_local::check::{Planned, check};
+use ottla_local::manifests::{Level, Manifests, escaped, survey};
+use ottla_plan::Settings;
+use ottla_plan::status::condition;
 use serde_json::Value;
 
-use crate::context::now;
 use crate::owner::Owner;
-
-/// The contents of the files.
-#[derive(Default)]
-struct Documents {
-    kafkas: Vec<Kafka>,
-    pools: Vec<KafkaNodePool>,
-    workers: Vec<WorkerResource>,
-    connectors: Vec<KafkaConnector>,
-    servers: Vec<ServerResource>,
-    /// Kubernetes objects, which answer the questions of plans.
-    objects: Vec<Object>,
-}
-
-/// Prints the plan of every cluster of brokers, workers or servers in the files, and the configuration of every connector. The
-/// exit code is a failure if any could not be planned.
-///
-/// # Errors
-/// When a file cannot be read, or holds nothing to plan.
-pub(crate) fn print(files: &[PathBuf], settings: &Settings) -> Result<ExitCode> {
-    let mut documents = Documents::default();
-    for file in files {
-        text(file).and_then(|text| documents.add(&text)).with_context(|| format!("read {}", file.display()))?;
-    }
-    let plans = documents.plans(settings)?;
-    if plans.is_empty() {
-        bail!("there is no Kafka resource in {files:?}, and none of Connect, MirrorMaker, a bridge or a registry");
-    }
-    let mut output = std::io::stdout().lock();
-    plans.iter().try_for_each(|plan| output.write_all(plan.text.as_bytes())).context("write the plan")?;
-    Ok(if plans.iter().all(|plan| plan.is_accepted) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
-}
 
 /// The plan of one resource.
 struct Printed {
@@ -57,113 +23,69 @@ struct Printed {
     is_accepted: bool,
 }
 
-impl Documents {
-    fn add(&mut self, text: &str) -> Result<()> {
-        for mut document in documents(text)? {
-            // Default the namespace, as kubectl would.
-            if let Some(metadata) = document.get_mut("metadata").and_then(Value::as_object_mut) {
-                metadata.entry("namespace").or_insert_with(|| DEFAULT_NAMESPACE.into());
-            }
-            match document["kind"].as_str().and_then(Kind::from_name) {
-                Some(Kind::Kafka) => self.kafkas.push(serde_json::from_value(document)?),
-                Some(Kind::KafkaNodePool) => self.pools.push(serde_json::from_value(document)?),
-                Some(Kind::KafkaConnector) => self.connectors.push(serde_json::from_value(document)?),
-                Some(kind) if Kind::WORKERS.contains(&kind) => self.workers.push(serde_json::from_value(document)?),
-                Some(kind) if Kind::SERVERS.contains(&kind) => self.servers.push(serde_json::from_value(document)?),
-                // Topics and users are not part of a plan.
-                _ => self.objects.extend(Object::observed(document)),
-            }
-        }
-        Ok(())
+/// Prints the plan of every cluster of brokers, workers or servers in the files, and the configuration of every connector. The
+/// exit code is a failure if a document is invalid, or a resource could not be planned.
+///
+/// # Errors
+/// When the files hold nothing to plan.
+pub(crate) fn print(files: &[PathBuf], settings: &Settings) -> Result<ExitCode> {
+    let manifests = survey(files);
+    manifests.remarks.iter().for_each(|remark| eprintln!("{remark}"));
+    let is_valid = manifests.remarks.iter().all(|remark| remark.level < Level::Error);
+    let plans = plans(&manifests, settings)?;
+    if plans.is_empty() && is_valid {
+        bail!("there is no Kafka resource in {files:?}, and none of Connect, MirrorMaker, a bridge or a registry");
     }
+    let mut output = std::io::stdout().lock();
+    plans.iter().try_for_each(|plan| output.write_all(plan.text.as_bytes())).context("write the plan")?;
+    Ok(if is_valid && plans.iter().all(|plan| plan.is_accepted) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
 
-    fn plans(&self, settings: &Settings) -> Result<Vec<Printed>> {
-        let mut plans = Vec::new();
-        for kafka in &self.kafkas {
-            let pools: Vec<_> =
-                self.pools.iter().filter(|pool| pool.namespace() == kafka.namespace()).cloned().collect();
-            plans.push(self.plan(kafka.into(), &|world| plan_kafka(kafka, &pools, world, settings, now()))?);
-        }
-        let others: Vec<&WorkerResource> = self.workers.iter().collect();
-        for resource in &self.workers {
-            let plan = |world: &World| {
-                let password = ottla_pki::random_password;
-                plan_workers(&Inputs { resource, others: &others, world, settings, now: now(), password }).plan
-            };
-            let mut printed = self.plan(resource.into(), &plan)?;
-            let (workers, _) = validate::workers(resource, &others, &Platform::default(), settings);
-            printed.text.extend(workers.iter().flat_map(|workers| &workers.connectors).map(configuration));
-            plans.push(printed);
-        }
-        let others = &Vec::from_iter(&self.servers);
-        for resource in &self.servers {
-            let is_named =
-                |kafka: &&Kafka| kafka.namespace() == resource.namespace() && Some(kafka.name()) == kafka_of(resource);
-            let (kafka, password) = (self.kafkas.iter().find(is_named), ottla_pki::random_password);
-            let plan = |world: &World| {
-                let inputs = ottla_http_plan::Inputs { resource, others, kafka, world, settings, now: now(), password };
-                plan_servers(&inputs).plan
-            };
-            let printed = self.plan(resource.into(), &plan)?;
-            // A registry that waits for its Kafka has no objects yet.
-            plans.push(Printed { is_accepted: !printed.text.contains("#   Stalled=True"), ..printed });
-        }
-        for resource in &self.connectors {
-            let (connector, findings) = validate::connector(resource);
-            let mut text = format!("# {}\n", Owner::from(resource));
-            for (title, findings) in [("Rejected", &findings.refusals), ("Warning", &findings.warnings)] {
-                text.extend(findings.iter().map(|one| format!("#   {title} {} {}\n", one.reason.name(), one.message)));
-            }
-            text.extend(connector.iter().map(configuration));
-            plans.push(Printed { text, is_accepted: connector.is_some() });
-        }
-        Ok(plans)
-    }
+fn plans(manifests: &Manifests, settings: &Settings) -> Result<Vec<Printed>> {
+    let plans = check(manifests, settings)?.plans.into_iter().map(of_plan);
+    Ok(plans.chain(manifests.connectors.iter().map(of_connector)).collect())
+}
 
-    /// Plans with the objects from the files, and lists the questions that they do not answer.
-    fn plan(&self, owner: Owner<'_>, make: &dyn Fn(&World) -> Plan) -> Result<Printed> {
-        let mut world = World::partial();
-        let near = self.objects.iter().filter(|object| object.body["metadata"]["namespace"] == owner.namespace());
-        near.for_each(|object| world.insert(object.clone()));
-        let (mut plan, mut unanswered) = (make(&world), String::new());
-        for _ in 0..ROUNDS_MAX {
-            if plan.questions.is_empty() {
-                break;
-            }
-            for question in std::mem::take(&mut plan.questions) {
-                match question.unanswered() {
-                    Some(answer @ Answer::MetricsRules(_)) => world.learn(question, answer),
-                    Some(answer) => {
-                        writeln!(unanswered, "#   {question}")?;
-                        world.learn(question, answer);
-                    }
-                    // The key is never used, so a cheap one will do.
-                    None => world.learn(question, Answer::PrivateKey(PrivateKey::sample()?)),
-                }
-            }
-            plan = make(&world);
-        }
-        if !unanswered.is_empty() {
-            unanswered.insert_str(0, "# Questions that the files do not answer; the plan assumes no for each\n");
-        }
-        Ok(Printed { text: format!("# {owner}\n{unanswered}{plan}"), is_accepted: !plan.objects.is_empty() })
+fn of_plan(Planned { kind, resource, mut plan, unanswered, connectors }: Planned) -> Printed {
+    let mut text = format!("# {resource}\n");
+    if !unanswered.is_empty() {
+        text += "# Questions that the files do not answer; the plan assumes no for each\n";
     }
+    text.extend(unanswered.iter().map(|question| format!("#   {}\n", escaped(&question.to_string()))));
+    // The messages quote the manifest, and must stay comments.
+    for condition in plan.status["conditions"].as_array_mut().into_iter().flatten() {
+        if let Some(Value::String(message)) = condition.get_mut("message") {
+            *message = escaped(message);
+        }
+    }
+    plan.notes.iter_mut().for_each(|note| *note = escaped(note));
+    text += &plan.to_string();
+    text.extend(connectors.iter().map(configuration));
+    // A registry that waits for its Kafka has no objects yet.
+    let is_accepted = match Kind::SERVERS.contains(&kind) {
+        true => condition(&plan.status, "Stalled").is_none(),
+        false => !plan.objects.is_empty(),
+    };
+    Printed { text, is_accepted }
+}
+
+fn of_connector(resource: &KafkaConnector) -> Printed {
+    let (connector, findings) = validate::connector(resource);
+    let mut text = format!("# {}\n", Owner::from(resource));
+    for (title, findings) in [("Rejected", &findings.refusals), ("Warning", &findings.warnings)] {
+        text.extend(
+            findings.iter().map(|one| format!("#   {title} {} {}\n", one.reason.name(), escaped(&one.message))),
+        );
+    }
+    text.extend(connector.iter().map(configuration));
+    Printed { text, is_accepted: connector.is_some() }
 }
 
 /// Formats the configuration of a connector as comments, so that the output remains a list of Kubernetes objects.
 fn configuration(connector: &Connector) -> String {
-    let mut text = format!("# Connector {}\n", connector.name);
+    let mut text = format!("# Connector {}\n", escaped(&connector.name));
     text.extend(connector.config.iter().map(|(key, value)| format!("#   {key:?}: {value:?}\n")));
     text
-}
-
-fn text(file: &Path) -> Result<String> {
-    if file == Path::new("-") {
-        let mut text = String::new();
-        std::io::stdin().read_to_string(&mut text)?;
-        return Ok(text);
-    }
-    Ok(std::fs::read_to_string(file)?)
 }
 
 #[cfg(test)]
@@ -171,9 +93,10 @@ mod tests {
     use super::*;
 
     fn plan(text: &str) -> String {
-        let mut documents = Documents::default();
-        documents.add(text).unwrap();
-        documents.plans(&Settings::default()).unwrap().into_iter().map(|plan| plan.text).collect()
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, text.replace("{kind: Kafka", "{apiVersion: kafka.strimzi.io/v1, kind: Kafka")).unwrap();
+        let plans = plans(&survey(&[file.path().to_owned()]), &Settings::default());
+        plans.unwrap().into_iter().map(|plan| plan.text).collect()
     }
 
     #[test]

@@ -5,6 +5,7 @@
 
 mod up {
     mod advice;
+    mod habits;
     mod healing;
 }
 
@@ -117,7 +118,7 @@ fn a_broken_file_changes_nothing_until_it_is_fixed() {
     start(&local);
     let before = Local::nodes(&local).unwrap();
     local.write("topic.yaml", "kind: [").unwrap();
-    let is_named = || Ok(local.said(&["status"])?.contains("topic.yaml is not a valid manifest").then_some(()));
+    let is_named = || Ok(local.said(&["status"])?.contains("topic.yaml:1: kind: not valid YAML").then_some(()));
     wait("the file is named", is_named).unwrap();
     produce(&local, &[], 0..10);
     local.await_condition(TOPIC, "Ready", "").unwrap();
@@ -126,7 +127,7 @@ fn a_broken_file_changes_nothing_until_it_is_fixed() {
     local.write("topic.yaml", &manifest("topic.yaml").replace("partitions: 3", "partitions: 4")).unwrap();
     wait("the file is read", || Ok((local.get(TOPIC)?["spec"]["partitions"] == 4).then_some(()))).unwrap();
     local.await_condition(TOPIC, "Ready", "").unwrap();
-    assert!(!local.said(&["status"]).unwrap().contains("is not a valid manifest"));
+    assert!(!local.said(&["status"]).unwrap().contains("not valid YAML"));
     assert_eq!(Local::nodes(&local).unwrap(), before);
     local.end().unwrap();
 }

@@ -96,11 +96,8 @@ impl Supervisor {
                 }
             }
         }
-        for (home, name) in self.state.known(Kind::KafkaConnector.name()) {
-            if !self.manifests.connectors.iter().any(|resource| resource.namespace() == home && resource.name() == name)
-            {
-                self.state.forget(Kind::KafkaConnector.name(), &home, &name);
-            }
+        for (home, name) in self.state.removed(&self.manifests.connectors) {
+            self.state.forget(Kind::KafkaConnector.name(), &home, &name);
         }
         self.jobs.want(jobs);
     }

@@ -121,10 +121,7 @@ impl Supervisor {
 
     /// Stops the nodes of clusters that are no longer in the manifests. Their claims stay.
     pub(super) fn stop_removed_clusters(&mut self) {
-        for (home, name) in self.state.known("Kafka") {
-            if self.manifests.kafkas.iter().any(|kafka| kafka.namespace() == home && kafka.name() == name) {
-                continue;
-            }
+        for (home, name) in self.state.removed(&self.manifests.kafkas) {
             let Some(namespace) = self.state.namespaces.get_mut(&home) else { continue };
             let pods: Vec<String> =
                 namespace.nodes.values().filter(|node| node.cluster == name).map(|node| node.pod.clone()).collect();

@@ -171,10 +171,8 @@ pub(super) fn add_generated_users(manifests: &mut Manifests, state: &mut State) 
 
 /// Forgets the Schemas that are no longer in the manifests. Their schemas stay in the registry.
 pub(super) fn forget_removed_schemas(manifests: &Manifests, state: &mut State) {
-    for (home, name) in state.known(Kind::Schema.name()) {
-        if !manifests.schemas.iter().any(|resource| resource.namespace() == home && resource.name() == name) {
-            tracing::info!("Schema {home}/{name} was removed from the manifests; it stays in its registry");
-            state.forget(Kind::Schema.name(), &home, &name);
-        }
+    for (home, name) in state.removed(&manifests.schemas) {
+        tracing::info!("Schema {home}/{name} was removed from the manifests; it stays in its registry");
+        state.forget(Kind::Schema.name(), &home, &name);
     }
 }

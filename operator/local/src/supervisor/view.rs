@@ -1,8 +1,16 @@
 //! Publishes the supervisor's state for other commands.
 
+use std::collections::BTreeMap;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use ottla_crds::resource::Marker;
+use ottla_crds::{CustomResource, Kafka};
+use ottla_plan::status::condition;
 use ottla_plan::{ObjectKind, names, world};
+use serde_json::Value;
 
 use super::{NodeKey, Supervisor};
+use crate::manifests::{Level, absolute, title};
 use crate::process::{Phase, Process};
 use crate::view::{Node, View};
 
@@ -12,6 +20,7 @@ impl Supervisor {
         if let Err(error) = self.folder.show(&self.view()) {
             tracing::warn!("{error}");
         }
+        self.folder.show_progress(None);
     }
 
     pub(super) fn view(&self) -> View {
@@ -40,6 +49,7 @@ impl Supervisor {
                 log: process.log().display().to_string(),
             })
         };
+        let remarks = self.manifests.remarks.iter().map(ToString::to_string);
         View {
             process: std::process::id(),
             kafkas: self.manifests.kafkas.clone(),
@@ -53,7 +63,42 @@ impl Supervisor {
             servers: self.manifests.servers.clone(),
             schemas: self.manifests.schemas.clone(),
             nodes: self.processes.iter().filter_map(of_process).collect(),
-            complaints: self.complaint.iter().chain(&self.failures).chain(&self.manifests.unserved).cloned().collect(),
+            complaints: self.complaint.iter().chain(&self.failures).cloned().chain(remarks).collect(),
+            places: self.places(),
+            is_behind: self.topics.are_behind() || self.users.are_behind(),
+            files: absolute(&self.files).iter().map(|file| file.display().to_string()).collect(),
+            fingerprint: self.fingerprint.clone(),
+            host: Some(self.options.host),
+            racks: self.options.racks.clone(),
         }
     }
+
+    fn places(&self) -> BTreeMap<String, String> {
+        let (manifests, mut places) = (&self.manifests, BTreeMap::new());
+        let mut add = |(kind, metadata, status): (&str, &ObjectMeta, &Value)| {
+            let Some(message) = condition(status, "Stalled").and_then(|stalled| stalled["message"].as_str()) else {
+                return;
+            };
+            let [namespace, name] =
+                [&metadata.namespace, &metadata.name].map(|text| text.as_deref().unwrap_or_default());
+            let resource = title(kind, namespace, name);
+            if let Some(remark) = manifests.remark(Level::Error, &resource, message) {
+                places.insert(resource, remark.place());
+            }
+        };
+        // A cluster and its pools repeat each other's refusals, so the place of one would often be wrong.
+        let has_pools =
+            |kafka: &&Kafka| manifests.pools.iter().any(|pool| pool.label(names::CLUSTER) == Some(kafka.name()));
+        manifests.kafkas.iter().filter(|kafka| !has_pools(kafka)).map(parts).for_each(&mut add);
+        manifests.topics.iter().map(parts).chain(manifests.users.iter().map(parts)).for_each(&mut add);
+        manifests.accesses.iter().map(parts).chain(manifests.connectors.iter().map(parts)).for_each(&mut add);
+        manifests.schemas.iter().map(parts).for_each(&mut add);
+        let hosts = manifests.workers.iter().chain(&manifests.servers);
+        hosts.map(|host| (host.kind.name(), &host.metadata, &host.status)).for_each(add);
+        places
+    }
+}
+
+fn parts<K: Marker>(resource: &CustomResource<K>) -> (&'static str, &ObjectMeta, &Value) {
+    (K::NAME, &resource.metadata, &resource.status)
 }

@@ -1,0 +1,257 @@
+//! Follows the view of a supervisor, and reports the start of its clusters and the problems that edits cause.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant, SystemTime};
+
+use ottla_crds::WorkerResource;
+use ottla_local::{View, folder};
+use ottla_plan::hibernation::{HIBERNATED, HIBERNATING, WAKING};
+use ottla_plan::topics::topic_name;
+
+use crate::clusters::{self, Resource, listeners, place_of, readiness, shown, shown_lines};
+use crate::output::count;
+use crate::print::{print_error, print_line};
+
+/// How long a node must be failing before it is reported.
+const FAILING_MIN: Duration = Duration::from_secs(2);
+/// How long there may be no output before the pending steps are reported.
+const SILENCE: Duration = Duration::from_secs(10);
+/// The shortest interval between lines of progress.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+/// The most problems that are printed at once. One mistake in a template may be in thousands of topics.
+const PROBLEMS_MAX: usize = 20;
+
+/// The states of connectors and Schemas that wait for their workers or registry, which report their own problems.
+const WAITING: [&str; 2] = ["WorkersNotReady", "RegistryNotReady"];
+/// The states in which a resource is as its manifest asks.
+const AS_ASKED: [&str; 4] = ["Ready", "Paused", "Unmanaged", HIBERNATED];
+
+/// The latest view of one supervisor.
+pub(super) struct Watch {
+    state: PathBuf,
+    process: u32,
+    stamp: Option<(u64, u64, SystemTime)>,
+    view: Option<View>,
+}
+
+impl Watch {
+    pub(super) fn new(state: &Path, process: u32) -> Watch {
+        Watch { state: state.to_owned(), process, stamp: None, view: None }
+    }
+
+    /// Returns the view and whether it is new, once the supervisor has written one.
+    pub(super) fn poll(&mut self) -> Option<(&View, bool)> {
+        let stamp = folder::view_stamp(&self.state);
+        let is_new = std::mem::replace(&mut self.stamp, stamp) != stamp;
+        if is_new {
+            self.view = clusters::view(&self.state).ok().filter(|view| view.process == self.process);
+        }
+        Some((self.view.as_ref()?, is_new))
+    }
+}
+
+/// Reports the progress of the clusters, printing each line once.
+pub(super) struct Reporter {
+    began: Instant,
+    last_output: Instant,
+    /// The lines that were already reported or are suppressed.
+    lines: BTreeSet<String>,
+    /// When each node began to fail, and whether that was reported. A node that restarts immediately is not reported.
+    failing_since: BTreeMap<String, (Instant, bool)>,
+    /// True once the start is over: everything became ready or failed.
+    is_over: bool,
+    /// The last line of progress.
+    progress: Option<String>,
+}
+
+impl Reporter {
+    pub(super) fn new() -> Reporter {
+        let (began, (lines, failing_since, progress)) = (Instant::now(), Default::default());
+        Reporter { began, last_output: began, lines, failing_since, is_over: false, progress }
+    }
+
+    /// Reports the news. At the end of the start, it returns whether everything is as the manifests ask.
+    pub(super) fn follow(&mut self, watch: &mut Watch) -> Option<bool> {
+        // The periodic reconciliations of a running cluster are no news.
+        let progress = folder::progress(&watch.state).filter(|_| !self.is_over);
+        if let Some(line) = &progress
+            && progress != self.progress
+            && PROGRESS_INTERVAL < self.last_output.elapsed()
+        {
+            print_error(&format!("  … {}", shown(line)));
+            (self.progress, self.last_output) = (progress.clone(), Instant::now());
+        }
+        let (view, is_new) = watch.poll()?;
+        // Looking at thousands of topics is too slow for every poll.
+        let is_news = self.report_nodes(view) || is_new;
+        if self.is_over {
+            if is_news {
+                self.report_changes(view);
+            }
+            return None;
+        }
+        if is_news || (progress.is_none() && SILENCE < self.last_output.elapsed()) {
+            self.report_start(view);
+        }
+        self.is_over
+            .then(|| states(view).all(|(_, (word, _))| AS_ASKED.contains(&word.as_str())) && are_clients_ready(view))
+    }
+
+    /// Reports failures and lengthy steps of nodes. Returns whether a failure is new.
+    fn report_nodes(&mut self, view: &View) -> bool {
+        let mut has_failed = false;
+        self.failing_since.retain(|name, _| view.nodes.iter().any(|node| node.name == *name && !node.is_ready));
+        for (name, trouble) in view.nodes.iter().filter_map(|node| Some((&node.name, node.trouble.as_ref()?))) {
+            let (since, is_reported) =
+                self.failing_since.entry(name.clone()).or_insert_with(|| (Instant::now(), false));
+            if FAILING_MIN < since.elapsed() && !std::mem::replace(is_reported, true) {
+                print_error(&format!("  ✗ {name}: {}", shown_lines(trouble)));
+                has_failed = true;
+            }
+        }
+        for (name, activity) in view.nodes.iter().filter_map(|node| Some((&node.name, node.activity.as_ref()?))) {
+            self.once(&activity_line(name, activity), &activity_line(name, activity));
+        }
+        has_failed
+    }
+
+    fn report_start(&mut self, view: &View) {
+        let seconds = self.began.elapsed().as_secs_f64();
+        for node in view.nodes.iter().filter(|node| node.is_ready) {
+            self.once(&node.name, &format!("  ✓ {} is ready ({seconds:.1} s)", node.name));
+        }
+        let (words, awaited): (Vec<String>, Vec<Option<String>>) = view.kafkas.iter().map(readiness).unzip();
+        // Topics and users are served once their cluster is ready.
+        let mut served = view.topics.iter().map(readiness).chain(view.users.iter().map(readiness));
+        let is_served = !is_ready(view) || (!view.is_behind && served.all(|(word, _)| word != "Pending"));
+        if words.iter().all(|word| is_settled(word)) && is_served && (!is_ready(view) || self.are_clients_settled(view))
+        {
+            self.is_over = true;
+            return self.conclude(view, seconds);
+        }
+        if SILENCE < self.last_output.elapsed() {
+            let of_clients = hosts(view).map(readiness).chain(hosted(view).map(|(_, state)| state));
+            let of_clients = of_clients.filter(|(word, _)| !WAITING.contains(&word.as_str())).map(|(_, why)| why);
+            let awaited: Vec<String> = awaited.into_iter().chain(of_clients).flatten().collect();
+            self.last_output = Instant::now();
+            print_error(&format!("  … {}", awaited.join("; ")));
+        }
+    }
+
+    /// Returns whether all workers, servers, connectors and Schemas have become ready or failed.
+    fn are_clients_settled(&self, view: &View) -> bool {
+        let is_failing = |name: &String| self.failing_since.get(name).is_some_and(|(_, is_reported)| *is_reported);
+        let are_ready = hosts(view).all(|host| readiness(host).0 == "Ready");
+        let are_hosts_settled = hosts(view).all(|host| is_settled(&readiness(host).0));
+        let are_hosted_settled = hosted(view).all(|(_, (word, _))| is_settled(&word));
+        view.nodes.iter().any(|node| (node.roles == ["worker"] || node.roles == ["server"]) && is_failing(&node.name))
+            || (are_hosts_settled && (!are_ready || are_hosted_settled))
+    }
+
+    /// Reports the failures and warnings that result from edits to the manifests.
+    fn report_changes(&mut self, view: &View) {
+        let present = [failures(view), clusters::warnings(view)].concat();
+        // Forget resolved problems, so that they are reported if they recur.
+        let activities = view.nodes.iter().filter_map(|node| Some(activity_line(&node.name, node.activity.as_ref()?)));
+        let lasting: BTreeSet<String> = activities.chain(present.iter().cloned()).collect();
+        self.lines.retain(|line| lasting.contains(line));
+        self.report_problems(present);
+    }
+
+    fn report_problems(&mut self, mut problems: Vec<String>) {
+        problems.retain(|line| self.lines.insert(line.clone()));
+        problems.iter().take(PROBLEMS_MAX).for_each(|line| print_error(line));
+        if PROBLEMS_MAX < problems.len() {
+            print_error(&format!("and {} more: `ottla status` shows them", problems.len() - PROBLEMS_MAX));
+        }
+    }
+
+    fn once(&mut self, key: &str, text: &str) {
+        if self.lines.insert(key.to_owned()) {
+            self.last_output = Instant::now();
+            print_error(text);
+        }
+    }
+
+    fn conclude(&mut self, view: &View, seconds: f64) {
+        for kafka in view.kafkas.iter().filter(|kafka| readiness(*kafka).0 == "Ready") {
+            print_line(&format!("{} is ready after {seconds:.1} s", kafka.name()));
+            for [name, addresses, security] in listeners(kafka) {
+                print_line(&format!("  {addresses}  listener {name}: {security}"));
+            }
+        }
+        for workers in hosts(view).filter(|workers| readiness(*workers).0 == "Ready") {
+            print_line(&format!("{} is ready after {seconds:.1} s", workers.name()));
+            workers.status["url"].as_str().into_iter().for_each(|url| print_line(&format!("  {url}")));
+        }
+        let warnings = clusters::warnings(view);
+        let number = warnings.len() + view.complaints.len();
+        self.lines = warnings.into_iter().collect();
+        self.report_problems(failures(view));
+        if 0 < number {
+            print_line(&format!("  {} about the manifests: `ottla status` shows them", count(number, "warning")));
+        }
+        if is_ready(view) && !view.kafkas.is_empty() {
+            let topic = view.topics.iter().find(|topic| readiness(*topic).0 == "Ready").map_or("TOPIC", topic_name);
+            print_line(&format!(
+                "\nTry next:\n  ottla produce {topic}     type lines, end with Ctrl-D\n  ottla consume {topic}     read them\n  \
+                 ottla status\n  ottla down"
+            ));
+        }
+    }
+}
+
+/// Returns whether a state is final rather than transitional.
+fn is_settled(word: &str) -> bool {
+    !["Pending", "Creating", "Updating", HIBERNATING, WAKING].contains(&word) && !WAITING.contains(&word)
+}
+
+fn is_ready(view: &View) -> bool {
+    view.kafkas.iter().all(|kafka| readiness(kafka).0 == "Ready")
+}
+
+fn are_clients_ready(view: &View) -> bool {
+    hosts(view).map(state).chain(hosted(view)).all(|(_, (word, _))| AS_ASKED.contains(&word.as_str()))
+}
+
+/// Returns the resources that run workers or servers.
+fn hosts(view: &View) -> impl Iterator<Item = &WorkerResource> {
+    view.workers.iter().chain(&view.servers)
+}
+
+/// A resource, with its state in one word and the reason if it is not ready.
+type State<'a> = (&'a dyn Resource, (String, Option<String>));
+
+fn state(resource: &impl Resource) -> State<'_> {
+    (resource, readiness(resource))
+}
+
+/// Returns the states of the connectors and Schemas.
+fn hosted(view: &View) -> impl Iterator<Item = State<'_>> {
+    view.connectors.iter().map(state).chain(view.schemas.iter().map(state))
+}
+
+/// Returns the states of the clusters, and of the topics, users and bindings that do not wait for them.
+fn states(view: &View) -> impl Iterator<Item = State<'_>> {
+    let is_ready = is_ready(view);
+    let of_members = view.topics.iter().map(state).chain(view.users.iter().map(state));
+    let of_members = of_members.filter(move |(_, (word, _))| is_ready || word != "Pending");
+    let are_sources_ready = is_ready && view.users.iter().all(|user| readiness(user).0 == "Ready");
+    let of_accesses = view.accesses.iter().filter(move |_| are_sources_ready).map(state);
+    view.kafkas.iter().map(state).chain(of_members).chain(of_accesses)
+}
+
+fn activity_line(node: &str, activity: &str) -> String {
+    format!("  … {node}: {activity}")
+}
+
+/// Returns the problems that do not resolve by themselves.
+fn failures(view: &View) -> Vec<String> {
+    let all = states(view).chain(hosts(view).map(state)).chain(hosted(view));
+    let unready = all.filter(|(_, (word, _))| is_settled(word)).filter_map(|(resource, (word, why))| {
+        let why = why?;
+        Some(format!("{} is not ready ({word}): {why}{}", resource.name_and_status().0, place_of(view, resource)))
+    });
+    unready.chain(view.complaints.iter().map(|complaint| shown(complaint))).collect()
+}

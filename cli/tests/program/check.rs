@@ -1,0 +1,59 @@
+//! `ottla check`: its output and its exit status. The tests of `ottla-local` have the single findings.
+
+use crate::examples::run_examples;
+use crate::shell::Shell;
+
+const KAFKA: &str = "\
+apiVersion: kafka.strimzi.io/v1beta2
+kind: Kafka
+metadata: {name: shop}
+spec:
+  entityOperator: {topicOperator: {}}
+  kafka:
+    replicas: 1
+    storage: {type: persistent-claim, size: 1Gi}
+    listeners: [{name: plain, port: 9092, type: internal, tls: false}]
+    template: {pod: {metadata: {annotations: {audited: 'yes'}}}}
+";
+
+fn with_topic(spec: &str) -> Shell {
+    let shell = Shell::new("");
+    let metadata = "{name: orders, labels: {strimzi.io/cluster: shop}}";
+    let topic = format!("apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nmetadata: {metadata}\nspec:\n  {spec}\n");
+    std::fs::create_dir(shell.folder.path().join("topics")).unwrap();
+    std::fs::write(shell.folder.path().join("topics/orders.yaml"), topic).unwrap();
+    std::fs::write(shell.folder.path().join("kafka.yaml"), KAFKA).unwrap();
+    shell
+}
+
+#[test]
+fn the_examples_run_and_the_objects_can_be_read_again() {
+    let shell = with_topic("partitions: 3");
+    run_examples(&shell, "check");
+    let objects = ottla_crds::manifest::documents(&shell.run("ottla check --objects -f kafka.yaml")).unwrap();
+    let set = objects.iter().find(|object| object["kind"] == "StatefulSet").unwrap();
+    assert_eq!(set["spec"]["template"]["metadata"]["annotations"]["audited"], "yes");
+    assert!(!shell.folder.path().join(".ottla").exists());
+}
+
+#[test]
+fn errors_fail_and_warnings_fail_only_on_request() {
+    let shell = with_topic("partition: 3");
+    let printed = shell.run("ottla check topics");
+    assert!(
+        printed.starts_with("topics/orders.yaml:5: warning: KafkaTopic default/orders: spec.partition "),
+        "{printed}"
+    );
+    assert_eq!(shell.cells("ottla check topics", "level file line"), "warning topics/orders.yaml 5");
+    shell.fails("ottla check --strict topics", "0 errors and 1 warning");
+    shell.fails("ottla check absent.yaml topics", "1 error and 1 warning");
+    shell.fails("ottla check - < /dev/null", "nothing was checked");
+}
+
+#[test]
+fn a_value_cannot_command_the_terminal() {
+    let shell = with_topic(r#"config: {cleanup.policy: "\e[2J\u009b\nfine"}"#);
+    let printed = shell.run("! ottla check topics");
+    assert!(printed.lines().count() == 1 && printed.contains(r"\u{1b}[2J\u{9b}\nfine"), "{printed}");
+    assert!(!shell.run("! ottla check topics -o json").contains(['\u{1b}', '\u{9b}']));
+}

@@ -1,0 +1,81 @@
+//! Reads the manifests, and adopts them at the start and after each change.
+
+use std::path::PathBuf;
+
+use super::{LocalError, Supervisor, refused, servers};
+use crate::manifests::{self, ManifestError, Manifests};
+use crate::{topics, users};
+
+/// The manifests with which a run starts.
+#[derive(Debug)]
+pub struct Input {
+    pub(super) fingerprint: String,
+    pub(super) manifests: Manifests,
+}
+
+impl Input {
+    /// Reads the files, after taking their fingerprint so that no change is missed.
+    ///
+    /// # Errors
+    /// When any file is unusable.
+    pub fn read(files: &[PathBuf]) -> Result<Input, ManifestError> {
+        Ok(Input { fingerprint: manifests::fingerprint(files), manifests: manifests::read(files)? })
+    }
+}
+
+impl Supervisor {
+    /// Returns the paths of the options, followed by those that `ottla apply` has added.
+    pub(super) fn wanted_files(&self) -> Vec<PathBuf> {
+        let own = manifests::absolute(&self.options.files);
+        let added = self.folder.added().into_iter().filter(|file| !own.contains(file));
+        self.options.files.iter().cloned().chain(added).collect()
+    }
+
+    /// Reads the manifests again. If they are invalid, the previous ones stay in effect.
+    pub(super) fn reread(&mut self) {
+        let taken = manifests::read(&self.files).map_err(LocalError::from);
+        match taken.and_then(|manifests| self.take(manifests)) {
+            Ok(()) => tracing::info!("the manifests have changed"),
+            Err(error) => {
+                tracing::error!("{error}; everything goes on as it was");
+                self.complaint = Some(format!("{error}; everything goes on as it was"));
+            }
+        }
+    }
+
+    /// Adopts newly read manifests.
+    pub(super) fn take(&mut self, mut manifests: Manifests) -> Result<(), LocalError> {
+        manifests.kafkas.iter_mut().try_for_each(|kafka| self.state.identify(kafka))?;
+        manifests.pools.iter_mut().try_for_each(|pool| self.state.identify(pool))?;
+        manifests.topics.iter_mut().try_for_each(|topic| self.state.identify(topic))?;
+        manifests.users.iter_mut().try_for_each(|user| self.state.identify(user))?;
+        manifests.accesses.iter_mut().try_for_each(|access| self.state.identify(access))?;
+        manifests.workers.iter_mut().try_for_each(|workers| self.state.identify(workers))?;
+        manifests.connectors.iter_mut().try_for_each(|connector| self.state.identify(connector))?;
+        manifests.servers.iter_mut().try_for_each(|servers| self.state.identify(servers))?;
+        manifests.schemas.iter_mut().try_for_each(|schema| self.state.identify(schema))?;
+        servers::add_generated_users(&mut manifests, &mut self.state)?;
+        servers::forget_removed_schemas(&manifests, &mut self.state);
+        self.schemas_due.clear();
+        self.state.import(&manifests.objects)?;
+        self.balancers.take(&mut manifests, &mut self.state)?;
+        topics::report_unserved(&mut manifests.topics, &manifests.kafkas, &mut self.state);
+        self.topics.make_due();
+        users::report_unserved(&mut manifests.users, &manifests.kafkas, &mut self.state);
+        self.users.make_due();
+        let path = self.folder.path();
+        users::delete_removed(&manifests.users, &mut self.state, path).map_err(refused(path))?;
+        (self.manifests, self.complaint) = (manifests, None);
+        self.forget_removed_topics();
+        Ok(())
+    }
+
+    /// Forgets KafkaTopics that are no longer in the manifests. Their topics stay: a line deleted by mistake must not
+    /// delete records.
+    fn forget_removed_topics(&mut self) {
+        for (namespace, name) in self.state.removed(&self.manifests.topics) {
+            tracing::info!("KafkaTopic {namespace}/{name} was removed from the manifests; its topic stays");
+            self.state.forget("KafkaTopic", &namespace, &name);
+        }
+    }
+}
