@@ -8,6 +8,8 @@ mod adopt;
 mod advice;
 mod backup;
 mod balance;
+mod check;
+mod directories;
 mod dump_log;
 mod examples;
 mod groups;

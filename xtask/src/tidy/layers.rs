@@ -228,11 +228,12 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     ("schema-log", &[]),
     ("registry-api", &["formats", "schema-log", "text"]),
     ("registry", &["client", "http", "metrics", "registry-api", "schema-log"]),
-    ("crds", &[]),
-    ("metrics", &[]),
+    ("yaml", &[]),
+    ("crds", &["yaml"]),
+    ("metrics", &["yaml"]),
     ("pki", &["vocabulary"]),
-    ("plan", &["metrics", "balance", "crds", "config", "vocabulary", "authorization", "pki", "text"]),
-    ("connect-plan", &["metrics", "plan", "crds", "mirroring", "vocabulary", "config", "pki", "text"]),
+    ("plan", &["metrics", "balance", "crds", "config", "vocabulary", "authorization", "pki", "text", "yaml"]),
+    ("connect-plan", &["metrics", "plan", "crds", "mirroring", "vocabulary", "config", "pki", "text", "yaml"]),
     ("http-plan", &["connect-plan", "plan", "crds", "bridge-api", "config", "vocabulary", "pki"]),
     ("balancing", &["balance", "plan", "crds", "vocabulary"]),
     ("coordination", &["config"]),
@@ -268,6 +269,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
             "pki",
             "text",
             "config",
+            "yaml",
         ],
     ),
     ("advice", &["authorization", "vocabulary"]),
@@ -276,6 +278,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     (
         "console-cluster",
         &[
+            "yaml",
             "endpoint",
             "administration",
             "advice",
@@ -298,7 +301,18 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     ),
     (
         "console-screens",
-        &["records", "search", "plan", "registry-api", "advice", "client", "console-cluster", "http", "vocabulary"],
+        &[
+            "records",
+            "search",
+            "plan",
+            "registry-api",
+            "advice",
+            "client",
+            "console-cluster",
+            "http",
+            "vocabulary",
+            "yaml",
+        ],
     ),
     (
         "console",
@@ -318,6 +332,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     (
         "cli",
         &[
+            "yaml",
             "backup",
             "console",
             "console-cluster",
@@ -349,6 +364,7 @@ pub(super) const MAY_USE: &[(&str, &[&str])] = &[
     (
         "operator",
         &[
+            "local",
             "balancing",
             "metrics",
             "administration",
