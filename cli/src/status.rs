@@ -53,7 +53,7 @@ pub(crate) fn run(state: &Path, Arguments { target, output }: &Arguments) -> Res
             report["cluster"] = json!(clusters::full_name(&view, kafka));
             report
         });
-        print_line(&format!("{:#}", reports.collect::<serde_json::Value>()));
+        print_line(&format!("{:#}", reports.collect::<Value>()));
         return Ok(());
     }
     print_line(&text(&view, is_running));
