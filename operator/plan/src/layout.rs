@@ -28,7 +28,7 @@ impl Layout {
     /// Decides the layout. `pools` may include the pools of other clusters.
     pub(crate) fn decide(kafka: &Kafka, pools: &[KafkaNodePool], world: &World) -> Layout {
         let mut pools: Vec<KafkaNodePool> = validate::pools_of(kafka, pools).into_iter().cloned().collect();
-        if are_turned_off(kafka, &pools) && !pools.iter().any(|pool| has_nodes(kafka.name(), pool, world)) {
+        if are_turned_off(kafka, &pools) && !are_in_use(kafka, &pools, world) {
             return Layout { used: Vec::new(), unused: pools };
         }
         if lacks_controllers(kafka, &pools) {
@@ -106,20 +106,26 @@ fn lacks_controllers(kafka: &Kafka, pools: &[KafkaNodePool]) -> bool {
         && !pools.iter().any(|pool| has_role(pool, "controller") && 0 < replicas_of(pool))
 }
 
-/// Returns whether a pool has nodes, or the claims of a cluster that is being recreated.
-fn has_nodes(cluster: &str, pool: &KafkaNodePool, world: &World) -> bool {
+/// Returns whether pools define the nodes already, or the claims of a cluster that is being recreated are theirs.
+fn are_in_use(kafka: &Kafka, pools: &[KafkaNodePool], world: &World) -> bool {
     let pools_in = |kind| {
-        let ours = world.of_kind(kind).filter(|(_, body)| world::has_our_labels(body, cluster));
+        let ours = world.of_kind(kind).filter(|(_, body)| world::has_our_labels(body, kafka.name()));
         ours.filter_map(|(_, body)| world::label(body, names::POOL_NAME)).collect::<Vec<_>>()
     };
-    let mut present = [ObjectKind::ConfigMap, ObjectKind::StatefulSet, ObjectKind::Pod].map(pools_in).concat();
+    let running = [ObjectKind::ConfigMap, ObjectKind::StatefulSet, ObjectKind::Pod].map(pools_in).concat();
     // Beside running nodes, claims may be those of nodes that have left.
-    if present.is_empty() {
-        present = pools_in(ObjectKind::PersistentVolumeClaim);
-    }
-    // The nodes of a cluster without pools have the same names as those of a pool `kafka`.
-    let is_own = pool.name() != names::VIRTUAL_POOL || !pool.status["nodeIds"][0].is_null();
-    is_own && present.contains(&pool.name())
+    let present = if running.is_empty() { pools_in(ObjectKind::PersistentVolumeClaim) } else { running.clone() };
+    // The nodes of a deleted pool move to the pool that replaces it.
+    let has_named_pool = running.iter().any(|name| *name != names::VIRTUAL_POOL);
+    pools.iter().any(|pool| has_named_pool || (present.contains(&pool.name()) && owns_its_name(kafka, pool, world)))
+}
+
+/// Returns whether the nodes with a pool's name are its own. Those of a cluster without pools are named like those of a
+/// pool `kafka`, which tells them apart by its status or, if that was lost, by their number.
+fn owns_its_name(kafka: &Kafka, pool: &KafkaNodePool, world: &World) -> bool {
+    let started = i64::try_from(validate::started_nodes(kafka.name(), pool.name(), world).len()).unwrap_or(i64::MAX);
+    let is_larger = kafka.spec["kafka"]["replicas"].as_i64() < Some(started) && started <= replicas_of(pool);
+    pool.name() != names::VIRTUAL_POOL || !pool.status["nodeIds"][0].is_null() || is_larger
 }
 
 /// Makes the brokers controllers too, as in a cluster without pools. Separate controllers would need machines of their

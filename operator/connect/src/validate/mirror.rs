@@ -181,7 +181,9 @@ fn connectors<'a>(mirror: &Place<'a>, ends: &Ends<'_>, findings: &mut Findings) 
         let mut connector = connector::read(&place, &ends.connector_name(class), class, WORKERS, findings);
         convert_removed(&mut connector.config);
         connector.config.extend(patterns.clone());
-        if class == SOURCE && ends.source.alias == ends.target_alias {
+        let keeps_names =
+            connector.config.get("replication.policy.class").is_some_and(|policy| policy == IDENTITY_POLICY);
+        if class == SOURCE && keeps_names && ends.source.alias == ends.target_alias {
             let message = format!(
                 "{} copies nothing, because its source has the alias of its target (got {:?}); give the source another",
                 place.path(),

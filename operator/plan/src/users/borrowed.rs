@@ -39,12 +39,13 @@ pub(super) fn is_placeholder(secret: &Value) -> bool {
 /// Reduces a user's Secret to the part that the operator adds to a borrowed one.
 pub(super) fn reduce(wanted: &Object, resource: &KafkaUser) -> Object {
     let metadata = &wanted.body["metadata"];
+    // The user's template is left out: with an annotation for a replicator, it could export another tool's Secret.
     let mut annotations = metadata["annotations"].as_object().cloned().unwrap_or_default();
-    annotations.remove(names::APPLIED);
+    annotations.retain(|key, _| key.starts_with(names::OTTLA) && key != names::APPLIED);
     annotations.insert(names::BORROWED_BY.to_owned(), json!(resource.name()));
     // The other labels would replace those by which the Secret's own tool tracks it.
     let mut labels = metadata["labels"].as_object().cloned().unwrap_or_default();
-    labels.retain(|key, _| !key.starts_with("app.kubernetes.io/"));
+    labels.retain(|key, _| key.starts_with("strimzi.io/"));
     let metadata = json!({"name": metadata["name"], "namespace": metadata["namespace"], "labels": labels, "annotations": annotations});
     let mut object =
         Object::new(wanted.key.kind, &json!({"metadata": metadata, "data": {JAAS: wanted.body["data"][JAAS]}}));

@@ -131,7 +131,7 @@ pub(super) fn read(
         check_copies(key, &text, broker_count, &value, findings);
         config.insert(key.to_owned(), text);
     }
-    let is_for_kafka_4 = part.field("version").text().is_some_and(|version| version.starts_with("4."));
+    let is_for_kafka_4 = !part.field("version").text().is_some_and(|version| version.starts_with(['2', '3']));
     for (key, why) in outdated::convert_broker(&mut config, is_for_kafka_4) {
         findings.warn(&Subject::Kafka, Reason::Configuration, format!("{} {why}", place.field(&key).path()));
     }

@@ -84,8 +84,20 @@ fn a_pool_named_kafka_takes_the_nodes_over_once_it_is_enabled() {
     annotate(&mut kafka, names::NODE_POOLS, "disabled");
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(pods(&namespace).len(), 4);
+    pools[0].status.take();
+    namespace.converge(&mut kafka, &mut pools);
+    assert_eq!(pods(&namespace).len(), 4, "a restore loses the status");
     namespace.converge(&mut kafka, &mut []);
     assert_eq!(pods(&namespace), ["kafka-0", "kafka-1", "kafka-2"]);
+}
+
+#[test]
+fn a_running_pool_is_replaced_by_another_although_pools_are_turned_off() {
+    let (mut namespace, mut kafka) = (Namespace::default(), smallest());
+    namespace.converge(&mut kafka, &mut [dual("old", 1)]);
+    annotate(&mut kafka, names::NODE_POOLS, "disabled");
+    namespace.converge(&mut kafka, &mut [dual("new", 1)]);
+    assert_eq!(pods(&namespace), ["new-1"]);
 }
 
 #[test]

@@ -145,7 +145,6 @@ fn broker_settings_of_kafka_3_are_converted_with_a_warning() {
             "assignors=range\n",
         ),
         ("kafka.metrics.reporters", json!("a.Reporter, "), "kafka.metrics.reporters=a.Reporter\n"),
-        ("log.message.timestamp.difference.max.ms", json!(9), "log.message.timestamp.after.max.ms=9\n"),
     ] {
         let plan = plan_with("/kafka/config", json!({key: value}));
         assert_eq!(state(&plan.status), "NotReady Creating", "{:#}", plan.status);
@@ -153,10 +152,11 @@ fn broker_settings_of_kafka_3_are_converted_with_a_warning() {
         assert_says(&plan.status, &format!("spec.kafka.config[\"{key}\"] "));
     }
     let ignored = with(&smallest(), "/kafka/config", json!({"log.message.timestamp.difference.max.ms": 9}));
-    let (mut namespace, mut kafka) = built(&with(&ignored, "/kafka/version", json!("4.0.0")));
+    let (mut namespace, mut kafka) = built(&ignored);
     assert!(!file(&namespace.plan(&kafka, &[])).contains("after.max.ms"));
     kafka.spec["kafka"]["version"] = json!("3.9.0");
     assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])), [""; 0], "the successors are dynamic");
+    assert!(file(&namespace.plan(&kafka, &[])).contains("log.message.timestamp.after.max.ms=9\n"));
 }
 
 #[test]
