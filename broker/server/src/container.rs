@@ -25,8 +25,10 @@ use crate::{jaas_file, settings};
 /// # Errors
 /// If the file cannot be read, or a variable is malformed.
 pub(crate) fn read(environment: &Environment, warnings: &mut Vec<String>) -> Result<Properties> {
-    let of_apache = Some(environment.path("/mnt/shared/config/server.properties")).filter(|file| file.is_file());
-    let mounted = of_apache.or_else(|| environment.bitnami_file("server.properties"));
+    let files =
+        ["/mnt/shared/config/server.properties", "/etc/kafka/kafka.properties"].map(|file| environment.path(file));
+    let mounted =
+        files.into_iter().find(|file| file.is_file()).or_else(|| environment.bitnami_file("server.properties"));
     let mut properties = mounted.map_or_else(|| Ok(Properties::new()), |file| settings::read(&file))?;
     variables::apply(environment, &mut properties, warnings)?;
     Ok(properties)
@@ -45,7 +47,7 @@ pub(crate) fn complete(
     if !properties.contains("log.dirs") && !properties.contains("log.dir") {
         properties.set("log.dirs", storage::default_directory(environment).display().to_string());
     }
-    credentials::complete(environment, properties)
+    credentials::complete(environment, properties, warnings)
 }
 
 /// Returns the JAAS file that `KAFKA_OPTS` names, or else the one that is mounted for bitnami/kafka.

@@ -35,7 +35,18 @@ type Account = (String, String);
 ///
 /// # Errors
 /// If a file cannot be read, or a listener lacks the passwords that it needs.
-pub(super) fn complete(environment: &Environment, properties: &mut Properties) -> Result<()> {
+pub(super) fn complete(
+    environment: &Environment,
+    properties: &mut Properties,
+    warnings: &mut Vec<String>,
+) -> Result<()> {
+    if has_listener(properties, SecurityProtocol::uses_tls) {
+        add_bitnami_client_auth(environment, properties);
+    }
+    if !has_listener(properties, SecurityProtocol::uses_sasl) && environment.secret("KAFKA_CLIENT_PASSWORDS")?.is_some()
+    {
+        warnings.push("KAFKA_CLIENT_PASSWORDS: no effect, because no listener uses SASL".to_owned());
+    }
     add_secret_files(environment, properties)?;
     add_bitnami_stores(environment, properties)?;
     if variables::are_bitnamis(environment) && has_listener(properties, SecurityProtocol::uses_sasl) {
@@ -139,13 +150,20 @@ fn add_bitnami_stores(environment: &Environment, properties: &mut Properties) ->
     }
     properties.set("ssl.keystore.type", &kind);
     properties.set("ssl.truststore.type", kind);
-    properties.set("ssl.client.auth", environment.get("KAFKA_TLS_CLIENT_AUTH").unwrap_or("required"));
+    set_default(properties, "ssl.client.auth", "required");
+    Ok(())
+}
+
+/// Applies Bitnami's demands for clients' certificates, wherever the stores come from.
+fn add_bitnami_client_auth(environment: &Environment, properties: &mut Properties) {
+    if let Some(asked) = environment.get("KAFKA_TLS_CLIENT_AUTH") {
+        properties.set("ssl.client.auth", asked);
+    }
     for listener in declared::endpoints(properties, "listeners") {
         if let Some(asked) = environment.get(&format!("KAFKA_TLS_{}_CLIENT_AUTH", listener.name)) {
             properties.set(format!("listener.name.{}.ssl.client.auth", listener.name.to_lowercase()), asked);
         }
     }
-    Ok(())
 }
 
 fn add_bitnami_logins(environment: &Environment, properties: &mut Properties) -> Result<()> {

@@ -83,6 +83,11 @@ pub(crate) fn format(environment: &Environment, config: &BrokerConfig) -> Result
     if empty.is_empty() {
         return Ok(Vec::new());
     }
+    if !config.roles.broker && only_voter(config).is_ok() {
+        tracing::warn!(
+            "founding a cluster; brokers with the data of an earlier one of this id will set their partitions aside"
+        );
+    }
     let (voters, users) = (voters(environment, config)?, credentials::scram_users(environment, config)?);
     let how = Format { cluster_id, voters, features: Vec::new(), users, ignore_formatted: true };
     Ok(ottla_node::format(&disk, config, &how, seed()?, Clocks::start().now())?)
@@ -149,6 +154,10 @@ fn voters(environment: &Environment, config: &BrokerConfig) -> Result<InitialVot
         return Ok(InitialVoters::Unknown);
     }
     if let Some(named) = environment.get("KAFKA_INITIAL_CONTROLLERS") {
+        tracing::warn!(
+            "founding the quorum; remove KAFKA_INITIAL_CONTROLLERS once it runs, or a controller that loses its disk can \
+             erase committed metadata"
+        );
         return Ok(InitialVoters::Named(named.split(',').map(voter).collect::<Result<_>>()?));
     }
     if only_voter(config).is_ok() {

@@ -249,6 +249,13 @@ fn bitnamis_stores_are_found_and_ask_for_client_certificates() {
         &format!("{node} | KAFKA_TLS_TYPE=PEM | KAFKA_TLS_SSL_CLIENT_AUTH=none"),
         "ssl.keystore.key=keystore.key | ssl.truststore.type=PEM | listener.name.ssl.ssl.client.auth=none",
     );
+    Container::with(&[]).check(
+        &format!(
+            "{node} | KAFKA_CFG_SSL_KEYSTORE_LOCATION=/k.jks | KAFKA_CFG_SSL_KEYSTORE_PASSWORD=p
+                  KAFKA_CFG_SSL_TRUSTSTORE_LOCATION=/t.jks | KAFKA_TLS_CLIENT_AUTH=required"
+        ),
+        "ssl.client.auth=required",
+    );
 }
 
 #[test]
