@@ -189,6 +189,12 @@ pub(crate) fn apply(state: &Path, ApplyArguments { files: given }: &ApplyArgumen
     }
     let last = last.unwrap_or_default();
     let mut files: Vec<PathBuf> = last.files.iter().map(PathBuf::from).collect();
+    if let Some(gone) = files.iter().find(|file| !file.exists()) {
+        bail!(
+            "{} is followed, but gone: restore it, or run `ottla down`, and `ottla up` with the files to keep",
+            gone.display()
+        );
+    }
     manifests::read(&[&files[..], given].concat())?;
     let added: Vec<PathBuf> = manifests::absolute(given).into_iter().filter(|file| !files.contains(file)).collect();
     files.extend(added);
@@ -202,7 +208,7 @@ pub(crate) fn apply(state: &Path, ApplyArguments { files: given }: &ApplyArgumen
     // The statuses are those of the new files once the supervisor has read them as they are now.
     let is_read = |view: &View| {
         let followed: Vec<PathBuf> = view.files.iter().map(PathBuf::from).collect();
-        files.len() <= followed.len() && view.fingerprint == manifests::fingerprint(&followed)
+        files.iter().all(|file| followed.contains(file)) && view.fingerprint == manifests::fingerprint(&followed)
     };
     while !watch.poll().is_some_and(|(view, _)| is_read(view)) {
         check_alive()?;

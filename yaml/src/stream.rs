@@ -83,6 +83,12 @@ fn completed(text: &str) -> Cow<'_, str> {
 /// Adds a document to `found`, or its items if it is a list of resources.
 fn flatten(document: Document, found: &mut Vec<Result<Document, Error>>) {
     let Document { mut value, mut lines, repeated } = document;
+    let has_no_items = value.get("items").is_some_and(|items| items.is_null() || *items == Value::Array(Vec::new()));
+    if has_no_items && value["metadata"]["name"].is_string() {
+        let message = "a resource with a name must not have `items`; is a --- missing?".to_owned();
+        let error = Error { line: lines.line, field: Field::default(), message, partial: Box::new(value) };
+        return found.push(Err(error));
+    }
     let items = match value.get_mut("items") {
         Some(Value::Array(items)) => std::mem::take(items),
         Some(Value::Null) => return,

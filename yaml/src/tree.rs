@@ -167,7 +167,7 @@ impl<'a> Builder<'a> {
                     // For kubectl, a merged value also replaces one that stands before `<<`.
                     if entries.contains_key(&key) && !merged.contains(&key) {
                         match self.dialect {
-                            Dialect::Kubectl => self.note_repeated(&key, line),
+                            Dialect::Kubectl => self.note_repeated(&key, line)?,
                             Dialect::Java => continue,
                         }
                     }
@@ -178,7 +178,7 @@ impl<'a> Builder<'a> {
                 continue;
             };
             if !merged.remove(&key) && entries.contains_key(&key) {
-                self.note_repeated(&key, line);
+                self.note_repeated(&key, line)?;
             }
             self.path.push(Step::Key(key.clone()));
             let event = self.event()?;
@@ -226,10 +226,17 @@ impl<'a> Builder<'a> {
         Ok(entries)
     }
 
-    fn note_repeated(&mut self, key: &str, line: usize) {
+    fn note_repeated(&mut self, key: &str, line: usize) -> Result<(), String> {
+        // Each repetition copies the whole path.
+        let bytes = |step: &Step| size_of::<Step>() + if let Step::Key(key) = step { key.len() } else { 0 };
+        if !self.budget.try_spend(self.path.iter().map(bytes).sum()) {
+            self.path.clear();
+            return Err("too many keys are repeated; remove the repetitions".to_owned());
+        }
         let mut path = self.path.clone();
         path.push(Step::Key(key.to_owned()));
         self.repeated.push((Field(path), line));
+        Ok(())
     }
 
     fn too_deep(&mut self) -> String {

@@ -207,7 +207,13 @@ pub fn progress(path: &Path) -> Option<String> {
 /// When I/O fails, or a path is not UTF-8.
 pub fn add_manifests(path: &Path, manifests: &[PathBuf]) -> Result<(), FolderError> {
     let file = path.join(ADDED);
-    let text = serde_json::to_vec(manifests).map_err(io::Error::other);
+    // Several commands may add files at once.
+    let turn = File::open(path).map_err(refused(path))?;
+    flock(&turn, FlockOperation::LockExclusive).map_err(io::Error::from).map_err(refused(path))?;
+    let mut all: Vec<PathBuf> = read(&file)?.unwrap_or_default();
+    all.retain(|earlier| !manifests.contains(earlier));
+    all.extend_from_slice(manifests);
+    let text = serde_json::to_vec(&all).map_err(io::Error::other);
     text.and_then(|text| files::write(&file, &text)).map_err(refused(&file))
 }
 

@@ -181,7 +181,10 @@ impl Manifests {
         for (field, line) in repeated {
             let advice = if field.to_string() == "kind" { "put --- between documents" } else { "remove one" };
             let message = format!("{field} is set twice, and the last value counts; {advice}");
-            self.remarks.push(Remark { line: Some(line), ..remark(Level::Warning, message) });
+            // `ottla up` would take the swallowed resource for removed, and delete it.
+            let hides_resource = target == Target::Machine && ["kind", "items"].contains(&field.to_string().as_str());
+            let level = if hides_resource { Level::Error } else { Level::Warning };
+            self.remarks.push(Remark { line: Some(line), ..remark(level, message) });
         }
         if class == Class::Foreign {
             let why = match value["kind"].as_str() {

@@ -48,7 +48,8 @@ pub(super) fn classify(document: &Value) -> Result<Class, String> {
     let version = document["apiVersion"].as_str().unwrap_or_default();
     let (group, number) = version.split_once('/').unwrap_or(("", version));
     let is_ours = Kind::ALL.iter().any(|one| strsim::levenshtein(one.group(), group) * 4 <= one.group().len());
-    let may_be_ours = is_ours || !group.contains('.') || group.ends_with("strimzi.io");
+    let is_labeled = Kind::from_name(kind).is_some() && document["metadata"]["labels"][names::CLUSTER].is_string();
+    let may_be_ours = is_ours || is_labeled || !group.contains('.') || group.ends_with("strimzi.io");
     let known = || Kind::ALL.iter().map(|one| one.name()).chain(DATA_KINDS);
     match Kind::from_name(kind) {
         Some(kind) if kind.group() == group && kind.versions().contains(&number) => Ok(Class::Resource(kind)),

@@ -55,6 +55,8 @@ pub fn absolute(paths: &[PathBuf]) -> Vec<PathBuf> {
 pub fn fingerprint(paths: &[PathBuf]) -> String {
     let mut text = String::new();
     for path in absolute(paths) {
+        // A folder without manifests counts too.
+        let _ = writeln!(text, "{}", path.display());
         let inside = entries(&path).map(|entries| entries.into_iter().filter(|entry| is_manifest(entry)).collect());
         for file in inside.unwrap_or_else(|_| vec![path]) {
             let facts = file.metadata().ok().map(|facts| (facts.len(), facts.modified().ok()));

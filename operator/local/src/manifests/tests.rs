@@ -111,3 +111,16 @@ fn the_skipped_entries_of_a_folder_are_named() {
     let (_, remarks) = read_files(&[&files[..], &[("README.md", "["), (".git/a.yaml", "[")]].concat()).unwrap();
     assert_starts(&remarks, &["b.YAML: skipped", "more: skipped", "kustomization.yaml: skipped"]);
 }
+
+#[test]
+fn a_slip_that_would_hide_a_resource_is_an_error() {
+    let topic = format!("{TOPIC}metadata: {{name: t, labels: {{strimzi.io/cluster: a}}}}\n");
+    for (text, words) in [
+        (format!("{topic}apiVersion: v1\nkind: Service\n"), "kind is set twice"),
+        (format!("{topic}items: []\n"), "must not have `items`"),
+        (topic.replace("kafka.strimzi.io", "kafka.apache.org"), "apiVersion must be a version of KafkaTopic"),
+    ] {
+        let error = read_files(&[("a.yaml", &format!("{KAFKA}{text}"))]).map(drop).unwrap_err();
+        assert!(error.contains(words), "{error}");
+    }
+}
