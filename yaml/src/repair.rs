@@ -32,7 +32,7 @@ pub(crate) fn documents(
         let outcome = first.unwrap_or((documents, Some(error)));
         match builder.into_syntax_error().and_then(|error| corrected(&text, &error)) {
             Some(corrected) if budget.try_spend(corrected.len() * COST) => {
-                (text, first) = (corrected.into(), Some(outcome))
+                (text, first) = (corrected.into(), Some(outcome));
             }
             _ => return outcome,
         }

@@ -142,6 +142,6 @@ fn written_texts_stay_texts() {
 #[test]
 fn repeated_keys_below_a_long_key_are_refused() {
     let text = format!("? {}\n:\n{}", "k".repeat(100_000), "  a: 1\n".repeat(100));
-    let error = ottla_yaml::java_configuration(&text).unwrap_err();
+    let error = java_configuration(&text).unwrap_err();
     assert!(error.message.starts_with("too many keys are repeated"), "{}", error.message);
 }

@@ -11,6 +11,7 @@ const EXEMPT: &[&str] = &[
     "broker/objects/src/directory.rs",
     "broker/server/src/metrics/process.rs",
     "broker/server/src/volume.rs",
+    "cli/src/down.rs",
     "cli/src/dump_log",
     "cli/src/logs.rs",
     "cli/src/up.rs",

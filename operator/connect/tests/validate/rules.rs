@@ -90,7 +90,7 @@ fn warnings_name_the_field_without_effect() {
     ];
     let mirrors = [
         "spec: {mirrors: [{sourceConnector: null}]}",
-        "spec: {mirrors: [{source: {alias: west}}]}",
+        "spec: {mirrors: [{source: {alias: west}, sourceConnector: {config: {replication.policy.class: org.apache.kafka.connect.mirror.IdentityReplicationPolicy}}}]}",
         "spec: {mirrors: [{topicsExcludePattern: a, topicsBlacklistPattern: b}]}",
         "spec: {mirrors: [{checkpointConnector: {config: {replication.policy.separator: _}}}]}",
     ];
