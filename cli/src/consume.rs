@@ -43,7 +43,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("The same with the newer group protocol", "ottla consume orders --group audit --group-protocol consumer -n 2"),
 ];
 
-/// How often a member with `--end` looks at its positions. No record announces that it was assigned an exhausted partition.
+/// The interval at which a member with `--end` checks its positions. No record announces that it was assigned an exhausted partition.
 const END_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Options of `ottla consume`.

@@ -14,7 +14,7 @@ use crate::print::{print_error, print_line};
 
 /// How often to check whether the supervisor has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// How long a stop may take before it is explained.
+/// The time after which a slow stop is explained.
 const SILENCE: Duration = Duration::from_secs(1);
 
 /// Options of `ottla down`.

@@ -23,7 +23,7 @@ pub(super) enum Field {
     Key,
 }
 
-/// How a record is laid out.
+/// The layout of a printed record.
 #[derive(Clone, Copy)]
 pub(super) enum Layout<'a> {
     /// These fields, then the key with this separator, then the value.

@@ -13,9 +13,9 @@ use crate::clusters::{self, Resource, listeners, place_of, readiness, shown};
 use crate::output::count;
 use crate::print::{print_error, print_line};
 
-/// How long a node must be failing before it is reported.
+/// The time for which a node must be failing before it is reported.
 const FAILING_MIN: Duration = Duration::from_secs(2);
-/// How long there may be no output before the pending steps are reported.
+/// The time without output after which the pending steps are reported.
 const SILENCE: Duration = Duration::from_secs(10);
 /// The shortest interval between lines of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);

@@ -46,7 +46,7 @@ mod tests {
     #[test]
     fn copies_of_strimzis_images_are_recognized_and_builds_of_ottla_are_not() {
         for (reference, is_strimzis) in [
-            ("quay.io/strimzi/kafka@sha256:abc", true),
+            ("registry.test/strimzi/kafka@sha256:abc", true),
             ("harbor.test:5000/streaming/kafka:0.47.0-kafka-4.0.0", true),
             ("harbor.test/broker:1.0.0-rc1-kafka-4.2.0-arm64@sha256:abc", true),
             ("kafka:latest-kafka-3.8.1", true),
