@@ -44,7 +44,7 @@ function preloadFonts(): Plugin {
 export default defineConfig({
   plugins: [licenses(), preloadFonts()],
   build: {
-    outDir: "../server/page",
+    outDir: "../program/page",
     emptyOutDir: true,
     // The content security policy allows no `data:` URLs.
     assetsInlineLimit: 0,

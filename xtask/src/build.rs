@@ -19,7 +19,7 @@ use crate::{place, program, progress};
 
 /// The packages of the images. Selecting all gives their dependencies one set of features, so that those are compiled once.
 pub const IN_IMAGES: [&str; 6] =
-    ["ottla-server", "ottla-operator", "ottla-connect", "ottla-bridge", "ottla-registry", "ottla-console"];
+    ["ottla-broker", "ottla-operator", "ottla-connect", "ottla-bridge", "ottla-registry", "ottla-console"];
 
 /// The variable that names cargo's profile for these builds. Without it, they use `release`.
 pub const PROFILE: &str = "OTTLA_PROFILE";
@@ -125,7 +125,7 @@ pub fn profile() -> String {
 /// # Errors
 /// When the named file does not exist, or the build fails.
 pub fn broker_to_measure() -> Result<PathBuf> {
-    named_or_built("OTTLA_BROKER", "ottla-server", "ottla-broker")
+    named_or_built("OTTLA_BROKER", "ottla-broker", "ottla-broker")
 }
 
 /// Like [`broker_to_measure`], for `ottla-connect` and `OTTLA_CONNECT`.

@@ -1,4 +1,4 @@
-//! `cargo xtask console`: builds the console's page from `console/web` into `console/server/page`, which is committed so
+//! `cargo xtask console`: builds the console's page from `console/web` into `console/program/page`, which is committed so
 //! that `cargo build` needs no Node. Its subcommands run the page in Chromium, against real clusters.
 //!
 //! It installs what is missing: npm and Chromium from Debian, and the packages of `package-lock.json`.
@@ -13,7 +13,7 @@ use anyhow::{Context, Result, ensure};
 use crate::{packages, place, program, progress, tree};
 
 /// The built page, from the root of the checkout.
-pub const PAGE: &str = "console/server/page";
+pub const PAGE: &str = "console/program/page";
 
 /// The arguments of `cargo xtask console`.
 #[derive(clap::Args)]

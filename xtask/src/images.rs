@@ -111,7 +111,7 @@ struct Recipe {
     values: &'static str,
 }
 
-const BROKER: Recipe = Recipe { name: "broker", programs: &[("ottla-server", "ottla-broker")], values: "kafka.image" };
+const BROKER: Recipe = Recipe { name: "broker", programs: &[("ottla-broker", "ottla-broker")], values: "kafka.image" };
 const OPERATOR: Recipe =
     Recipe { name: "operator", programs: &[("ottla-operator", "ottla-operator")], values: "image" };
 const CONNECT: Recipe =
@@ -128,7 +128,7 @@ const HTTP: Recipe = Recipe {
     values: "kafkaBridge.image",
 };
 const KAFKA: Recipe =
-    Recipe { name: "kafka", programs: &[("ottla-server", "ottla-broker"), ("ottla-cli", "ottla")], values: "" };
+    Recipe { name: "kafka", programs: &[("ottla-broker", "ottla-broker"), ("ottla-cli", "ottla")], values: "" };
 
 /// An image in an archive.
 #[derive(Debug, Clone)]

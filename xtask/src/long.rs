@@ -450,7 +450,7 @@ fn ensure_subcommand(name: &str, version: &str) -> Result<()> {
 fn commit() -> Result<String> {
     let git = |arguments: &[&str]| program::output(Command::new("git").args(arguments).current_dir(place::checkout()));
     let commit = git(&["rev-parse", "--short", "HEAD"])?.trim().to_owned();
-    let changed = git(&["status", "--porcelain", "--untracked-files=no", "--", "broker"])?;
+    let changed = git(&["status", "--porcelain", "--untracked-files=no", "--", "broker", "lib"])?;
     Ok(if changed.is_empty() { commit } else { format!("{commit} and changes") })
 }
 

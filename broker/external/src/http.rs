@@ -13,7 +13,7 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Request, StatusCode};
 use ottla_config::broker::service::{HttpConfig, SecretSource, ServiceUrl};
-use ottla_outbound::{Client, Proxies};
+use ottla_http_client::{Client, Proxies};
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::{Semaphore, SemaphorePermit};

@@ -61,7 +61,7 @@ impl Opa {
         let engine = match &config.engine {
             // A proxy that refuses would look like an outage, in which `allow.on.error` allows everything.
             OpaEngine::Remote(url, http) => {
-                Engine::Remote(url.clone(), Box::new(connector.client_with(http, ottla_outbound::Proxies::default)?))
+                Engine::Remote(url.clone(), Box::new(connector.client_with(http, ottla_http_client::Proxies::default)?))
             }
             #[cfg(feature = "rego")]
             OpaEngine::Embedded { file, rule } => {

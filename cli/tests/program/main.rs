@@ -18,7 +18,7 @@ mod local;
 mod reassign;
 mod records;
 mod released;
-#[path = "../../../client/tests/scripted/mod.rs"]
+#[path = "../../../lib/client/tests/scripted/mod.rs"]
 mod scripted;
 mod shell;
 mod text;

@@ -13,7 +13,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use ottla_outbound::{Proxies, Proxy};
+use ottla_http_client::{Proxies, Proxy};
 use rustls::pki_types::CertificateDer;
 
 use crate::artifact::{Archive, MavenArtifact};

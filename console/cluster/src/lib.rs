@@ -3,7 +3,7 @@
 //! A [`Cluster`] observes one Kafka cluster for all viewers, and keeps its latest compact image. A [`Visitor`] acts as one
 //! person. A [`View`] is the image, restricted to what the brokers show that person. A route takes a [`Call`] and returns
 //! a [`Reply`] or a [`Problem`]; one that changes something is an [`Action`]. Deliberately not here: the routes
-//! (`console/screens`), sessions (`console/server`) and the wording of findings (`console/advice`).
+//! (`console/screens`), sessions (`console/program`) and the wording of findings (`console/advice`).
 //!
 //! Reading order: `route`, `problem`, `action`, `window`, `exact`, `advice`, `phrase`; then [`image`], `view`, `visitor`,
 //! `cluster`, and below them `survey` and `history`.

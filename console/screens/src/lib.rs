@@ -2,7 +2,7 @@
 //! mirror Kafka's API.
 //!
 //! Each module has `route`, which takes a [`Call`], and `types`, which lists what it exchanges with the page for
-//! [`typescript`]. Deliberately not here: sessions and the page's files (`console/server`), and observing a cluster
+//! [`typescript`]. Deliberately not here: sessions and the page's files (`console/program`), and observing a cluster
 //! (`console/cluster`).
 
 mod access;

@@ -1,6 +1,6 @@
 //! The operator as a function: custom resources and the observed world in, a [`Plan`] out.
 //!
-//! This crate has no Kubernetes or Kafka client, clock, thread or randomness. The shell (`operator/process`) observes,
+//! This crate has no Kubernetes or Kafka client, clock, thread or randomness. The shell (`operator/program`) observes,
 //! carries out the plan's actions in order, and writes the statuses.
 //!
 //! Reading order:

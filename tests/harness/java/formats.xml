@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The Java libraries of Apache Avro and of Protocol Buffers: the witnesses for registry/formats. -->
+<!-- The Java libraries of Apache Avro and of Protocol Buffers: the witnesses for lib/core/formats. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ottla.tests</groupId>

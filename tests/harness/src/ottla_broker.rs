@@ -30,7 +30,7 @@ impl OttlaBroker {
     /// # Errors
     /// When there is none; with the command that builds it.
     pub fn binary() -> Result<PathBuf> {
-        process::built("ottla-broker", "OTTLA_BROKER", "ottla-server")
+        process::built("ottla-broker", "OTTLA_BROKER", "ottla-broker")
     }
 
     /// Starts `ottla-broker --dev` on `folder/data` with free ports, with further arguments; returns once it is serving.

@@ -11,12 +11,12 @@ use anyhow::{Context, Result, ensure};
 /// Our programs, and the folders of their packages.
 const PROGRAMS: [(&str, &str); 7] = [
     ("ottla", "cli"),
-    ("ottla-broker", "broker/server"),
-    ("ottla-operator", "operator/process"),
+    ("ottla-broker", "broker/program"),
+    ("ottla-operator", "operator/program"),
     ("ottla-connect", "connect/program"),
-    ("ottla-bridge", "bridge/server"),
-    ("ottla-registry", "registry/server"),
-    ("ottla-console", "console/server"),
+    ("ottla-bridge", "bridge/program"),
+    ("ottla-registry", "registry/program"),
+    ("ottla-console", "console/program"),
 ];
 
 /// A fenced code block.

@@ -133,7 +133,7 @@ fn check_queries(testbed: &mut Testbed, spelling: &str) {
     ];
     await_panels(testbed, |place| !EVENT_PANELS.iter().any(|title| place.contains(title)));
 
-    let list = std::fs::read_to_string(checkout().join("metrics/tests/queried.txt")).unwrap();
+    let list = std::fs::read_to_string(checkout().join("lib/core/metrics/tests/queried.txt")).unwrap();
     let mut wanted = Vec::new();
     for line in list.lines().filter_map(|line| line.strip_prefix(spelling)) {
         let words: Vec<&str> = line.split_whitespace().collect();

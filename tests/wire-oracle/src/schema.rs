@@ -10,7 +10,7 @@ use ottla_wire_schema::{Message, parse};
 /// # Panics
 /// Panics with the file's name if a file cannot be read or parsed.
 pub fn messages() -> Vec<Message> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../broker/core/wire/schema");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../lib/core/wire/schema");
     let mut messages = Vec::new();
     for folder in ["network", "metadata", "groups", "transactions", "shares", "quorum", "storage"] {
         for entry in fs::read_dir(root.join(folder)).expect("the schema folder") {

@@ -1,4 +1,4 @@
-//! `cargo xtask codegen [--check]`: generates `broker/core/wire/src/generated` from the schemas of Kafka's messages.
+//! `cargo xtask codegen [--check]`: generates `lib/core/wire/src/generated` from the schemas of Kafka's messages.
 //!
 //! The input is the `.schema` files, which `ottla-wire-schema` parses. The output is committed, so that it can be read
 //! and a build needs no generator. With `--check`, nothing is written and a difference is an error. The generated code
@@ -30,7 +30,7 @@ type Files = std::collections::BTreeMap<String, String>;
 /// Writes the generated files, or with `check` only compares.
 pub fn run(check: bool) -> Result<()> {
     let root = project_root()?;
-    let wire = root.join("broker/core/wire");
+    let wire = root.join("lib/core/wire");
     let schema = load::load(&wire.join("schema"))?;
     for source in &schema.messages {
         refuse::refuse(&source.message).with_context(|| format!("{}/{}", source.folder, source.module))?;

@@ -163,7 +163,7 @@ fn archive_classes(home: &Path, jre: &Path, connect: &Path) -> Result<()> {
     fs::create_dir_all(&data)?;
     let ports = ports::free()?;
     let [bootstrap, controller, http] = ports.map(|port| format!("127.0.0.1:{port}"));
-    let mut command = Command::new(build::release_binary("ottla-server", "ottla-broker")?);
+    let mut command = Command::new(build::release_binary("ottla-broker", "ottla-broker")?);
     command.args(["--dev", "--listen", &bootstrap, "--controller-listen", &controller, "--metrics", &http]);
     let mut broker =
         Process::start("ottla-broker", command.arg("--data-dir").arg(data.join("data")), &data.join("log"))?;

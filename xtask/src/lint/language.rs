@@ -71,9 +71,9 @@ mod tests {
             ("tests/a_test.go", "", Some(Language::Go)),
             ("tests/clients/javascript/a.js", "", Some(Language::TypeScript)),
             ("fuzz/fuzz_targets/a.rs", "", Some(Language::Rust)),
-            ("broker/server/src/a.rs", "#![allow(x)]", None),
+            ("broker/program/src/a.rs", "#![allow(x)]", None),
             ("console/web/src/a.tsx", "", None),
-            ("console/server/page/assets/a.js", "", None),
+            ("console/program/page/assets/a.js", "", None),
             ("README.md", "# sh\n", None),
         ] {
             assert_eq!(Language::of(Path::new(file), text), language, "{file}");

@@ -17,7 +17,7 @@ pub(super) struct Program {
     variable: &'static str,
 }
 
-pub(super) const BROKER: Program = Program { package: "ottla-server", variable: "OTTLA_BROKER" };
+pub(super) const BROKER: Program = Program { package: "ottla-broker", variable: "OTTLA_BROKER" };
 pub(super) const CONNECT: Program = Program { package: "ottla-connect", variable: "OTTLA_CONNECT" };
 pub(super) const CLI: Program = Program { package: "ottla-cli", variable: "OTTLA" };
 

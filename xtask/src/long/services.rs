@@ -23,7 +23,7 @@ pub(super) fn opa() -> Result<Finding> {
 pub(super) fn cert_manager() -> Result<Finding> {
     packages::ensure(&[packages::OPENSSL])?;
     programs::ensure(&[&CERT_MANAGER])?;
-    let packages = ["ottla-server", "ottla-operator", "ottla-test-kubernetes"];
+    let packages = ["ottla-broker", "ottla-operator", "ottla-test-kubernetes"];
     let mut command = build(&packages, &["certificates"], "cert_manager::")?;
     command.env("OTTLA_CERT_MANAGER", CERT_MANAGER.program("cert-manager")?);
     command.env(

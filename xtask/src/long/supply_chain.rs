@@ -14,7 +14,7 @@ const CARGO_DENY_VERSION: &str = "0.19.0";
 
 /// The packages and binaries of a release.
 const BINARIES: [(&str, &str); 7] = [
-    ("ottla-server", "ottla-broker"),
+    ("ottla-broker", "ottla-broker"),
     ("ottla-operator", "ottla-operator"),
     ("ottla-connect", "ottla-connect"),
     ("ottla-bridge", "ottla-bridge"),

@@ -15,7 +15,7 @@ const SENSITIVE: &[&str] = &[
     "ottla-cli",
     "ottla-client",
     "ottla-external",
-    "ottla-server",
+    "ottla-broker",
     "ottla-test-clients --test bad_input",
     "ottla-test-cluster",
     "ottla-test-hostile",

@@ -30,11 +30,11 @@ const SLOW: &[&str] = &[
 
 /// The other crates whose tests start programs, with the packages that must be built from the current sources for them.
 const WITH_PROGRAMS: &[(&str, &[&str])] = &[
-    ("ottla-bridge", &["ottla-server"]),
-    ("ottla-cli", &["ottla-server"]),
-    ("ottla-console-screens", &["ottla-server"]),
-    ("ottla-mirror", &["ottla-server"]),
-    ("ottla-worker", &["ottla-server", "ottla-connect"]),
+    ("ottla-bridge", &["ottla-broker"]),
+    ("ottla-cli", &["ottla-broker"]),
+    ("ottla-console-screens", &["ottla-broker"]),
+    ("ottla-mirror", &["ottla-broker"]),
+    ("ottla-worker", &["ottla-broker", "ottla-connect"]),
 ];
 
 /// Runs the ring for the packages in which `files` differ from `passed`. Failures go to `report`.

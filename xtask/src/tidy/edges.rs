@@ -132,7 +132,7 @@ mod tests {
 
     #[test]
     fn an_edge_downwards_is_found_and_one_of_tests_is_free() {
-        let judged = |kind| judge(&package("ottla-wire", "broker/core/wire", "ottla-node", kind)).len();
+        let judged = |kind| judge(&package("ottla-wire", "lib/core/wire", "ottla-node", kind)).len();
         assert_eq!(judged(None), 1);
         assert_eq!(judged(Some("dev")), 0);
         assert_eq!(judge(&package("ottla-api", "broker/core/api", "ottla-wire", None)), Vec::<String>::new());
@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn a_crate_that_compiles_dependencies_for_itself_is_found() {
-        let found = |uses| without_shared_features(&package("ottla-wire", "broker/core/wire", uses, Some("dev")));
+        let found = |uses| without_shared_features(&package("ottla-wire", "lib/core/wire", uses, Some("dev")));
         assert!(found("tempfile").is_some());
         assert_eq!(found("ottla-features"), None);
     }
@@ -148,7 +148,7 @@ mod tests {
     #[test]
     fn a_runtime_in_a_core_and_a_crate_without_a_place_are_found() {
         assert_eq!(judge(&package("ottla-node", "broker/core/node", "tokio", None)).len(), 1);
-        assert_eq!(judge(&package("ottla-server", "broker/server", "tokio", None)).len(), 0);
+        assert_eq!(judge(&package("ottla-broker", "broker/program", "tokio", None)).len(), 0);
         assert_eq!(judge(&package("ottla-surprise", "surprise", "anyhow", None)).len(), 1);
     }
     #[test]

@@ -23,7 +23,7 @@ pub fn findings() -> Result<Vec<String>> {
     let mut findings = Vec::new();
     let sources = super::texts(&[
         "broker/*.rs",
-        "client/*.rs",
+        "lib/*.rs",
         "connect/*.rs",
         "console/*.rs",
         "operator/*.rs",

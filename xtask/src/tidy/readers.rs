@@ -8,9 +8,9 @@ const CALLS: [&str; 4] = ["read_to_string(", "fs::read(", "from_pem_file(", "pem
 /// The sources that read no text of users: only binary files, and those of the kernel, of Maven or of our own programs.
 const EXEMPT: &[&str] = &[
     "broker/disk/src/disk.rs",
-    "broker/objects/src/directory.rs",
-    "broker/server/src/metrics/process.rs",
-    "broker/server/src/volume.rs",
+    "lib/objects/src/directory.rs",
+    "broker/program/src/metrics/process.rs",
+    "broker/program/src/volume.rs",
     "cli/src/down.rs",
     "cli/src/dump_log",
     "cli/src/logs.rs",
@@ -23,9 +23,9 @@ const EXEMPT: &[&str] = &[
     "connect/program/src/distribution.rs",
     "connect/program/src/launch/host.rs",
     "connect/program/src/training.rs",
-    "console/server/src/page.rs",
-    "crds/src/bin/",
-    "metrics/src/process.rs",
+    "console/program/src/page.rs",
+    "operator/crds/src/bin/",
+    "lib/core/metrics/src/process.rs",
     "operator/local/src/files.rs",
     "operator/local/src/folder.rs",
     "operator/local/src/process/worker.rs",
@@ -37,7 +37,7 @@ const EXEMPT: &[&str] = &[
 /// When git cannot list the files or one cannot be read.
 pub fn findings() -> Result<Vec<String>> {
     let sources =
-        super::texts(&["*/src/*.rs", ":!tests", ":!xtask", ":!fuzz", ":!text", ":!*/tests/*", ":!*tests.rs"])?;
+        super::texts(&["*/src/*.rs", ":!tests", ":!xtask", ":!fuzz", ":!lib/core/text", ":!*/tests/*", ":!*tests.rs"])?;
     Ok(sources.iter().flat_map(|(file, text)| judge(file, text)).collect())
 }
 
@@ -59,8 +59,8 @@ mod tests {
     #[test]
     fn a_direct_read_is_found_outside_of_tests_and_exempt_sources() {
         let call = "let text = fs::read_to_string(path)?;";
-        assert_eq!(judge("http/src/a.rs", call).len(), 1);
+        assert_eq!(judge("lib/http/src/a.rs", call).len(), 1);
         assert_eq!(judge("cli/src/logs.rs", call).len(), 0);
-        assert_eq!(judge("http/src/a.rs", &format!("\n#[cfg(test)]\nmod tests {{\n{call}")).len(), 0);
+        assert_eq!(judge("lib/http/src/a.rs", &format!("\n#[cfg(test)]\nmod tests {{\n{call}")).len(), 0);
     }
 }

@@ -1,7 +1,7 @@
 //! Checks the YAML examples of the Markdown pages against the schemas and the operator's validation.
 //!
 //! An example is either a complete resource, or a fragment whose first line is `# Part of a KIND`. A fragment is merged into a minimal
-//! resource of that kind. `operator/connect` checks the kinds of Kafka Connect and MirrorMaker, and `operator/http` those of bridges and registries.
+//! resource of that kind. `operator/connect-plan` checks the kinds of Kafka Connect and MirrorMaker, and `operator/http-plan` those of bridges and registries.
 
 use ottla_crds::Kind;
 use ottla_harness::pages;

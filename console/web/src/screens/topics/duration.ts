@@ -1,4 +1,4 @@
-// Reads durations as `text/src/duration.rs` does. Both are tested with `text/tests/durations.txt`.
+// Reads durations as `lib/core/text/src/duration.rs` does. Both are tested with `lib/core/text/tests/durations.txt`.
 
 /** The units in the order in which they are written: their names, their milliseconds, and their letter in ISO 8601. */
 const UNITS: [string, bigint, string?][] = [

@@ -1,0 +1,395 @@
+# Generated from operator/crds/schema by `cargo xtask crds`; do not edit.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    ottla.io/release: 0.1.0
+  labels:
+    app: strimzi
+    strimzi.io/crd-install: 'true'
+  name: kafkatopics.kafka.strimzi.io
+spec:
+  conversion:
+    strategy: None
+  group: kafka.strimzi.io
+  names:
+    categories:
+    - strimzi
+    kind: KafkaTopic
+    listKind: KafkaTopicList
+    plural: kafkatopics
+    shortNames:
+    - kt
+    singular: kafkatopic
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - description: The cluster that this belongs to
+      jsonPath: .metadata.labels.strimzi\.io/cluster
+      name: Cluster
+      type: string
+    - description: Number of partitions wanted
+      jsonPath: .spec.partitions
+      name: Partitions
+      type: integer
+    - description: Desired number of replicas
+      jsonPath: .spec.replicas
+      name: Replication factor
+      type: integer
+    - description: Whether the resource is ready
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - description: Time since the resource was created
+      jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1
+    schema:
+      openAPIV3Schema:
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: the desired state of the topic
+            properties:
+              config:
+                description: configuration of the topic
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              partitions:
+                description: number of partitions, which can only grow
+                minimum: 1
+                type: integer
+              replicas:
+                description: replication factor
+                maximum: 32767
+                minimum: 1
+                type: integer
+              topicName:
+                description: name in Kafka; the resource's own name when absent
+                type: string
+            type: object
+          status:
+            default:
+              observedGeneration: -1
+            description: the observed state of the topic
+            properties:
+              conditions:
+                items:
+                  properties:
+                    lastTransitionTime:
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      type: string
+                    type:
+                      type: string
+                  type: object
+                type: array
+              observedGeneration:
+                type: integer
+              replicasChange:
+                properties:
+                  message:
+                    type: string
+                  sessionId:
+                    type: string
+                  state:
+                    enum:
+                    - pending
+                    - ongoing
+                    type: string
+                  targetReplicas:
+                    type: integer
+                type: object
+              topicId:
+                type: string
+              topicName:
+                type: string
+            type: object
+        type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}
+  - additionalPrinterColumns:
+    - description: The cluster that this belongs to
+      jsonPath: .metadata.labels.strimzi\.io/cluster
+      name: Cluster
+      type: string
+    - description: Number of partitions wanted
+      jsonPath: .spec.partitions
+      name: Partitions
+      type: integer
+    - description: Desired number of replicas
+      jsonPath: .spec.replicas
+      name: Replication factor
+      type: integer
+    - description: Whether the resource is ready
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - description: Time since the resource was created
+      jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1beta2
+    schema:
+      openAPIV3Schema:
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            properties:
+              config:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              partitions:
+                minimum: 1
+                type: integer
+              replicas:
+                maximum: 32767
+                minimum: 1
+                type: integer
+              topicName:
+                type: string
+            type: object
+          status:
+            default:
+              observedGeneration: -1
+            properties:
+              conditions:
+                items:
+                  properties:
+                    lastTransitionTime:
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      type: string
+                    type:
+                      type: string
+                  type: object
+                type: array
+              observedGeneration:
+                type: integer
+              replicasChange:
+                properties:
+                  message:
+                    type: string
+                  sessionId:
+                    type: string
+                  state:
+                    enum:
+                    - pending
+                    - ongoing
+                    type: string
+                  targetReplicas:
+                    type: integer
+                type: object
+              topicId:
+                type: string
+              topicName:
+                type: string
+            type: object
+        type: object
+    served: true
+    storage: false
+    subresources:
+      status: {}
+  - additionalPrinterColumns:
+    - description: The cluster that this belongs to
+      jsonPath: .metadata.labels.strimzi\.io/cluster
+      name: Cluster
+      type: string
+    - description: Number of partitions wanted
+      jsonPath: .spec.partitions
+      name: Partitions
+      type: integer
+    - description: Desired number of replicas
+      jsonPath: .spec.replicas
+      name: Replication factor
+      type: integer
+    - description: Whether the resource is ready
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - description: Time since the resource was created
+      jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1beta1
+    schema:
+      openAPIV3Schema:
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            properties:
+              config:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              partitions:
+                minimum: 1
+                type: integer
+              replicas:
+                maximum: 32767
+                minimum: 1
+                type: integer
+              topicName:
+                type: string
+            type: object
+          status:
+            default:
+              observedGeneration: -1
+            properties:
+              conditions:
+                items:
+                  properties:
+                    lastTransitionTime:
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      type: string
+                    type:
+                      type: string
+                  type: object
+                type: array
+              observedGeneration:
+                type: integer
+              replicasChange:
+                properties:
+                  message:
+                    type: string
+                  sessionId:
+                    type: string
+                  state:
+                    enum:
+                    - pending
+                    - ongoing
+                    type: string
+                  targetReplicas:
+                    type: integer
+                type: object
+              topicId:
+                type: string
+              topicName:
+                type: string
+            type: object
+        type: object
+    served: true
+    storage: false
+    subresources:
+      status: {}
+  - additionalPrinterColumns:
+    - description: The cluster that this belongs to
+      jsonPath: .metadata.labels.strimzi\.io/cluster
+      name: Cluster
+      type: string
+    - description: Number of partitions wanted
+      jsonPath: .spec.partitions
+      name: Partitions
+      type: integer
+    - description: Desired number of replicas
+      jsonPath: .spec.replicas
+      name: Replication factor
+      type: integer
+    - description: Whether the resource is ready
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - description: Time since the resource was created
+      jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            properties:
+              config:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              partitions:
+                minimum: 1
+                type: integer
+              replicas:
+                maximum: 32767
+                minimum: 1
+                type: integer
+              topicName:
+                type: string
+            type: object
+          status:
+            default:
+              observedGeneration: -1
+            properties:
+              conditions:
+                items:
+                  properties:
+                    lastTransitionTime:
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      type: string
+                    type:
+                      type: string
+                  type: object
+                type: array
+              observedGeneration:
+                type: integer
+              replicasChange:
+                properties:
+                  message:
+                    type: string
+                  sessionId:
+                    type: string
+                  state:
+                    enum:
+                    - pending
+                    - ongoing
+                    type: string
+                  targetReplicas:
+                    type: integer
+                type: object
+              topicId:
+                type: string
+              topicName:
+                type: string
+            type: object
+        type: object
+    served: true
+    storage: false
+    subresources:
+      status: {}
