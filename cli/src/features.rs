@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use clap::{Args, Subcommand};
 use ottla_client::Admin;
 use ottla_client::admin::features::FeatureChange;
-use ottla_metadata::image::MetadataVersion;
+use ottla_config::features::MetadataVersion;
 use serde_json::json;
 
 use crate::help::Examples;

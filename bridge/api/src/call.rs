@@ -4,12 +4,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use ottla_records::owned::NewRecord;
 use ottla_vocabulary::Offset;
 use regex_lite::{Regex, RegexBuilder};
 
 use crate::config::ConsumerConfig;
 use crate::failure::{Failure, excerpt};
-use crate::format::{Format, NewRecord};
+use crate::format::Format;
 use crate::json::Json;
 use crate::route::{Operation, Route, Target};
 use crate::shape::{self, Shape};

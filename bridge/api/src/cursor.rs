@@ -11,8 +11,10 @@
 
 use std::collections::VecDeque;
 
+use ottla_records::owned::{Header, Record};
+
 use crate::failure::Failure;
-use crate::format::{Format, Header, Record};
+use crate::format::{Format, place};
 use crate::{Offsets, PartitionName};
 
 /// The bytes of records at which nothing more is fetched or added to a response. One larger record is still delivered.
@@ -54,7 +56,7 @@ impl Cursor {
     /// Adds fetched records.
     pub fn receive(&mut self, records: impl IntoIterator<Item = Record>) {
         for record in records {
-            self.backlog_bytes += record.bytes();
+            self.backlog_bytes += record.payload_bytes();
             self.backlog_headers += record.headers.len();
             self.backlog.push_back(record);
         }
@@ -113,7 +115,7 @@ impl Cursor {
 
     fn take_first(&mut self, offer: &mut Offer) {
         let record = self.backlog.pop_front().expect("the record was written");
-        let (name, bytes) = ((record.topic.to_string(), record.partition), record.bytes());
+        let (name, bytes) = ((record.topic.to_string(), record.partition), record.payload_bytes());
         self.backlog_bytes -= bytes;
         self.backlog_headers -= record.headers.len();
         match offer.topics.last_mut().filter(|(topic, ..)| *topic == name.0) {
@@ -187,7 +189,7 @@ impl Cursor {
         offsets.retain(|name, offset| sent.get(name) != Some(&*offset));
         if !offsets.is_empty() {
             self.backlog.retain(|record| !offsets.contains_key(&(record.topic.to_string(), record.partition)));
-            self.backlog_bytes = self.backlog.iter().map(Record::bytes).sum();
+            self.backlog_bytes = self.backlog.iter().map(Record::payload_bytes).sum();
             self.backlog_headers = self.backlog.iter().map(|record| record.headers.len()).sum();
         }
         offsets
@@ -208,7 +210,7 @@ fn lower(offsets: &mut Offsets, name: &PartitionName, record: &Record) {
 }
 
 fn too_large(record: &Record, bytes: usize, bytes_max: usize) -> Failure {
-    let rule = format!("must be at least {bytes} for the record at {}", record.place());
+    let rule = format!("must be at least {bytes} for the record at {}", place(record));
     Failure::new(422, format!("max_bytes: {rule}; got {bytes_max}; raise it, or seek past the record"))
 }
 

@@ -1,12 +1,12 @@
 //! The three embedded formats: how the keys and values of records are written in JSON bodies.
 
 use std::io::Write;
-use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
-use ottla_vocabulary::{Offset, Timestamp};
+use ottla_records::owned::{Header, NewRecord, Record};
+use ottla_vocabulary::Timestamp;
 
 use crate::failure::{Failure, excerpt};
 use crate::json::{Json, Kind, write_string};
@@ -32,43 +32,6 @@ pub enum Format {
     Json,
     /// As strings, which are stored in UTF-8.
     Text,
-}
-
-/// The name and the value of a header.
-pub type Header = (Vec<u8>, Option<Vec<u8>>);
-
-/// A record to be written.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct NewRecord {
-    /// The key, or null.
-    pub key: Option<Vec<u8>>,
-    /// The value, or null.
-    pub value: Option<Vec<u8>>,
-    /// The headers.
-    pub headers: Vec<Header>,
-    /// The timestamp; `None` for the time of sending.
-    pub timestamp: Option<Timestamp>,
-    /// The partition; `None` lets the partitioner choose.
-    pub partition: Option<i32>,
-}
-
-/// A record that was fetched.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Record {
-    /// The topic.
-    pub topic: Arc<str>,
-    /// The partition.
-    pub partition: i32,
-    /// The offset.
-    pub offset: Offset,
-    /// The timestamp.
-    pub timestamp: Timestamp,
-    /// The key, or null.
-    pub key: Option<Vec<u8>>,
-    /// The value, or null.
-    pub value: Option<Vec<u8>>,
-    /// The headers.
-    pub headers: Vec<Header>,
 }
 
 impl Format {
@@ -123,12 +86,12 @@ impl Format {
             let _ = write!(out, ",\"{name}\":");
             self.encode(bytes.as_deref(), out).map_err(|why| {
                 let remedy = "seek past the record, or read it with a consumer of the format binary";
-                Failure::new(406, format!("the {name} of {} is not JSON ({why}); {remedy}", record.place()))
+                Failure::new(406, format!("the {name} of {} is not JSON ({why}); {remedy}", place(record)))
             })?;
         }
         let Record { partition, offset, timestamp, .. } = record;
         let _ = write!(out, ",\"partition\":{partition},\"offset\":{},\"timestamp\":{}", offset.0, timestamp.0);
-        for (index, (name, value)) in record.headers.iter().enumerate() {
+        for (index, Header { name, value }) in record.headers.iter().enumerate() {
             out.extend(if index == 0 { ",\"headers\":[{\"key\":" } else { "},{\"key\":" }.as_bytes());
             write_string(&String::from_utf8_lossy(name), out);
             out.extend(b",\"value\":");
@@ -149,34 +112,16 @@ impl Format {
     }
 }
 
-impl NewRecord {
-    /// Returns the size of its key, value and headers.
-    pub fn bytes(&self) -> usize {
-        bytes([&self.key, &self.value], &self.headers)
-    }
-}
-
-impl Record {
-    /// Returns the size of its key, value and headers.
-    pub(crate) fn bytes(&self) -> usize {
-        bytes([&self.key, &self.value], &self.headers)
-    }
-
-    /// Names the record for a message.
-    pub(crate) fn place(&self) -> String {
-        format!("offset {} in partition {} of topic {}", self.offset.0, self.partition, self.topic)
-    }
-}
-
-fn bytes(fields: [&Option<Vec<u8>>; 2], headers: &[Header]) -> usize {
-    let values = fields.into_iter().chain(headers.iter().map(|(_, value)| value)).flatten();
-    values.chain(headers.iter().map(|(name, _)| name)).map(Vec::len).sum()
+/// Names a record for a message.
+pub(crate) fn place(record: &Record) -> String {
+    format!("offset {} in partition {} of topic {}", record.offset.0, record.partition, record.topic)
 }
 
 /// Reads a header, whose value is in base64 or null.
 fn read_header(json: Json<'_>) -> Header {
     let name = json.get("key").and_then(Json::string).unwrap_or_default();
-    (name.into_owned().into(), json.get("value").and_then(|value| Format::Binary.decode(value).ok()))
+    let value = json.get("value").and_then(|value| Format::Binary.decode(value).ok());
+    Header { name: name.into_owned().into(), value }
 }
 
 fn write_base64(bytes: Option<&[u8]>, out: &mut Vec<u8>) {

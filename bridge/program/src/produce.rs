@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use ottla_bridge_api::{Failure, V2_JSON, format, response};
+use ottla_bridge_api::{Failure, V2_JSON, response};
 use ottla_client::{
     Acks, BufferFull, Codec, Compression, Header, NewRecord, Outcome, ProducerSettings, Receipt, Settings,
     SharedProducer,
@@ -64,13 +64,17 @@ pub(crate) async fn send(
     session: &Session,
     caller: Caller,
     topic: String,
-    records: Vec<format::NewRecord>,
+    mut records: Vec<NewRecord>,
     is_async: bool,
     trace: Option<&Trace<'_>>,
 ) -> Result<Response, Failure> {
-    let sizes: Vec<usize> = records.iter().map(format::NewRecord::bytes).collect();
-    let traceparent = trace.map(Trace::traceparent);
-    let records: Vec<NewRecord> = records.into_iter().map(|record| convert(record, traceparent.as_deref())).collect();
+    let sizes: Vec<usize> = records.iter().map(NewRecord::payload_bytes).collect();
+    if let Some(trace) = trace {
+        let header = Header { name: TRACEPARENT.into(), value: Some(trace.traceparent().into()) };
+        for record in &mut records {
+            record.headers.push(header.clone());
+        }
+    }
     let buffer_bytes = bridge.config.producer.buffer_bytes;
     let (producer, buffer) =
         session.clients.producer.get_or_init(|| (start(bridge, &session.endpoint), Budget::new(buffer_bytes as usize)));
@@ -108,18 +112,6 @@ pub(crate) async fn send(
         Err(error) => Err(failure(&error)),
     });
     Ok(ottla_http::response(StatusCode::OK, V2_JSON, response::sent(outcomes, bridge.is_precise)))
-}
-
-fn convert(record: format::NewRecord, traceparent: Option<&str>) -> NewRecord {
-    let format::NewRecord { key, value, headers, timestamp, partition } = record;
-    let headers = headers.into_iter().chain(traceparent.map(|text| (TRACEPARENT.into(), Some(text.into()))));
-    NewRecord {
-        key,
-        value,
-        headers: headers.map(|(name, value)| Header { name, value }).collect(),
-        timestamp,
-        partition,
-    }
 }
 
 fn start(bridge: &Bridge, endpoint: &Endpoint) -> SharedProducer {

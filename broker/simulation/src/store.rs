@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ottla_tiering::{ObjectStore, StoreError, Stored};
+use ottla_store::{ObjectStore, StoreError, Stored};
 use ottla_vocabulary::Duration;
 use ottla_waiting::Runtime;
 use parking_lot::{Mutex, MutexGuard};

@@ -21,7 +21,7 @@ use ottla_archive::{document, retain};
 use ottla_config::broker::tiered::StoreConfig;
 use ottla_config::{Properties, Warnings};
 use ottla_objects::DIRECTORY_MARKER;
-use ottla_tiering::ObjectStore;
+use ottla_store::ObjectStore;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

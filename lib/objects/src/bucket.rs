@@ -9,7 +9,7 @@ use futures::{StreamExt, TryStreamExt};
 use hyper::body::Bytes;
 use object_store::path::Path;
 use object_store::{Error, ObjectStoreExt};
-use ottla_tiering::{ObjectStore, Stored};
+use ottla_store::{ObjectStore, Stored};
 
 type Client = Arc<dyn object_store::ObjectStore>;
 

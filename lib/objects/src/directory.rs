@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use ottla_config::broker::tiered::StoreConfig;
-use ottla_tiering::{ObjectStore, Stored};
+use ottla_store::{ObjectStore, Stored};
 use tokio::sync::Semaphore;
 
 /// The most threads that a hanging mount can block.

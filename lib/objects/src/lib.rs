@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use ottla_config::broker::tiered::{Backend, StoreConfig};
-use ottla_tiering::{ObjectStore, StoreError, Stored};
+use ottla_store::{ObjectStore, StoreError, Stored};
 
 use crate::bucket::Bucket;
 use crate::directory::Directory;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_config::broker::tiered::TieredConfig;
-use ottla_tiering::{ObjectStore, StoreError, Stored};
+use ottla_store::{ObjectStore, StoreError, Stored};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 

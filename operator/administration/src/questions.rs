@@ -8,7 +8,7 @@ use ottla_client::admin::directories::LogDirectory;
 use ottla_client::admin::members::{Broker, PartitionName, Voter};
 use ottla_client::admin::quotas::user_entity;
 use ottla_client::{Admin, ClientError, Partition, Topic};
-use ottla_metadata::image::features::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
+use ottla_config::features::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
 use ottla_plan::question::{
     Assignments, Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, Setting,
 };

@@ -7,12 +7,11 @@ use std::time::Duration;
 
 use ottla_bridge_api::call::ConsumerId;
 use ottla_bridge_api::config::{ConsumerConfig, Reset};
-use ottla_bridge_api::format::Record;
 use ottla_bridge_api::{Failure, Offset, Offsets, PartitionName};
 use ottla_client::traffic::Traffic;
 use ottla_client::{
     ClientError, Consumer, ConsumerSettings, Edge, GroupConsumer, GroupProtocol, GroupSettings, Isolation, OffsetQuery,
-    Settings, Start, Subscription,
+    Record, Settings, Start, Subscription,
 };
 use ottla_http::Endpoint;
 
@@ -208,16 +207,11 @@ impl Source {
 
     /// Waits for the next records, which may be none. This is cancel-safe.
     pub(super) async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
-        let records = match &mut self.client {
+        match &mut self.client {
             Client::None => std::future::pending().await,
-            Client::Member(member) => member.next().await?,
-            Client::Reader(reader) => reader.next().await?,
-        };
-        let convert = |ottla_client::Record { topic, partition, offset, timestamp, key, value, headers }| {
-            let headers = headers.into_iter().map(|header| (header.name, header.value)).collect();
-            Record { topic, partition, offset, timestamp, key, value, headers }
-        };
-        Ok(records.into_iter().map(convert).collect())
+            Client::Member(member) => member.next().await,
+            Client::Reader(reader) => reader.next().await,
+        }
     }
 
     pub(super) fn assignment(&self) -> BTreeSet<PartitionName> {

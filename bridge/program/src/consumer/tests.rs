@@ -2,7 +2,7 @@
 
 use futures::FutureExt;
 use ottla_bridge_api::Offset;
-use ottla_bridge_api::format::Record;
+use ottla_client::Record;
 use ottla_client::{MemoryPool, Settings, Timestamp};
 use ottla_http::Endpoint;
 use ottla_http::login::{LoginSettings, Logins};

@@ -4,17 +4,15 @@
 //! offsets to look up at the partitions' leaders, takes the answers, and returns a [`Report`]. Deliberately not here:
 //! sending the lookups (`node`) and naming the metrics (`server`).
 //!
-//! Reading order: `report`, `tracker`, `room` (which groups fit), `timeline` (when a record was written), `trend` (the status).
+//! Reading order: `report`, `tracker`, `room` (which groups fit), `trend` (the status).
 
 mod report;
 mod room;
-mod timeline;
 mod tracker;
 mod trend;
 
 pub use ottla_groups::progress::GroupProgress;
 pub use report::{GroupLag, PartitionLag, Report, Status, TopicLag};
-pub use timeline::Timeline;
 pub use tracker::{Answer, Lookup, Tracker};
 
 #[cfg(test)]

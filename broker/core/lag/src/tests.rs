@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::lag::{self, LagConfig};
 use ottla_groups::progress::{GroupProgress, TopicProgress};
+use ottla_timeline::POINTS_MAX;
 use ottla_vocabulary::{GroupId, Instant, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName, Uuid};
 
-use crate::timeline::POINTS_MAX;
 use crate::tracker::SEARCHES_MAX;
 use crate::{PartitionLag, Report, Status, Tracker};
 

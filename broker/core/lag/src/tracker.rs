@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use ottla_config::lag::LagConfig;
 use ottla_groups::progress::{GroupProgress, TopicProgress};
+use ottla_timeline::Timeline;
 use ottla_vocabulary::{Duration, GroupId, Instant, Now, Offset, PartitionIndex, Timestamp, TopicId};
 
 use crate::report::{GroupLag, PartitionLag, Report, TopicLag};
 use crate::room::{Applicant, divide};
-use crate::timeline::Timeline;
 use crate::trend::{Reading, Trend};
 
 /// The rounds over which a status is judged: five minutes by default.
@@ -232,7 +232,7 @@ impl Tracker {
     /// Returns the number of points in each timeline.
     #[cfg(test)]
     pub(crate) fn timeline_sizes(&self) -> Vec<usize> {
-        self.partitions.values().map(|partition| partition.timeline.len()).collect()
+        self.partitions.values().map(|partition| partition.timeline.point_count()).collect()
     }
 }
 

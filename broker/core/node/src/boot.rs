@@ -13,7 +13,7 @@ use ottla_peers::{ClusterView, Identity, Peers};
 use ottla_replicas::directory::FoundDirectory;
 use ottla_replicas::fetch_sessions::FetchSessions;
 use ottla_replicas::{Replicas, Volumes};
-use ottla_tiering::ObjectStore;
+use ottla_store::ObjectStore;
 use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset};
 use ottla_waiting::{Disks, Entropy, Lock, Runtime, Work, before, ranks};
 

@@ -11,15 +11,13 @@
 //! A leader epoch and an offset identify a record, and the name of an object says which records it holds. So any
 //! number of leaders may write at once, and one listing tells a replica which of its records are stored.
 //!
-//! Reading order: [`ObjectStore`], [`Segment`], [`Index`], [`Catalog`], [`plugin`].
+//! Reading order: [`Segment`], [`Index`], [`Catalog`], [`plugin`].
 
 mod catalog;
 mod index;
 pub mod plugin;
 mod segment;
-mod store;
 
 pub use catalog::{Catalog, Lineage, Piece, Retention};
 pub use index::{Chunk, Index};
 pub use segment::{Deletion, Folder, Run, Segment};
-pub use store::{ObjectStore, StoreError, Stored};

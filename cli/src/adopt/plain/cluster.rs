@@ -8,9 +8,8 @@ use ottla_client::admin::Topic;
 use ottla_client::admin::configs::{Origin, ResourceType};
 use ottla_client::admin::features::Feature;
 use ottla_client::admin::members::MetadataReplica;
+use ottla_config::features::{METADATA_VERSION, MetadataVersion, feature};
 use ottla_config::{BrokerConfig, Properties};
-use ottla_metadata::image::MetadataVersion;
-use ottla_metadata::image::features::{METADATA_VERSION, feature};
 
 use super::{Finding, Kind, inspect_settings};
 use crate::output::count;

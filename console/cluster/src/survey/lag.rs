@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_advice::GroupFacts;
-use ottla_lag::Timeline;
+use ottla_timeline::Timeline;
 use ottla_vocabulary::{Offset, Timestamp};
 
 use super::Interval;

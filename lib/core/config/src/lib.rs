@@ -40,6 +40,7 @@ pub mod emptied;
 pub mod endpoint;
 pub mod error;
 pub mod explain;
+pub mod features;
 pub mod jaas;
 pub mod kerberos_rules;
 pub mod key;

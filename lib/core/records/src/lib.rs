@@ -36,6 +36,7 @@ pub mod crc;
 pub mod import;
 pub mod inspect;
 mod legacy;
+pub mod owned;
 pub mod patch;
 pub mod record;
 pub mod validate;

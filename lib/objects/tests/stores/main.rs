@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use ottla_config::Properties;
 use ottla_config::broker::tiered::StoreConfig;
+use ottla_store::ObjectStore;
 use ottla_test_provider::LockedBucket;
-use ottla_tiering::ObjectStore;
 
 fn open(settings: &str) -> Result<Arc<dyn ObjectStore>, String> {
     let config = StoreConfig::read(&Properties::parse(settings).unwrap(), "", &mut Vec::new()).unwrap();

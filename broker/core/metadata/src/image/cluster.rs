@@ -8,6 +8,7 @@ use ottla_wire::register_broker_record::{BrokerEndpoint, BrokerFeature};
 use ottla_wire::register_controller_record::{ControllerEndpoint, ControllerFeature};
 use ottla_wire::{Array, RegisterBrokerRecord, RegisterControllerRecord};
 
+pub use super::features::LevelRange;
 use super::features::MetadataVersion;
 use super::partition::directory;
 
@@ -22,22 +23,6 @@ pub struct Endpoint {
     pub port: u16,
     /// Kafka's number of the security protocol: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL.
     pub security_protocol: i16,
-}
-
-/// The inclusive range of a feature's levels that a node supports.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct LevelRange {
-    /// The lowest.
-    pub min: i16,
-    /// The highest.
-    pub max: i16,
-}
-
-impl LevelRange {
-    /// Returns whether a level is in the range.
-    pub fn contains(self, level: i16) -> bool {
-        self.min <= level && level <= self.max
-    }
 }
 
 /// A broker's registration.

@@ -4,7 +4,7 @@
 //! which it existed, and only an image from there on proves that it was deleted.
 
 use ottla_commit_log::Files;
-use ottla_tiering::{StoreError, Stored};
+use ottla_store::{StoreError, Stored};
 use ottla_vocabulary::{Offset, TopicId, TopicName};
 
 use super::Tier;

@@ -7,7 +7,7 @@
 use ottla_vocabulary::{Duration, Offset, Timestamp};
 
 /// Keeps a timeline within 1 KiB. That is enough to know the ages for 19 groups at different offsets precisely.
-pub(crate) const POINTS_MAX: usize = 40;
+pub const POINTS_MAX: usize = 40;
 
 /// A gap is searched while it is wider than a fifth of its age. Smaller values cost more searches, which read from disk.
 const GAP_RATIO_MAX: f64 = 1.2;
@@ -110,8 +110,8 @@ impl Timeline {
         self.points.shrink_to(self.points.len() + 1);
     }
 
-    #[cfg(test)]
-    pub(crate) fn len(&self) -> usize {
+    /// Returns the number of points, which is at most [`POINTS_MAX`] after [`Timeline::thin`].
+    pub fn point_count(&self) -> usize {
         self.points.len()
     }
 

@@ -6,8 +6,6 @@
 
 use std::collections::BTreeMap;
 
-use super::cluster::LevelRange;
-
 /// The name of the feature that gates the formats of metadata records.
 pub const METADATA_VERSION: &str = "metadata.version";
 /// The feature that gates the quorum's own records. The quorum stores its level, not the image.
@@ -202,6 +200,22 @@ pub const FEATURES: &[Feature] = &[
 /// Returns the feature with this name.
 pub fn feature(name: &str) -> Option<&'static Feature> {
     FEATURES.iter().find(|feature| feature.name == name)
+}
+
+/// The inclusive range of a feature's levels that a node supports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct LevelRange {
+    /// The lowest.
+    pub min: i16,
+    /// The highest.
+    pub max: i16,
+}
+
+impl LevelRange {
+    /// Returns whether a level is in the range.
+    pub fn contains(self, level: i16) -> bool {
+        self.min <= level && level <= self.max
+    }
 }
 
 /// The finalized feature levels.

@@ -1,11 +1,10 @@
 //! The seam to an object store. `objects` implements it for real stores, and `simulation` in memory.
 
 use std::ops::Range;
-
-use ottla_waiting::BoxFuture;
+use std::pin::Pin;
 
 /// The outcome of a request. It arrives within a bounded time. A write that failed may still take effect, even later.
-pub type Stored<T> = BoxFuture<Result<T, StoreError>>;
+pub type Stored<T> = Pin<Box<dyn Future<Output = Result<T, StoreError>> + Send>>;
 
 /// A failed request. The message names the operation and the cause.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
