@@ -1,19 +1,21 @@
-//! The allowed dependencies between our crates: the layers of ARCHITECTURE.md, checked against cargo's metadata. Tests
-//! may depend on anything. Nothing under `broker/core` may reach the network or a runtime.
+//! Holds the dependencies in cargo's metadata to the rules of `layers`, and keeps runtimes, sockets and random sources
+//! out of cores. Tests may depend on anything.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use super::layers::MAY_USE;
+use super::layers::Crate;
 use crate::{place, program};
 
 /// Crates that no core may depend on, even indirectly. They belong to the shell.
 const BANNED_IN_CORES: &[&str] = &["tokio", "kube", "hyper", "rustls", "socket2", "rustix", "rand"];
 
-/// Returns the dependencies that the table does not allow.
+/// Returns the dependencies that the rules do not allow.
 ///
 /// # Errors
 /// When cargo cannot describe the workspace.
@@ -24,9 +26,12 @@ pub fn findings() -> Result<Vec<String>> {
     let packages = metadata["packages"].as_array().context("cargo's metadata has packages")?;
     let ours: Vec<&Value> = packages.iter().filter(|package| package["source"].is_null()).collect();
     let graph = Graph::of(&metadata);
-    let reached = ours.iter().filter(|package| is_core(package)).flat_map(|package| graph.banned_behind(package));
+    let product = || ours.iter().copied().filter(|package| is_product(folder(package)));
+    let cores = product().filter(|package| is_core(folder(package)));
+    let reached = cores.flat_map(|package| graph.banned_behind(package));
+    let unbanned = product().filter_map(|package| lacks_bans(folder(package)));
     let apart = ours.iter().copied().filter_map(without_shared_features);
-    Ok(ours.iter().copied().flat_map(judge).chain(reached).chain(apart).collect())
+    Ok(product().flat_map(judge).chain(reached).chain(unbanned).chain(apart).collect())
 }
 
 /// Returns a finding if a package does not depend on the shared features, which would recompile dependencies for its
@@ -56,7 +61,7 @@ impl<'m> Graph<'m> {
         Self { names: names.collect(), uses: nodes.iter().map(|node| (text(&node["id"]), uses(node))).collect() }
     }
 
-    /// Returns a finding for each banned crate that a core reaches indirectly, with the path to it.
+    /// Returns a finding for each banned crate that a core reaches, with the path to it.
     fn banned_behind(&self, package: &'m Value) -> Vec<String> {
         let id = package["id"].as_str().unwrap_or_default();
         let (mut seen, mut ways) = (BTreeSet::from([id]), vec![vec![id]]);
@@ -68,8 +73,7 @@ impl<'m> Graph<'m> {
                 }
                 let way: Vec<&str> = way.iter().chain([next]).copied().collect();
                 let name = self.names.get(next).copied().unwrap_or_default();
-                // Direct dependencies are checked by `judge`.
-                if BANNED_IN_CORES.contains(&name) && way.len() > 2 {
+                if BANNED_IN_CORES.contains(&name) {
                     let names: Vec<&str> = way.iter().filter_map(|id| self.names.get(id).copied()).collect();
                     findings.push(format!("a core may not use {name}; the shell owns it: {}", names.join(" → ")));
                 }
@@ -80,77 +84,80 @@ impl<'m> Graph<'m> {
     }
 }
 
-fn is_core(package: &Value) -> bool {
-    folder(package).starts_with("broker/core/")
+/// Returns false for xtask and the test suites, which may use anything.
+fn is_product(folder: &str) -> bool {
+    folder != "xtask" && !folder.starts_with("tests/")
+}
+
+/// Returns the text of the clippy.toml that applies to a crate, unless that is the workspace's own.
+fn bans(folder: &str) -> Option<String> {
+    let mut folders = Path::new(folder).ancestors().filter(|folder| *folder != Path::new(""));
+    folders.find_map(|folder| fs::read_to_string(place::checkout().join(folder).join("clippy.toml")).ok())
+}
+
+fn is_core(folder: &str) -> bool {
+    bans(folder).is_some()
+}
+
+/// Returns a finding if a core has a clippy.toml of its own that leaves out a ban of all cores.
+fn lacks_bans(folder: &str) -> Option<String> {
+    let (own, shared) = (bans(folder)?, bans("lib/core")?);
+    let missing = shared.lines().find(|line| line.contains("path =") && !own.contains(line))?;
+    Some(format!("{folder}: its clippy.toml lacks a ban of lib/core/clippy.toml: {}", missing.trim()))
 }
 
 /// Returns a package's folder, relative to the checkout.
 fn folder(package: &Value) -> &str {
-    let manifest = package["manifest_path"].as_str().unwrap_or_default();
-    manifest.strip_prefix(&*place::checkout().to_string_lossy()).unwrap_or(manifest).trim_start_matches('/')
+    relative(package["manifest_path"].as_str().unwrap_or_default().trim_end_matches("/Cargo.toml"))
+}
+
+fn relative(path: &str) -> &str {
+    path.strip_prefix(&*place::checkout().to_string_lossy()).unwrap_or(path).trim_start_matches('/')
 }
 
 fn judge(package: &Value) -> Vec<String> {
-    let folder = folder(package);
-    // xtask and the test suites are not part of the product, and may use anything.
-    if folder.starts_with("xtask/") || folder.starts_with("tests/") {
-        return Vec::new();
-    }
-    let Some(name) = package["name"].as_str().and_then(|name| name.strip_prefix("ottla-")) else {
-        return vec![format!("{folder}: a package of ours is named ottla-…")];
-    };
-    let Some((_, allowed)) = MAY_USE.iter().find(|(known, _)| *known == name) else {
-        return vec![format!("{folder}: {name} has no place in the layers; give it one in xtask/src/tidy/layers.rs")];
-    };
-    let mut findings = Vec::new();
-    for dependency in package["dependencies"].as_array().into_iter().flatten() {
-        if dependency["kind"] == "dev" {
-            continue;
-        }
-        let used = dependency["name"].as_str().unwrap_or_default();
-        match used.strip_prefix("ottla-") {
-            Some(ours) if !allowed.contains(&ours) => {
-                findings.push(format!("{folder}: {name} may not use {ours}; it may use {allowed:?}"));
-            }
-            None if is_core(package) && BANNED_IN_CORES.contains(&used) => {
-                findings.push(format!("{folder}: a core may not use {used}; the shell owns it"));
-            }
-            _ => {}
-        }
-    }
-    findings
+    let at = |path| Crate { path, is_core: is_core(path) };
+    let user = at(folder(package));
+    let misplaced = user.misplaced(package["name"].as_str().unwrap_or_default());
+    let dependencies = package["dependencies"].as_array().into_iter().flatten();
+    let ours = dependencies.filter(|used| used["kind"] != "dev").filter_map(|used| used["path"].as_str());
+    let forbidden = ours.map(relative).filter_map(|used| {
+        let rule = user.may_not_use(&at(used))?;
+        Some(format!("{} may not use {used}: {rule}", user.path))
+    });
+    misplaced.map(|rule| format!("{}: {rule}", user.path)).into_iter().chain(forbidden).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn package(name: &str, folder: &str, uses: &str, kind: Option<&str>) -> Value {
-        let manifest = place::checkout().join(folder).join("Cargo.toml");
-        serde_json::json!({"name": name, "manifest_path": manifest, "dependencies": [{"name": uses, "kind": kind}]})
+    fn package(folder: &str, name: &str, uses: &str, kind: Option<&str>) -> Value {
+        let (manifest, path) = (place::checkout().join(folder).join("Cargo.toml"), place::checkout().join(uses));
+        let used = serde_json::json!({"name": name, "path": path, "kind": kind});
+        serde_json::json!({"name": "ottla-wire", "manifest_path": manifest, "dependencies": [used]})
     }
 
     #[test]
-    fn an_edge_downwards_is_found_and_one_of_tests_is_free() {
-        let judged = |kind| judge(&package("ottla-wire", "lib/core/wire", "ottla-node", kind)).len();
-        assert_eq!(judged(None), 1);
-        assert_eq!(judged(Some("dev")), 0);
-        assert_eq!(judge(&package("ottla-api", "broker/core/api", "ottla-wire", None)), Vec::<String>::new());
+    fn a_dependency_upwards_is_found_unless_it_is_for_tests() {
+        let judged = |kind| judge(&package("lib/core/wire", "ottla-client", "lib/client", kind));
+        assert_eq!(judged(None), ["lib/core/wire may not use lib/client: a core uses only cores"]);
+        assert_eq!(judged(Some("dev")), Vec::<String>::new());
+    }
+
+    #[test]
+    fn a_crate_is_a_core_by_its_own_bans_or_by_its_folders() {
+        assert!(["lib/core/wire/schema", "broker/core/api", "bridge/api", "operator/plan"].into_iter().all(is_core));
+        assert!(!["lib/client", "broker/disk", "cli"].into_iter().any(is_core));
     }
 
     #[test]
     fn a_crate_that_compiles_dependencies_for_itself_is_found() {
-        let found = |uses| without_shared_features(&package("ottla-wire", "lib/core/wire", uses, Some("dev")));
+        let found = |name| without_shared_features(&package("lib/core/wire", name, "", Some("dev")));
         assert!(found("tempfile").is_some());
         assert_eq!(found("ottla-features"), None);
     }
 
-    #[test]
-    fn a_runtime_in_a_core_and_a_crate_without_a_place_are_found() {
-        assert_eq!(judge(&package("ottla-node", "broker/core/node", "tokio", None)).len(), 1);
-        assert_eq!(judge(&package("ottla-broker", "broker/program", "tokio", None)).len(), 0);
-        assert_eq!(judge(&package("ottla-surprise", "surprise", "anyhow", None)).len(), 1);
-    }
     #[test]
     fn a_runtime_behind_another_crate_is_found_and_one_of_its_tests_is_not() {
         let node = |id: &str, uses: &[(&str, Value)]| {

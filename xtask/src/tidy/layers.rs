@@ -1,383 +1,119 @@
-//! The layers of ARCHITECTURE.md as a table. `edges` enforces it.
+//! The four layer rules of ARCHITECTURE.md, and the rule for names. They follow from a crate's path alone.
 
-/// Each of our crates, with the crates that its product code may use. A crate that is missing here is a finding.
-pub(super) const MAY_USE: &[(&str, &[&str])] = &[
-    ("vocabulary", &[]),
-    ("text", &["vocabulary"]),
-    ("wire-schema", &[]),
-    ("wire", &["vocabulary"]),
-    ("config", &["vocabulary"]),
-    ("quorum", &["vocabulary"]),
-    ("replicated", &["vocabulary"]),
-    ("sasl", &["vocabulary", "wire"]),
-    ("kerberos", &["vocabulary"]),
-    ("quotas", &["vocabulary"]),
-    ("waiting", &["vocabulary"]),
-    ("balance", &["vocabulary"]),
-    ("authorization", &["vocabulary", "replicated"]),
-    ("records", &["vocabulary", "wire", "config"]),
-    ("telemetry", &["vocabulary", "wire", "records", "config"]),
-    ("schema-check", &["vocabulary", "config", "records", "schema-log"]),
-    ("commit-log", &["vocabulary", "wire", "records", "config"]),
-    (
-        "metadata",
-        &[
-            "vocabulary",
-            "wire",
-            "records",
-            "config",
-            "replicated",
-            "authorization",
-            "sasl",
-            "quotas",
-            "telemetry",
-            "balance",
-        ],
-    ),
-    ("groups", &["vocabulary", "wire", "records", "config", "replicated", "metadata"]),
-    ("lag", &["vocabulary", "config", "groups"]),
-    ("transactions", &["vocabulary", "wire", "replicated"]),
-    ("share-state", &["vocabulary", "wire", "replicated"]),
-    ("peers", &["vocabulary", "wire", "config", "metadata", "waiting"]),
-    (
-        "controller",
-        &[
-            "vocabulary",
-            "wire",
-            "config",
-            "records",
-            "metadata",
-            "commit-log",
-            "quorum",
-            "replicated",
-            "sasl",
-            "waiting",
-            "peers",
-        ],
-    ),
-    (
-        "replicas",
-        &[
-            "vocabulary",
-            "wire",
-            "config",
-            "records",
-            "schema-check",
-            "metadata",
-            "transactions",
-            "commit-log",
-            "waiting",
-            "peers",
-            "controller",
-            "tiering",
-        ],
-    ),
-    (
-        "coordinators",
-        &[
-            "vocabulary",
-            "wire",
-            "config",
-            "records",
-            "metadata",
-            "groups",
-            "transactions",
-            "share-state",
-            "commit-log",
-            "replicated",
-            "waiting",
-            "peers",
-            "controller",
-            "replicas",
-        ],
-    ),
-    ("delivery", &["vocabulary", "wire", "config"]),
-    (
-        "queues",
-        &[
-            "vocabulary",
-            "wire",
-            "config",
-            "records",
-            "metadata",
-            "delivery",
-            "share-state",
-            "commit-log",
-            "waiting",
-            "peers",
-            "controller",
-            "replicas",
-            "coordinators",
-        ],
-    ),
-    (
-        "node",
-        &[
-            "lag",
-            "vocabulary",
-            "wire",
-            "config",
-            "quotas",
-            "telemetry",
-            "metadata",
-            "commit-log",
-            "quorum",
-            "sasl",
-            "waiting",
-            "peers",
-            "controller",
-            "replicas",
-            "coordinators",
-            "queues",
-            "tiering",
-        ],
-    ),
-    (
-        "api",
-        &[
-            "vocabulary",
-            "quotas",
-            "telemetry",
-            "wire",
-            "records",
-            "config",
-            "authorization",
-            "metadata",
-            "groups",
-            "transactions",
-            "share-state",
-            "commit-log",
-            "quorum",
-            "waiting",
-            "peers",
-            "controller",
-            "replicas",
-            "coordinators",
-            "delivery",
-            "queues",
-            "node",
-            "sasl",
-        ],
-    ),
-    ("logging", &["config", "text"]),
-    ("keystores", &["config", "text"]),
-    ("outbound", &[]),
-    ("endpoint", &["client", "config", "external", "keystores"]),
-    ("http", &["client", "config", "endpoint", "keystores", "logging", "metrics", "outbound", "text"]),
-    ("disk", &["vocabulary", "waiting", "commit-log"]),
-    (
-        "server",
-        &[
-            "metrics",
-            "lag",
-            "vocabulary",
-            "quotas",
-            "waiting",
-            "wire",
-            "config",
-            "commit-log",
-            "metadata",
-            "api",
-            "peers",
-            "controller",
-            "replicas",
-            "groups",
-            "node",
-            "disk",
-            "sasl",
-            "kerberos",
-            "external",
-            "logging",
-            "keystores",
-            "objects",
-            "text",
-        ],
-    ),
-    (
-        "simulation",
-        &[
-            "vocabulary",
-            "balance",
-            "waiting",
-            "wire",
-            "records",
-            "config",
-            "commit-log",
-            "metadata",
-            "groups",
-            "api",
-            "peers",
-            "controller",
-            "node",
-            "tiering",
-        ],
-    ),
-    ("tiering", &["vocabulary", "records", "commit-log", "waiting"]),
-    ("objects", &["config", "keystores", "outbound", "tiering", "text"]),
-    ("external", &["vocabulary", "config", "authorization", "outbound", "text"]),
-    ("client", &["vocabulary", "wire", "records", "authorization", "sasl"]),
-    ("plugins", &["keystores", "outbound", "text"]),
-    ("archive", &["vocabulary", "records"]),
-    ("backup", &["archive", "client", "config", "objects", "records", "tiering", "text"]),
-    ("connect", &["backup", "client", "plugins", "worker", "text"]),
-    ("mirroring", &["vocabulary", "records", "authorization"]),
-    ("mirror", &["mirroring", "client", "endpoint", "vocabulary", "records", "authorization"]),
-    ("bridge-api", &["vocabulary", "text"]),
-    ("bridge", &["bridge-api", "http", "client", "config", "external", "keystores", "metrics", "text"]),
-    ("formats", &[]),
-    ("schema-log", &[]),
-    ("registry-api", &["formats", "schema-log", "text"]),
-    ("registry", &["client", "http", "metrics", "registry-api", "schema-log"]),
-    ("yaml", &[]),
-    ("crds", &["yaml"]),
-    ("metrics", &["yaml"]),
-    ("pki", &["vocabulary"]),
-    ("plan", &["metrics", "balance", "crds", "config", "vocabulary", "authorization", "pki", "text", "yaml"]),
-    ("connect-plan", &["metrics", "plan", "crds", "mirroring", "vocabulary", "config", "pki", "text", "yaml"]),
-    ("http-plan", &["connect-plan", "plan", "crds", "bridge-api", "config", "vocabulary", "pki"]),
-    ("balancing", &["balance", "plan", "crds", "vocabulary"]),
-    ("coordination", &["config"]),
-    ("worker", &["metrics", "http", "client", "config", "logging", "coordination", "mirror", "mirroring", "text"]),
-    (
-        "administration",
-        &[
-            "balancing",
-            "balance",
-            "plan",
-            "connect-plan",
-            "http-plan",
-            "http",
-            "crds",
-            "client",
-            "vocabulary",
-            "authorization",
-            "metadata",
-            "wire",
-        ],
-    ),
-    (
-        "local",
-        &[
-            "balancing",
-            "administration",
-            "plan",
-            "connect-plan",
-            "http-plan",
-            "crds",
-            "client",
-            "vocabulary",
-            "pki",
-            "text",
-            "config",
-            "yaml",
-        ],
-    ),
-    ("advice", &["authorization", "vocabulary"]),
-    ("search", &["vocabulary", "wire", "records", "formats"]),
-    ("observer", &["advice", "administration", "balance", "client", "pki", "records", "vocabulary"]),
-    (
-        "console-cluster",
-        &[
-            "yaml",
-            "endpoint",
-            "administration",
-            "advice",
-            "client",
-            "crds",
-            "formats",
-            "http",
-            "lag",
-            "observer",
-            "plan",
-            "search",
-            "vocabulary",
-            "wire",
-            "text",
-        ],
-    ),
-    (
-        "console-kubernetes",
-        &["config", "connect-plan", "console-cluster", "crds", "http", "http-plan", "local", "plan", "vocabulary"],
-    ),
-    (
-        "console-screens",
-        &[
-            "records",
-            "search",
-            "plan",
-            "registry-api",
-            "advice",
-            "client",
-            "console-cluster",
-            "http",
-            "vocabulary",
-            "yaml",
-        ],
-    ),
-    (
-        "console",
-        &[
-            "client",
-            "config",
-            "console-cluster",
-            "console-kubernetes",
-            "console-screens",
-            "external",
-            "http",
-            "keystores",
-            "metrics",
-            "search",
-        ],
-    ),
-    (
-        "cli",
-        &[
-            "yaml",
-            "backup",
-            "console",
-            "console-cluster",
-            "console-kubernetes",
-            "http",
-            "advice",
-            "observer",
-            "administration",
-            "balance",
-            "local",
-            "connect",
-            "bridge",
-            "registry",
-            "plan",
-            "crds",
-            "client",
-            "config",
-            "vocabulary",
-            "server",
-            "wire",
-            "records",
-            "commit-log",
-            "metadata",
-            "text",
-            "endpoint",
-            "formats",
-        ],
-    ),
-    (
-        "operator",
-        &[
-            "local",
-            "balancing",
-            "metrics",
-            "administration",
-            "logging",
-            "plan",
-            "connect-plan",
-            "http-plan",
-            "crds",
-            "client",
-            "vocabulary",
-            "config",
-            "pki",
-            "text",
-        ],
-    ),
-];
+/// The top folders from the lowest up. Those on one floor do not use each other.
+const FOLDERS: &[&[&str]] =
+    &[&["lib"], &["broker", "bridge", "connect", "registry"], &["operator"], &["console"], &["cli"]];
+
+/// The components of the broker's core from the lowest up. Its state machines and storage lie below all of them.
+const COMPONENTS: &[&str] = &["peers", "controller", "replicas", "coordinators", "queues", "node", "api"];
+
+/// A crate of the product.
+#[derive(Debug)]
+pub(super) struct Crate<'m> {
+    /// The folder, relative to the checkout.
+    pub(super) path: &'m str,
+    /// True if the bans of `lib/core/clippy.toml` apply to it.
+    pub(super) is_core: bool,
+}
+
+impl Crate<'_> {
+    fn top(&self) -> &str {
+        self.path.split('/').next().unwrap_or_default()
+    }
+
+    fn floor(&self) -> Option<usize> {
+        FOLDERS.iter().position(|floor| floor.contains(&self.top()))
+    }
+
+    fn component(&self) -> Option<usize> {
+        let name = self.path.strip_prefix("broker/core/")?;
+        COMPONENTS.iter().position(|component| *component == name)
+    }
+
+    /// Returns the rule that the crate's place or its package's name breaks.
+    pub(super) fn misplaced(&self, package: &str) -> Option<&'static str> {
+        if self.floor().is_none() {
+            return Some("a crate belongs in lib/ or in the folder of its program");
+        }
+        let path = format!("/{}", self.path.trim_end_matches("/program"));
+        let ends = path.rmatch_indices('/').take(2).map(|(at, _)| format!("ottla{}", path[at..].replace('/', "-")));
+        let is_named = ends.into_iter().any(|name| name == package);
+        (!is_named).then_some("a package is named ottla- and the last one or two folders of its path, without program")
+    }
+
+    /// Returns the rule that this crate would break by depending on another.
+    pub(super) fn may_not_use(&self, used: &Crate<'_>) -> Option<&'static str> {
+        let (is_cli, is_apart) = (self.top() == "cli", self.top() != used.top());
+        let is_server = FOLDERS[1].contains(&used.top());
+        let rules = [
+            (self.top() == "lib" && is_apart, "lib/ uses only lib/"),
+            (is_apart && self.floor() <= used.floor(), "a folder uses only those on lower floors"),
+            (is_apart && used.top() == "broker" && !is_cli, "only cli uses the broker's crates"),
+            (used.path.ends_with("/program") && !is_cli, "only cli uses a program's crate"),
+            (is_apart && is_server && !used.is_core && !is_cli, "the operator and the console take only cores from it"),
+            (self.is_core && !used.is_core, "a core uses only cores"),
+            (
+                self.path.starts_with("broker/core/") && self.component() < used.component(),
+                "a component of the broker's core uses only those below it",
+            ),
+        ];
+        rules.into_iter().find(|(is_broken, _)| *is_broken).map(|(_, rule)| rule)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(path: &str) -> Crate<'_> {
+        Crate { path, is_core: path.contains("/core/") || path.ends_with("/api") || path.ends_with("/plan") }
+    }
+
+    #[test]
+    fn each_rule_finds_its_violation() {
+        for (user, used, rule) in [
+            ("lib/client", "broker/core/metadata", "lib/ uses only"),
+            ("bridge/program", "registry/api", "lower floors"),
+            ("operator/local", "console/cluster", "lower floors"),
+            ("console/cluster", "broker/core/lag", "the broker's crates"),
+            ("console/cluster", "operator/program", "a program's crate"),
+            ("connect/worker", "connect/program", "a program's crate"),
+            ("operator/local", "connect/worker", "take only cores"),
+            ("operator/plan", "lib/client", "a core uses only cores"),
+            ("broker/core/controller", "broker/core/replicas", "below it"),
+            ("broker/core/groups", "broker/core/peers", "below it"),
+        ] {
+            let broken = at(user).may_not_use(&at(used));
+            assert!(broken.is_some_and(|broken| broken.contains(rule)), "{user} uses {used}: {broken:?}");
+        }
+    }
+
+    #[test]
+    fn dependencies_downwards_are_allowed() {
+        for (user, used) in [
+            ("lib/http", "lib/core/config"),
+            ("broker/core/api", "broker/core/node"),
+            ("broker/core/groups", "broker/core/metadata"),
+            ("broker/program", "broker/core/api"),
+            ("operator/plan", "bridge/api"),
+            ("console/kubernetes", "operator/local"),
+            ("cli", "broker/program"),
+        ] {
+            assert_eq!(at(user).may_not_use(&at(used)), None, "{user} uses {used}");
+        }
+    }
+
+    #[test]
+    fn a_package_is_named_after_its_path() {
+        for (path, package) in [
+            ("cli", "ottla-cli"),
+            ("broker/program", "ottla-broker"),
+            ("bridge/api", "ottla-bridge-api"),
+            ("lib/core/wire", "ottla-wire"),
+        ] {
+            assert_eq!(at(path).misplaced(package), None, "{path}");
+        }
+        assert!(at("broker/program").misplaced("ottla-server").is_some());
+        assert!(at("surprise").misplaced("ottla-surprise").is_some());
+    }
+}

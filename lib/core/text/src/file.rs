@@ -1,4 +1,9 @@
 //! Reads a text file up to a limit, and decodes it. As with `std::fs`, an error does not name the file.
+#![expect(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "this module is for shells, and the bans keep cores from calling it"
+)]
 
 use std::fs::File;
 use std::io::{Error, ErrorKind, Read, Result};
