@@ -67,7 +67,7 @@ kafkaBridge:
     tag: ""
     digest: ""
 
-# The web console (docs/console.md). Enabling it restarts the nodes of each cluster once, unless its Kafka resource has the annotation
+# The web console (docs/observe/console.md). Enabling it restarts the nodes of each cluster once, unless its Kafka resource has the annotation
 # ottla.io/console: "false". Its pod uses the operator's security contexts, nodeSelector and tolerations.
 console:
   enabled: false

@@ -1,4 +1,4 @@
-# One broker with a volume, and a step that creates a topic. See docs/containers.md.
+# One broker with a volume, and a step that creates a topic. See docs/start/containers.md.
 services:
   kafka:
     image: ottla/kafka

@@ -1,4 +1,4 @@
-# A pod with the command line tools of Apache Kafka: see docs/clients.md.
+# A pod with the command line tools of Apache Kafka: see docs/start/clients.md.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,5 +1,5 @@
 //! `cargo xtask bench`: builds the release binaries and runs `tests/performance`, which measures the broker beside
-//! Apache Kafka and the operator against an API server. It updates docs/performance.md. `OTTLA_BROKER`, `OTTLA_CONNECT`,
+//! Apache Kafka and the operator against an API server. It updates docs/reference/performance.md. `OTTLA_BROKER`, `OTTLA_CONNECT`,
 //! `OTTLA_BRIDGE`, `OTTLA_REGISTRY`, `OTTLA_CONSOLE` and `OTTLA` name binaries to measure instead of building them.
 
 use std::path::Path;
@@ -24,7 +24,7 @@ pub struct Arguments {
     /// connect, bridge, registry, console. One round of connect takes about four minutes.
     #[arg(long = "scenario")]
     scenarios: Vec<String>,
-    /// Replace the tables of the named scenarios in docs/performance.md. A run without --scenario always does.
+    /// Replace the tables of the named scenarios in docs/reference/performance.md. A run without --scenario always does.
     #[arg(long, conflicts_with = "brief")]
     write: bool,
     /// How many leaders the scenario `kills` kills. Each takes a few seconds.
@@ -61,7 +61,7 @@ pub struct Arguments {
     /// Instead, how long it takes to replace three nodes of Apache Kafka, and how long partitions have no leader meanwhile.
     #[arg(long, exclusive = true)]
     adoption: bool,
-    /// Further flags of the benchmark, such as sizes, --tuned and --kafka-rounds. docs/performance.md lists them.
+    /// Further flags of the benchmark, such as sizes, --tuned and --kafka-rounds. docs/reference/performance.md lists them.
     #[arg(last = true)]
     flags: Vec<String>,
 }
@@ -122,7 +122,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         bench.arg("--operator").env("OTTLA_OPERATOR", build::release_binary("ottla-operator", "ottla-operator")?);
     }
     if is_whole || arguments.write {
-        bench.arg("--page").arg(place::checkout().join("docs/performance.md"));
+        bench.arg("--page").arg(place::checkout().join("docs/reference/performance.md"));
     }
     let status = bench.args(&arguments.flags).status().context("start the bench")?;
     if is_whole {

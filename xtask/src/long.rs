@@ -1,4 +1,4 @@
-//! `cargo xtask long NAME`: checks that take too long for CI. Each replaces its row in docs/runs.md with its
+//! `cargo xtask long NAME`: checks that take too long for CI. Each replaces its row in docs/internals/runs.md with its
 //! commit, its seeds and its result.
 //!
 //! `cargo xtask long --help` describes the runs. A run that fails is recorded too, and prints the command that
@@ -96,7 +96,7 @@ enum Run {
     Ecosystem,
     /// The scenarios of Kafka Connect and the mirrors in full size, with Apache Kafka's brokers and then with ours.
     Connect {
-        /// Only these scenarios, by name or number, such as 10 or database. docs/testing.md lists them.
+        /// Only these scenarios, by name or number, such as 10 or database. docs/internals/testing.md lists them.
         scenarios: Vec<String>,
         /// Only with these brokers.
         #[arg(long, value_parser = ["kafka", "ottla"])]

@@ -65,11 +65,11 @@ enum Task {
     Docs(docs::Arguments),
     /// Set up Kubernetes and a cluster, produce and consume, kill the broker, and show that nothing is lost.
     Demo(demo::Arguments),
-    /// Benchmark Apache Kafka and Ottla side by side, and write docs/performance.md.
+    /// Benchmark Apache Kafka and Ottla side by side, and write docs/reference/performance.md.
     Bench(bench::Arguments),
     /// Run all tests, as CI does.
     Test(test::Arguments),
-    /// Run a check that takes too long for CI, and record its result in docs/runs.md.
+    /// Run a check that takes too long for CI, and record its result in docs/internals/runs.md.
     Long(long::Arguments),
     /// Check the sources: dependencies between crates, lengths, links and generated files.
     Tidy,

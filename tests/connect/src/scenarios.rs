@@ -1,4 +1,4 @@
-//! The list of scenarios, and how a selection of them runs. The numbers are those in docs/testing.md.
+//! The list of scenarios, and how a selection of them runs. The numbers are those in docs/internals/testing.md.
 
 mod api;
 mod bad_input;

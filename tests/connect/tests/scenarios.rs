@@ -26,7 +26,7 @@ fn debezium_keeps_two_databases_identical() {
     check(&["database"]);
 }
 
-/// Runs the lanes in parallel, each first with Apache Kafka's brokers and then with ours. docs/testing.md lists the variables.
+/// Runs the lanes in parallel, each first with Apache Kafka's brokers and then with ours. docs/internals/testing.md lists the variables.
 #[test]
 #[ignore = "takes half an hour; run by `cargo xtask long connect`"]
 fn every_scenario_passes_with_apache_kafkas_brokers_and_with_ours() {

@@ -22,7 +22,7 @@ const PROGRAMS: [(&str, &str); 7] = [
 /// A fenced code block.
 #[derive(Debug)]
 pub struct Block {
-    /// The page and the line of the opening fence, such as `docs/users.md:12`.
+    /// The page and the line of the opening fence, such as `docs/run/users.md:12`.
     pub place: String,
     /// The word after the opening fence.
     pub language: String,
@@ -91,12 +91,12 @@ pub fn check_mentions<E: Display>(program: &str, parse: impl Fn(Vec<String>) -> 
     Ok(())
 }
 
-/// Checks that each of our programs that the manual runs is installed by the same page, or by docs/install.md.
+/// Checks that each of our programs that the manual runs is installed by the same page, or by docs/start/install.md.
 ///
 /// # Errors
 /// Fails with the pages that run another program.
 pub fn check_installed() -> Result<()> {
-    let (installation, mut missing) = (read("docs/install.md")?, Vec::new());
+    let (installation, mut missing) = (read("docs/start/install.md")?, Vec::new());
     for (page, text) in manual()? {
         for (program, folder) in PROGRAMS {
             let is_installed = [&text, &installation]
@@ -137,18 +137,18 @@ pub fn check_commands<E: Display>(program: &str, parse: impl Fn(Vec<String>) -> 
     Ok(())
 }
 
-/// Returns the metrics that the section `## {heading}` of docs/monitoring.md names.
+/// Returns the metrics that the section `## {heading}` of docs/observe/monitoring.md names.
 ///
 /// # Errors
 /// Fails if the section does not exist or names no metric.
 pub fn metric_names(heading: &str) -> Result<Vec<String>> {
-    let page = read("docs/monitoring.md")?;
+    let page = read("docs/observe/monitoring.md")?;
     let section = page.split("\n## ").find(|section| section.lines().next() == Some(heading));
-    let section = section.with_context(|| format!("docs/monitoring.md has no section {heading:?}"))?;
+    let section = section.with_context(|| format!("docs/observe/monitoring.md has no section {heading:?}"))?;
     let words = section.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
     let is_metric = |word: &&str| ["kafka_", "ottla_", "process_", "strimzi_"].iter().any(|one| word.starts_with(one));
     let names: Vec<String> = words.filter(is_metric).map(str::to_owned).collect();
-    ensure!(!names.is_empty(), "the section {heading:?} of docs/monitoring.md names no metric");
+    ensure!(!names.is_empty(), "the section {heading:?} of docs/observe/monitoring.md names no metric");
     Ok(names)
 }
 

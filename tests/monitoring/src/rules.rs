@@ -21,11 +21,11 @@ fn each_alert_has_a_runbook_with_commands_and_is_listed() {
     runbooks.retain(|(_, scripts)| !scripts.is_empty());
     runbooks.sort();
     assert_eq!(runbooks.into_iter().map(|(name, _)| name).collect::<Vec<_>>(), chart::alert_names());
-    let page = std::fs::read_to_string(checkout().join("docs/dashboards.md")).unwrap();
+    let page = std::fs::read_to_string(checkout().join("docs/observe/monitoring.md")).unwrap();
     for alert in chart::alerts() {
         let (name, start) = (text(&alert["alert"]), format!("| `{}` |", text(&alert["labels"]["severity"])));
         let is_listed = |line: &str| line.starts_with(&start) && line.contains(name.trim_start_matches("Ottla"));
-        assert!(page.lines().any(is_listed), "docs/dashboards.md lacks {name} in the row {start}");
+        assert!(page.lines().any(is_listed), "docs/observe/monitoring.md lacks {name} in the row {start}");
     }
 }
 

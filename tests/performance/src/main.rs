@@ -1,5 +1,5 @@
 //! `cargo xtask bench`: Apache Kafka and Ottla side by side on this machine, alternating, several rounds, and their figures
-//! as the tables of `docs/performance.md`.
+//! as the tables of `docs/reference/performance.md`.
 //!
 //! Reading order: [`scenario`] and the modules that it calls are the measurements; [`server`] and [`floor`] are their
 //! subjects; [`load`], [`mod@batch`], [`spread`] and [`connection`] generate the load; [`steady`] and [`latency`] keep

@@ -1,4 +1,4 @@
-//! Replaces the tables of `docs/performance.md`. Each lies between `<!-- bench: NAME -->` and `<!-- end -->`; the text
+//! Replaces the tables of `docs/reference/performance.md`. Each lies between `<!-- bench: NAME -->` and `<!-- end -->`; the text
 //! around them is edited by hand.
 
 use std::path::Path;

@@ -2,7 +2,7 @@
 //! and an SBOM. The chart follows, and the checksums are written last.
 //!
 //! The archive holds one program: `ottla` contains the broker, and the operator is only useful as an image. Publishing
-//! is manual (docs/releasing.md).
+//! is manual (docs/internals/releasing.md).
 
 mod archive;
 pub mod notices;

@@ -10,7 +10,7 @@ use super::programs::{self, BROKER};
 use super::{Finding, cargo, now};
 use crate::packages;
 
-/// The arguments of `public-suites`. docs/public-suites.md says how to prepare the checkouts.
+/// The arguments of `public-suites`. docs/internals/testing.md says how to prepare the checkouts.
 #[derive(clap::Args)]
 #[command(arg_required_else_help = true)]
 pub(super) struct Suites {

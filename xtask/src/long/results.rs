@@ -1,4 +1,4 @@
-//! The table in docs/runs.md, which has one row for each long run: its latest result.
+//! The table in docs/internals/runs.md, which has one row for each long run: its latest result.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,7 +15,7 @@ const RULE: &str = "|---|---|---|---|\n";
 pub(super) fn record(finding: &Finding, commit: &str) -> Result<()> {
     let row = render_row(finding, commit);
     println!("{row}");
-    let path = place::checkout().join("docs/runs.md");
+    let path = place::checkout().join("docs/internals/runs.md");
     let page = fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
     fs::write(&path, with_row(&page, &row)?).with_context(|| format!("write {}", path.display()))
 }
@@ -29,7 +29,7 @@ fn render_row(finding: &Finding, commit: &str) -> String {
 
 /// Returns the page with `row` in place of the row of the same name. Rows are sorted by name.
 fn with_row(page: &str, row: &str) -> Result<String> {
-    let (head, rows) = page.split_once(RULE).context("docs/runs.md must end with a table of four columns")?;
+    let (head, rows) = page.split_once(RULE).context("docs/internals/runs.md must end with a table of four columns")?;
     let rows: BTreeMap<_, _> = rows.lines().chain([row]).map(|row| (row.split(" | ").next(), row)).collect();
     Ok(rows.into_values().fold(format!("{head}{RULE}"), |page, row| page + row + "\n"))
 }
@@ -58,7 +58,7 @@ mod tests {
 
     #[test]
     fn the_page_has_one_row_for_each_run_in_order() {
-        let page = fs::read_to_string(place::checkout().join("docs/runs.md")).unwrap();
+        let page = fs::read_to_string(place::checkout().join("docs/internals/runs.md")).unwrap();
         assert_eq!(with_row(&page, page.lines().last().unwrap()).unwrap(), page);
     }
 }

@@ -1,11 +1,11 @@
-//! The names of log fields are an interface: people's queries depend on them. docs/logs.md lists exactly those that the
+//! The names of log fields are an interface: people's queries depend on them. docs/observe/logs.md lists exactly those that the
 //! programs write, so that a new or renamed field is a visible decision.
 
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result};
 
-const PAGE: &str = "docs/logs.md";
+const PAGE: &str = "docs/observe/logs.md";
 const HEADING: &str = "## Fields";
 /// The fields of every line. An event that used one of them would have it twice.
 const ENVELOPE: [&str; 4] = ["timestamp", "level", "target", "message"];

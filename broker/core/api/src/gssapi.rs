@@ -41,7 +41,7 @@ impl Acceptor for NoKerberos {
     fn begin(&self, config: &KerberosConfig) -> Result<Box<dyn Negotiation>, String> {
         Err(format!(
             "{} configures GSSAPI, but this program was built without Kerberos; build it with `--features gssapi` (see \
-             docs/kerberos.md), or remove GSSAPI from sasl.enabled.mechanisms",
+             docs/secure/authentication.md#kerberos), or remove GSSAPI from sasl.enabled.mechanisms",
             config.jaas_key
         ))
     }

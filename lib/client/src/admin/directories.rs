@@ -62,7 +62,7 @@ pub struct Load {
 }
 
 impl Load {
-    /// Estimates the CPU cores that the load takes, from the costs in `docs/performance.md`: 25 µs for a request, 1 ms for
+    /// Estimates the CPU cores that the load takes, from the costs in `docs/reference/performance.md`: 25 µs for a request, 1 ms for
     /// a MB in, and 0.3 ms for a MB out. TLS and compression cost more, so use it to compare replicas.
     pub fn cpu_cores(&self) -> f64 {
         self.requests * 25e-6 + self.bytes_in * 1e-9 + self.bytes_out * 0.3e-9

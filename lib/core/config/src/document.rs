@@ -1,4 +1,4 @@
-//! The table as documentation: the pages of `docs/configuration/`, in Markdown.
+//! The table as documentation: the pages of `docs/reference/configuration/`, in Markdown.
 //!
 //! The test `documentation` checks that the files are up to date, and rewrites them with `OTTLA_ACCEPT=1`.
 
@@ -42,7 +42,7 @@ Apache Kafka does not have this key either.
 const SCHEMAS: &str = "
 ## Schema validation
 
-Apache Kafka does not have the keys of [schema validation](../schema-validation.md). They are hidden unless they are set (†).
+Apache Kafka does not have the keys of [schema validation](../../integrate/schema-validation.md). They are hidden unless they are set (†).
 ";
 
 const GROUP: &str = "# Group configuration
@@ -82,12 +82,12 @@ The column *Changes* says how a key is changed: by a **restart**, dynamically fo
 the whole **cluster**. Keys marked † are internal to Kafka: it hides them unless they are set.
 
 A key of one listener is written `listener.name.<name in lower case>.<key>`.
-Values can come [from files and environment variables](../config-providers.md).
+Values can come [from files and environment variables](../../run/reconfiguring.md#values-from-files-and-environment-variables).
 
 ## Keys of the authorizer
 
 Kafka's authorizer reads these itself, so they are not in Kafka's table. Changing them needs a restart, and they apply only if
-`authorizer.class.name` is set: see [authorization](../authorization.md).
+`authorizer.class.name` is set: see [authorization](../../secure/authorization.md).
 
 {}
 ## Keys of our own

@@ -8,7 +8,7 @@
 //! Reading order: [`key`] is a row and [`catalogue`] the table; [`value`] and [`bounds`] parse and check a value.
 //! [`properties`], [`providers`] and [`layers`] are the sources of values, from which [`broker`] and [`topic`] are
 //! built. [`principal_rules`] and [`jaas`] parse values with a syntax of their own. [`explain`] and [`describe`] serve
-//! DescribeConfigs, and [`document`] renders `docs/configuration/`.
+//! DescribeConfigs, and [`document`] renders `docs/reference/configuration/`.
 //!
 //! ```
 //! use ottla_config::{BrokerConfig, Properties};

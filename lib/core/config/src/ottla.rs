@@ -79,7 +79,7 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         schema_validation::MODE,
         "none, redpanda, compat",
         "compat",
-        "Which topic keys turn [schema validation](../schema-validation.md) on: none, only Redpanda's, or also Confluent's. It can be \
+        "Which topic keys turn [schema validation](../../integrate/schema-validation.md) on: none, only Redpanda's, or also Confluent's. It can be \
          changed dynamically.",
     ),
     (
@@ -87,7 +87,7 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "`broker` and `broker:path` entries, separated by commas",
         "empty",
         "The brokers and log directories that get a new replica only if there is no other place for it. Set it dynamically, as a \
-         default of all brokers. The operator does so for those that a [KafkaRebalance has emptied](../balancing.md#emptied-brokers-and-volumes).",
+         default of all brokers. The operator does so for those that a [KafkaRebalance has emptied](../../run/balancing.md#emptied-brokers-and-volumes).",
     ),
     (
         lag::ENABLE,

@@ -1,10 +1,10 @@
-//! Checks that `docs/configuration/` matches the table. With `OTTLA_ACCEPT=1` it writes the pages first.
+//! Checks that `docs/reference/configuration/` matches the table. With `OTTLA_ACCEPT=1` it writes the pages first.
 
 use std::path::Path;
 
 #[test]
 fn the_pages_are_fresh() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/configuration");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/configuration");
     for (name, expected) in ottla_config::document::pages() {
         if std::env::var_os("OTTLA_ACCEPT").is_some() {
             std::fs::write(folder.join(name), &expected).expect("the page can be written");

@@ -1,5 +1,5 @@
 //! The table of all metrics, read from the files in `table/`. Pages accept no metric that is missing here, and
-//! docs/metrics.md is generated from it.
+//! docs/reference/metrics.md is generated from it.
 //!
 //! A row is `name | type | labels | bean | help`. A line that starts with `#` is a heading for the rows below it.
 

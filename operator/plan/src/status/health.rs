@@ -1,4 +1,4 @@
-//! Conditions for the health checks of Flux and Argo CD. `docs/gitops.md` shows what each tool makes of them.
+//! Conditions for the health checks of Flux and Argo CD. `docs/run/gitops.md` shows what each tool makes of them.
 
 use serde_json::{Value, json};
 

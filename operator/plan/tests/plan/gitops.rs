@@ -1,5 +1,5 @@
 //! Checks that Flux and Argo CD read the status of resources correctly. Flux follows the rules of kstatus, and Argo CD runs the script in
-//! docs/gitops.md. `cargo xtask long gitops` does the same for every kind, with the real kstatus and Argo CD's own checks.
+//! docs/run/gitops.md. `cargo xtask long gitops` does the same for every kind, with the real kstatus and Argo CD's own checks.
 
 use std::path::Path;
 
@@ -35,7 +35,7 @@ fn kstatus(resource: &Value) -> &'static str {
 
 /// Returns Argo CD's health status and message.
 fn argo(resource: &Value) -> (String, String) {
-    let page = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/gitops.md")).unwrap();
+    let page = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/run/gitops.md")).unwrap();
     let manifest = page.split("```").find(|block| block.contains("resource.customizations:")).unwrap();
     let manifest: Value = serde_yaml::from_str(manifest.strip_prefix("yaml").unwrap()).unwrap();
     let customizations = manifest["data"]["resource.customizations"].as_str().unwrap();

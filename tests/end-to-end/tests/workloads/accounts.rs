@@ -1,4 +1,4 @@
-//! Kubernetes as the OAuth provider, by the recipe in docs/oauth.md.
+//! Kubernetes as the OAuth provider, by the recipe in docs/secure/authentication.md.
 
 use std::fs;
 
@@ -11,7 +11,7 @@ use serde_json::Value;
 
 /// Returns the listeners of the recipe.
 fn documented_listeners() -> Value {
-    let page = fs::read_to_string(checkout().join("docs/oauth.md")).unwrap();
+    let page = fs::read_to_string(checkout().join("docs/secure/authentication.md")).unwrap();
     let (_, section) = page.split_once("## Kubernetes as the provider").unwrap();
     let block = section.split("```").nth(1).unwrap().strip_prefix("yaml").unwrap();
     serde_yaml::from_str::<Value>(block).unwrap()["spec"]["kafka"]["listeners"].take()

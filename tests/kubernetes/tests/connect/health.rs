@@ -1,5 +1,5 @@
 //! Takes a resource of every kind through its life, and shows each state to the real kstatus library, to Argo CD's own
-//! health checks, and to the check in docs/gitops.md. `cargo xtask long gitops` builds the program that runs them.
+//! health checks, and to the check in docs/run/gitops.md. `cargo xtask long gitops` builds the program that runs them.
 //!
 //! `health.yaml` has the resources. `operator/plan/tests/plan/gitops.rs` is the short version.
 
@@ -96,7 +96,7 @@ impl Life {
             resource["metadata"]["finalizers"] = json!(["ottla.io/test"]);
         }
         namespace.apply(resources);
-        let page = std::fs::read_to_string(checkout().join("docs/gitops.md")).unwrap();
+        let page = std::fs::read_to_string(checkout().join("docs/run/gitops.md")).unwrap();
         let block = page.split("```").find(|block| block.contains("resource.customizations:")).unwrap();
         let config_map: Value = serde_yaml::from_str(block.strip_prefix("yaml").unwrap()).unwrap();
         let variable = |name| std::env::var(name).expect("`cargo xtask long gitops` sets it");

@@ -1,6 +1,6 @@
 //! The table: every broker, topic, group and client-metrics key of Kafka 4.4, by subject.
 //!
-//! One test compares it, row by row, with Apache Kafka 4.4.0 itself; another renders it into `docs/configuration/`. Our
+//! One test compares it, row by row, with Apache Kafka 4.4.0 itself; another renders it into `docs/reference/configuration/`. Our
 //! own keys are in [`crate::ottla`], and keys that Kafka has removed are in [`crate::removed`].
 
 mod broker;

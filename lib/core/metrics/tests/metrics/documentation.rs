@@ -1,4 +1,4 @@
-//! Checks that docs/metrics.md matches the table; with `OTTLA_ACCEPT=1` it writes the page first.
+//! Checks that docs/reference/metrics.md matches the table; with `OTTLA_ACCEPT=1` it writes the page first.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ const HEAD: &str = "\
 
 # Metrics
 
-This page lists every metric under its default name. [Monitoring](monitoring.md) explains how to scrape them, and how `metricsConfig` renames those
+This page lists every metric under its default name. [Monitoring](../observe/monitoring.md) explains how to scrape them, and how `metricsConfig` renames those
 that have a bean in Kafka. For these, the last column has the bean and attribute that the JMX exporter's rules see, with the labels as further keys,
 and below it the name with `strimziMetricsReporter`. All other metrics always have their default names.
 ";
@@ -51,11 +51,14 @@ fn page() -> String {
 
 #[test]
 fn the_page_is_fresh() {
-    let (file, expected) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/metrics.md"), page());
+    let (file, expected) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/metrics.md"), page());
     if std::env::var_os("OTTLA_ACCEPT").is_some() {
         std::fs::write(&file, &expected).unwrap();
     }
-    assert!(std::fs::read_to_string(file).unwrap() == expected, "docs/metrics.md is stale; run with OTTLA_ACCEPT=1");
+    assert!(
+        std::fs::read_to_string(file).unwrap() == expected,
+        "docs/reference/metrics.md is stale; run with OTTLA_ACCEPT=1"
+    );
 }
 
 #[test]
