@@ -8,6 +8,7 @@ use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use serde::{Deserialize, Serialize};
 
 use crate::digest::hex;
+use crate::ftp;
 use crate::http::Url;
 
 /// A plugin: a directory with its own class loader.
@@ -39,7 +40,7 @@ pub enum Artifact {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Download {
-    /// An `http` or `https` URL.
+    /// An `http`, `https` or `ftp` URL.
     pub url: String,
     /// The expected SHA-512 checksum, in hexadecimal.
     pub sha512sum: Option<String>,
@@ -102,8 +103,8 @@ impl Artifact {
 impl fmt::Display for Artifact {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Jar(file) | Self::Tgz(file) | Self::Zip(file) | Self::Other(file) => match Url::parse(&file.url) {
-                Ok(url) => url.fmt(formatter),
+            Self::Jar(file) | Self::Tgz(file) | Self::Zip(file) | Self::Other(file) => match file.shown_url() {
+                Ok(url) => formatter.write_str(&url),
                 Err(_) => formatter.write_str("with an invalid url"),
             },
             Self::Maven(maven) => write!(formatter, "{}:{}:{}", maven.group, maven.artifact, maven.version),
@@ -117,8 +118,13 @@ impl Download {
         self.sha512sum.as_deref().map(str::trim).filter(|sum| !sum.is_empty()).map(str::to_ascii_lowercase)
     }
 
+    /// Returns the URL without its secrets.
+    fn shown_url(&self) -> Result<String> {
+        ftp::shown(&self.url).unwrap_or_else(|| Ok(Url::parse(&self.url)?.to_string()))
+    }
+
     fn validate(&self) -> Result<()> {
-        Url::parse(&self.url).context("url")?;
+        self.shown_url().context("url")?;
         if let Some(sum) = self.checksum() {
             ensure!(
                 sum.len() == 128 && sum.bytes().all(|digit| digit.is_ascii_hexdigit()),
@@ -221,7 +227,7 @@ mod tests {
             ("../a", json!({"type": "jar", "url": url}), "plugin name: must consist"),
             ("a", json!({"type": "other", "url": url, "fileName": "../b"}), "plugin a, artifacts[0]: fileName: must"),
             ("a", json!({"type": "jar", "url": url, "sha512sum": "../b"}), "plugin a, artifacts[0]: sha512sum: must"),
-            ("a", json!({"type": "zip", "url": "ftp://example.com/a"}), "plugin a, artifacts[0]: url: must start"),
+            ("a", json!({"type": "zip", "url": "file://example.com/a"}), "plugin a, artifacts[0]: url: must start"),
             (
                 "a",
                 json!({"type": "maven", "group": "g", "artifact": "a", "version": "${env.HOME}"}),

@@ -11,6 +11,7 @@ use tempfile::NamedTempFile;
 use crate::artifact::Download;
 use crate::digest::{self, Hashing};
 use crate::fetch::FetchOptions;
+use crate::ftp;
 use crate::http::{self, Call, Http, Url};
 
 /// The largest artifact. The largest plugins known, which bundle Hadoop, have about 500 MB.
@@ -25,14 +26,18 @@ pub(crate) fn download(http: &Http, file: &Download, options: &FetchOptions, scr
         return Ok(cached.clone());
     }
     let path = scratch.join("download");
-    let url = Url::parse(&file.url)?;
-    let login = url.login.as_ref().or_else(|| options.credentials.find(&url.place()));
-    let call = Call {
-        authorization: login.map(|login| login.basic()),
-        is_insecure: file.insecure == Some(true),
-        ..Call::new(Method::GET, url)
+    let actual = if ftp::shown(&file.url).is_some() {
+        store(&path, |sink| ftp::copy(&file.url, sink, BYTES_MAX))?
+    } else {
+        let url = Url::parse(&file.url)?;
+        let login = url.login.as_ref().or_else(|| options.credentials.find(&url.place()));
+        let call = Call {
+            authorization: login.map(|login| login.basic()),
+            is_insecure: file.insecure == Some(true),
+            ..Call::new(Method::GET, url)
+        };
+        http::retry(|| store(&path, |sink| copy(http, call.clone(), sink)))?
     };
-    let actual = http::retry(|| store(http, call.clone(), &path))?;
     if let Some(expected) = expected {
         ensure!(
             actual == expected,
@@ -46,8 +51,14 @@ pub(crate) fn download(http: &Http, file: &Download, options: &FetchOptions, scr
     Ok(path)
 }
 
-/// Writes the response to `path`, and returns its checksum.
-fn store(http: &Http, call: Call<'_>, path: &Path) -> Result<String> {
+/// Has `write` fill the file at `path`, and returns its checksum.
+fn store(path: &Path, write: impl FnOnce(&mut Hashing<File>) -> Result<()>) -> Result<String> {
+    let mut file = Hashing::new(&SHA512, File::create(path).with_context(|| format!("create {}", path.display()))?);
+    write(&mut file)?;
+    Ok(file.finish().1)
+}
+
+fn copy(http: &Http, call: Call<'_>, sink: &mut Hashing<File>) -> Result<()> {
     let response = http.send(call)?;
     let (status, server) = (response.status(), &response.url.authority);
     match status.as_u16() {
@@ -55,9 +66,7 @@ fn store(http: &Http, call: Call<'_>, path: &Path) -> Result<String> {
         401 | 403 => bail!("{server} responded with {status}. Provide a login for this server, or correct it"),
         _ => bail!("{server} responded with {status}. Check the URL"),
     }
-    let mut file = Hashing::new(&SHA512, File::create(path).with_context(|| format!("create {}", path.display()))?);
-    response.copy_to(&mut file, BYTES_MAX)?;
-    Ok(file.finish().1)
+    response.copy_to(sink, BYTES_MAX)
 }
 
 /// Adds a file atomically, because several processes may share the cache.

@@ -11,6 +11,7 @@ mod digest;
 mod discovery;
 mod download;
 mod fetch;
+mod ftp;
 mod http;
 mod image;
 mod maven;

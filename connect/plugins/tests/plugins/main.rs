@@ -3,6 +3,7 @@
 
 mod discovery;
 mod fetch;
+mod ftp;
 mod maven;
 mod push;
 mod server;

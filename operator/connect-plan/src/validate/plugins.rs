@@ -117,7 +117,12 @@ fn download(place: &Place<'_>, findings: &mut Findings) -> Download {
         findings.refuse(WORKERS, checksum.path(), rule);
     }
     let insecure = place.field("insecure").flag().unwrap_or(false);
-    Download { url: url(&place.field("url"), findings), sha512sum, insecure, file_name: None }
+    Download {
+        url: url(&place.field("url"), &["https://", "http://", "ftp://"], findings),
+        sha512sum,
+        insecure,
+        file_name: None,
+    }
 }
 
 fn maven(place: &Place<'_>, findings: &mut Findings) -> MavenArtifact {
@@ -129,21 +134,24 @@ fn maven(place: &Place<'_>, findings: &mut Findings) -> MavenArtifact {
         group,
         artifact,
         version,
-        repository: repository.is_present().then(|| url(&repository, findings)),
-        mirrors: mirrors.iter().map(|mirror| MavenMirror { url: url(&mirror.field("url"), findings) }).collect(),
+        repository: repository.is_present().then(|| url(&repository, WEB, findings)),
+        mirrors: mirrors.iter().map(|mirror| MavenMirror { url: url(&mirror.field("url"), WEB, findings) }).collect(),
         include_scope: optional(&place.field("includeScope")),
         insecure: place.field("insecure").flag().unwrap_or(false),
     }
 }
 
-fn url(place: &Place<'_>, findings: &mut Findings) -> String {
+/// The schemes of Maven repositories.
+const WEB: &[&str] = &["https://", "http://"];
+
+fn url(place: &Place<'_>, schemes: &[&str], findings: &mut Findings) -> String {
     let url = place.text().unwrap_or_default();
-    let rest = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://"));
+    let rest = schemes.iter().find_map(|scheme| url.strip_prefix(scheme));
     if rest.is_none_or(|rest| rest.is_empty() || rest.contains(char::is_whitespace)) {
         findings.refuse(
             WORKERS,
             place.path(),
-            format!("must be a URL that starts with https:// or http:// (got {url:?})"),
+            format!("must be a URL that starts with {} (got {url:?})", schemes.join(" or ")),
         );
     }
     url.to_owned()

@@ -37,7 +37,7 @@ const REFUSED_CONNECTS: [&str; 22] = [
     "spec: {jvmOptions: {-Xmx: 2Gi}}",
     "spec: {logging: {type: external}}",
     "spec: {externalConfiguration: {volumes: [{name: ../libs}]}}",
-    "spec: {build: {plugins: [{name: db, artifacts: [{type: jar, url: 'ftp://example.com/a.jar', sha512sum: abc}]}]}}",
+    "spec: {build: {plugins: [{name: db, artifacts: [{type: jar, url: 'file://example.com/a.jar', sha512sum: abc}]}]}}",
     "spec: {build: {plugins: [{name: db, artifacts: [{type: maven, group: com.example, artifact: db}]}]}}",
     "spec: {build: {plugins: [{name: db, artifacts: [{type: other, url: 'https://example.com/a', fileName: ../a}]}]}}",
     "spec: {plugins: [{name: db, artifacts: [{type: image, reference: db}]}], build: {plugins: [{name: db, artifacts: []}]}}",

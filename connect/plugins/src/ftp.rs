@@ -1,0 +1,36 @@
+//! Downloads from `ftp://` URLs. As in Strimzi's image build, curl speaks the protocol.
+
+use std::io::{self, Read, Write};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, ensure};
+
+use crate::http::Url;
+
+/// Parses an `ftp://` URL, and returns it without its login. Returns `None` for other schemes.
+pub(crate) fn shown(url: &str) -> Option<Result<String>> {
+    let rest = url.strip_prefix("ftp://")?;
+    Some(Url::parse(&format!("http://{rest}")).map(|url| format!("ftp://{}", url.place())))
+}
+
+/// Writes the file to `sink`, unless it is larger than `bytes_max`.
+pub(crate) fn copy(url: &str, sink: &mut impl Write, bytes_max: u64) -> Result<()> {
+    let mut curl = Command::new("curl")
+        .args(["--disable", "--silent", "--show-error", "--globoff", "--proto", "=ftp", "--config", "-"])
+        // These are the limits of downloads over HTTP.
+        .args(["--connect-timeout", "90", "--speed-limit", "1", "--speed-time", "90", "--max-time", "1800"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .context("start curl, which downloads from ftp:// URLs. Install it, or use https://")?;
+    // The URL may hold a password, so it is no argument, which other processes could read.
+    let line = format!("url = \"{}\"\n", url.replace('\\', "\\\\").replace('"', "\\\""));
+    let sent = curl.stdin.take().expect("it is piped").write_all(line.as_bytes());
+    // Closing the pipe ends a transfer that exceeds the limit.
+    let copied = io::copy(&mut curl.stdout.take().expect("it is piped").take(bytes_max + 1), sink);
+    let ended = curl.wait_with_output().context("wait for curl")?;
+    ensure!(copied.context("store the file")? <= bytes_max, "the file is larger than the limit of {bytes_max} bytes");
+    ensure!(ended.status.success(), "{}. Check the URL", String::from_utf8_lossy(&ended.stderr).trim());
+    sent.context("give curl the URL")
+}
