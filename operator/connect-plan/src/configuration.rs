@@ -6,6 +6,7 @@ mod properties;
 
 use k8s_openapi::api::core::v1::EnvVar;
 use ottla_metrics::{AllowList, Rules};
+use ottla_plan::allow_list::{self, Process};
 use ottla_plan::finding::{Findings, Reason, Subject};
 use ottla_plan::fingerprint;
 use ottla_plan::names::Keys;
@@ -118,9 +119,11 @@ pub fn metrics_rules(
 
 fn check_native_metrics(metrics: Option<&Metrics>, rules: Option<&str>, findings: &mut Findings) {
     let checked = match (metrics, rules) {
-        (Some(Metrics::Reporter { allow_list }), _) => AllowList::parse(&allow_list.join(","))
-            .map(|_| Vec::new())
-            .map_err(|why| format!("values.allowList: each entry {why}")),
+        (Some(Metrics::Reporter { allow_list }), _) => {
+            AllowList::parse(&allow_list::setting(allow_list, Process::Worker))
+                .map(|_| Vec::new())
+                .map_err(|why| format!("values.allowList: each entry {why}"))
+        }
         (_, Some(rules)) => Rules::parse(rules).map(|rules| rules.warnings().to_vec()),
         (_, None) => return,
     };

@@ -44,6 +44,7 @@ mod access;
 mod add_volume;
 mod addresses;
 pub mod adoption;
+pub mod allow_list;
 pub mod backup;
 pub mod binding;
 mod certificates;

@@ -154,7 +154,8 @@ fn allow_list(entries: &[String]) -> Result<Spelling, String> {
     if let Some(entry) = entries.iter().find(|entry| entry.trim().is_empty() || entry.contains(',')) {
         return Err(format!("an entry must not be empty or contain a comma; got \"{entry}\"; correct it"));
     }
-    let list = if entries.is_empty() { ALLOW_LIST.to_owned() } else { entries.join(",") };
+    let list =
+        if entries.is_empty() { ALLOW_LIST.to_owned() } else { crate::allow_list::setting(entries, Process::Node) };
     AllowList::parse(&list).map_err(|why| format!("each entry {why}; correct it"))?;
     Ok(Spelling::AllowList(list))
 }

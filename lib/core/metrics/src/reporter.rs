@@ -1,8 +1,10 @@
 //! The spelling of Strimzi's metrics reporter, and its allow list.
 
+use std::collections::BTreeSet;
+
 use crate::bean::{Bean, COUNT, PERCENTILES, SUM};
 use crate::pattern::Pattern;
-use crate::table::Kind;
+use crate::table::{self, Kind, Process};
 
 /// The regular expressions that select the served metrics. Each must match a whole name, without the suffix that the
 /// metric's type adds.
@@ -28,6 +30,14 @@ impl AllowList {
             Pattern::whole(entry).map_err(|error| format!("must be a regular expression; got \"{entry}\" ({error})"))
         };
         entries.map(compile).collect::<Result<_, _>>().map(AllowList)
+    }
+
+    /// Returns every name that a list can select in a process.
+    pub fn names(process: Process) -> BTreeSet<String> {
+        table::metrics(process)
+            .iter()
+            .filter_map(|metric| Some(name(metric.kind, metric.bean.as_ref()?)?.base))
+            .collect()
     }
 
     pub(crate) fn allows(&mut self, name: &str) -> bool {

@@ -1,5 +1,6 @@
 //! The properties of a worker, by Apache's keys. Both runtimes read them.
 
+use ottla_plan::allow_list::{self, Process};
 use ottla_plan::names::METRICS_PORT;
 use ottla_plan::platform::LOOPBACK;
 
@@ -73,7 +74,11 @@ pub(super) fn of(workers: &Workers) -> Properties {
         if let Metrics::Reporter { allow_list } = metrics {
             add_to_list(&mut all, "metric.reporters", REPORTER);
             if !allow_list.is_empty() {
-                set(&mut all, "prometheus.metrics.reporter.allowlist", allow_list.join(","));
+                set(
+                    &mut all,
+                    "prometheus.metrics.reporter.allowlist",
+                    allow_list::setting(allow_list, Process::Worker),
+                );
             }
         }
     }

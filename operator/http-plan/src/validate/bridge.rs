@@ -4,6 +4,7 @@ use ottla_bridge_api::config::{self, Config};
 use ottla_connect_plan::model::{Metrics, Properties};
 use ottla_connect_plan::validate::{WORKERS, connection, process, settings};
 use ottla_crds::Kind;
+use ottla_plan::allow_list::{self, Process};
 use ottla_plan::document::Place;
 use ottla_plan::finding::{Findings, Reason};
 
@@ -134,7 +135,7 @@ fn add_metrics(all: &mut Properties, spec: &Place<'_>, findings: &mut Findings) 
         None if spec.field("enableMetrics").flag() == Some(false) => return None,
         Some(Metrics::Reporter { allow_list }) => {
             let key = "kafka.prometheus.metrics.reporter.allowlist".to_owned();
-            all.extend((!allow_list.is_empty()).then(|| (key, allow_list.join(","))));
+            all.extend((!allow_list.is_empty()).then(|| (key, allow_list::setting(allow_list, Process::Bridge))));
             "strimziMetricsReporter"
         }
         _ => "jmxPrometheusExporter",

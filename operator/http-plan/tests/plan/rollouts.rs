@@ -281,3 +281,12 @@ fn a_bridge_can_log_in_with_the_options_that_the_operator_writes_for_oauth() {
     assert!(matches!(config.grant, Grant::Requested { basic: Some(_), .. }), "{config:?}");
     assert_eq!((config.http.truststore.is_some(), config.http.verifies_host, config.warnings), (true, false, vec![]));
 }
+
+#[test]
+fn an_allow_list_may_have_lookaround() {
+    let (mut namespace, mut bridge) = running();
+    let values = json!({"allowList": ["(?!kafka_consumer).*_byte"]});
+    bridge.spec["metricsConfig"] = json!({"type": "strimziMetricsReporter", "values": values});
+    let plan = format!("{:?}", namespace.reconcile(&mut bridge).plan);
+    assert!(plan.contains("allowlist=kafka_producer_producer_topic_metrics_byte\\n"), "{plan}");
+}

@@ -1,0 +1,38 @@
+//! The `allowList` of Strimzi's metrics reporter, as a setting of our programs.
+//!
+//! The programs match in linear time, so they lack lookaround and backreferences. The names of their metrics are known
+//! here, so such an entry is replaced by the names that it selects.
+
+use ottla_metrics::AllowList;
+pub use ottla_metrics::table::Process;
+
+use crate::settings::KeyPattern;
+
+/// An entry that selects nothing. It keeps a list from becoming empty, which would select the default metrics.
+const NOTHING: &str = "none";
+
+/// Returns the value of the setting. Invalid entries are kept, for the caller's check of the value.
+pub fn setting(entries: &[String], process: Process) -> String {
+    let replace = |entry: &String| {
+        let pattern = AllowList::parse(entry).err().and_then(|_| KeyPattern::new(entry.trim()).ok());
+        let Some(pattern) = pattern else { return entry.clone() };
+        let names: Vec<String> = AllowList::names(process).into_iter().filter(|name| pattern.matches(name)).collect();
+        if names.is_empty() { NOTHING.to_owned() } else { names.join(",") }
+    };
+    entries.iter().map(replace).collect::<Vec<_>>().join(",")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_entries_with_lookaround_are_replaced_by_names() {
+        let of_bridge = |entry: &str| setting(&["a.*".to_owned(), entry.to_owned()], Process::Bridge);
+        let commits = "kafka_consumer_consumer_coordinator_metrics_commit";
+        assert_eq!(of_bridge("(?!.*latency).*_commit.*"), format!("a.*,{commits}"));
+        assert_eq!(of_bridge("(?=x)y"), "a.*,none");
+        assert_eq!(of_bridge(".*_commit.*"), "a.*,.*_commit.*");
+        assert_eq!(of_bridge("b["), "a.*,b[");
+    }
+}
