@@ -3,10 +3,12 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+use std::os::unix::process::CommandExt;
+use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use ottla_harness::process::Process;
+use ottla_harness::process::{self, Process};
 use ottla_test_clients::Record;
 use ottla_test_end_to_end::Namespace;
 use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, OWN_OPERATOR, checkout, kubernetes, run};
@@ -179,24 +181,28 @@ fn a_namespace_with_its_own_operator_and_console_serves_a_visitor_and_is_deleted
     namespace.remove().unwrap();
 }
 
+/// A process that leads its group. Dropping it ends the whole group.
+struct Leader(Process);
+
+impl Drop for Leader {
+    fn drop(&mut self) {
+        let _ = Command::new("kill").args(["-TERM", "--", &format!("-{}", self.0.id())]).status();
+    }
+}
+
 /// Follows the chart's notes: forwards a port, logs in as the console's own user, and reads the first sentence.
 fn visit_console(namespace: &Namespace) {
     let secret = format!("secret/{CLUSTER}-ottla-console");
     namespace.wait(&secret, "there", Value::is_object).unwrap();
     let password = namespace.ask(&["get", &secret, "--output=go-template={{.data.password | base64decode}}"]).unwrap();
-    let (mut kubectl, folder) = (kubernetes().command("kubectl"), tempfile::tempdir().unwrap());
-    kubectl.args([
-        "--namespace",
-        namespace.name(),
-        "port-forward",
-        "--address=127.0.0.1",
-        "service/ottla-console",
-        ":8080",
-    ]);
-    let mut forward = Process::start("kubectl port-forward", &mut kubectl, &folder.path().join("log")).unwrap();
-    forward.wait_for_output(" -> 8080", Duration::from_secs(60)).unwrap();
-    let output = forward.output();
-    let mut browser = Browser::new(output.split_whitespace().find(|word| word.starts_with("127.0.0.1:")).unwrap());
+    let (program, folder) = (process::built("ottla", "OTTLA", "ottla-cli").unwrap(), tempfile::tempdir().unwrap());
+    let mut ottla = kubernetes().command(program.to_str().unwrap());
+    ottla.args(["console", "--kubernetes", namespace.name(), "--port=0", "--no-browser"]).process_group(0);
+    let mut forward = Leader(Process::start("ottla console", &mut ottla, &folder.path().join("log")).unwrap());
+    forward.0.wait_for_output("until you press Ctrl-C", Duration::from_secs(60)).unwrap();
+    let output = forward.0.output();
+    let address = output.lines().find_map(|line| line.strip_prefix("http://")).unwrap();
+    let mut browser = Browser::new(address.trim_end_matches('/'));
     let deadline = Instant::now() + Duration::from_secs(120);
     loop {
         let sentence =
