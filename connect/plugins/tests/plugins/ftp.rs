@@ -45,7 +45,8 @@ fn a_file_is_downloaded_and_failures_hide_the_password() {
     let options = FetchOptions::new(directory.path());
     let jar =
         |password, name| plugin(&[json!({"type": "jar", "url": format!("ftp://me:{password}@{address}/{name}")})]);
-    for (password, name, expected) in [("hidden", "a.jar", "530"), ("secret", "b.jar", "does not exist")] {
+    // These are curl's codes for a refused login and a missing file.
+    for (password, name, expected) in [("hidden", "a.jar", "(67)"), ("secret", "b.jar", "(78)")] {
         let start = format!("artifact ftp://{address}/{name}: ");
         assert!(!assert_fails(fetch(&jar(password, name), &options), &[&start, expected]).contains(password));
     }
