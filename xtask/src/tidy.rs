@@ -39,7 +39,7 @@ pub fn texts(pattern: &[&str]) -> Result<Vec<(String, String)>> {
 type Rule = fn() -> Result<Vec<String>>;
 
 const RULES: [(&str, Rule); 7] = [
-    ("each crate uses only the layers above it", edges::findings),
+    ("each crate uses only the layers below it", edges::findings),
     ("sources say what they are", sources::findings),
     ("files and functions are short", lengths::findings),
     ("every dependency is used", unused::findings),

@@ -35,7 +35,11 @@ fn judge(manifests: &[(String, String)], sources: &[(String, String)]) -> Vec<St
 
 /// Returns the name by which code refers to a package.
 fn library_name(package: &str) -> String {
-    if package == "rustls-webpki" { "webpki".to_owned() } else { package.replace('-', "_") }
+    match package {
+        "ottla-broker" => "ottla_server".to_owned(),
+        "rustls-webpki" => "webpki".to_owned(),
+        _ => package.replace('-', "_"),
+    }
 }
 
 /// Returns the names in a manifest's tables of dependencies. One that is there for its features alone says so in a

@@ -105,7 +105,7 @@ fn the_series_are_those_that_were_recorded() {
 #[test]
 #[ignore = "starts Apache Kafka twice"]
 fn apache_kafka_serves_each_of_our_series() {
-    let more = std::env::var("OTTLA_RULES").ok();
+    let more = std::env::var_os("OTTLA_RULES").map(|rules| rules.into_string().unwrap());
     let rules: Vec<&str> = RULES.into_iter().chain(more.as_deref()).collect();
     let (exporter, reporter) = (run(Jars::JmxExporter, &rules), run(Jars::MetricsReporter, &[]));
     let mut unknown = Vec::new();
