@@ -1,7 +1,7 @@
 //! A replica that has read the log: it decides calls, and carries out changes while it leads.
 
-use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -21,6 +21,10 @@ use crate::log::Log;
 use crate::permissions::Permissions;
 use crate::topic::{self, Obstacle};
 use crate::writer::{WriteError, Writer};
+
+/// Ends the error of a change that has timed out while it became the only writer.
+const CLAIM_REMEDY: &str = ". If that persists, check that the brokers have a transaction coordinator, for which their \
+                            number must reach transaction.state.log.replication.factor";
 
 /// The number of calls that parse or compare at the same time, of which one caller gets four. Each may take a second and
 /// many times its body in memory.
@@ -141,7 +145,7 @@ impl Replica {
             Ok(read) => {
                 read.map_err(|why| Response::error(Code::Store, &format!("Cannot read the latest schemas: {why}")))
             }
-            Err(_) => Err(self.late("Reading the latest schemas")),
+            Err(_) => Err(self.late("Reading the latest schemas", "")),
         }
     }
 
@@ -154,8 +158,16 @@ impl Replica {
 
     /// Carries out a change as the leader. It may be cancelled at any point, because the next change then fences the write.
     pub(crate) async fn change(&self, job: &Job, decision: Decision) -> Result<Response, Response> {
-        let changed = timeout(self.timeout, Box::pin(self.write(job, decision))).await;
-        changed.unwrap_or_else(|_| Err(self.late("The change"))).inspect_err(|failure| {
+        let is_claiming = AtomicBool::new(false);
+        let changed = timeout(self.timeout, Box::pin(self.write(job, decision, &is_claiming))).await;
+        let late = || {
+            if is_claiming.load(Relaxed) {
+                self.late("Fencing other writers", CLAIM_REMEDY)
+            } else {
+                self.late("The change", "")
+            }
+        };
+        changed.unwrap_or_else(|_| Err(late())).inspect_err(|failure| {
             self.failed_changes.fetch_add(1, Relaxed);
             tracing::warn!("a change has failed: {}", String::from_utf8_lossy(&failure.body));
         })
@@ -173,11 +185,14 @@ impl Replica {
         found.ok()?.ok()?.clone()
     }
 
-    async fn write(&self, job: &Job, decision: Decision) -> Result<Response, Response> {
+    async fn write(&self, job: &Job, decision: Decision, is_claiming: &AtomicBool) -> Result<Response, Response> {
         let _turn = self.writes.take(job.caller).await.map_err(overloaded)?;
         let mut writer = self.writer.lock().await;
         self.check_conflict()?;
-        writer.claim(self.own_generation().await?).await.map_err(refusal)?;
+        let generation = self.own_generation().await?;
+        is_claiming.store(true, Relaxed);
+        writer.claim(generation).await.map_err(refusal)?;
+        is_claiming.store(false, Relaxed);
         let Decision { entries, response, position } = self.confirm(job, decision).await?;
         if entries.is_empty() {
             return Ok(response);
@@ -232,12 +247,15 @@ impl Replica {
 
     async fn take_turn(&self, turns: &Turns, caller: Caller) -> Result<Turn, Response> {
         let taken = timeout(self.timeout, turns.take(caller)).await;
-        taken.map_err(|_| self.late("Waiting for a turn to compare schemas"))?.map_err(overloaded)
+        taken.map_err(|_| self.late("Waiting for a turn to compare schemas", ""))?.map_err(overloaded)
     }
 
-    fn late(&self, step: &str) -> Response {
+    fn late(&self, step: &str, remedy: &str) -> Response {
         let limit = self.timeout.as_millis();
-        Response::error(Code::Timeout, &format!("{step} timed out (kafkastore.timeout.ms is {limit}); try again"))
+        Response::error(
+            Code::Timeout,
+            &format!("{step} timed out (kafkastore.timeout.ms is {limit}); try again{remedy}"),
+        )
     }
 }
 

@@ -105,3 +105,13 @@ async fn ten_thousand_idle_connections_need_little_memory() {
     assert!(page.contains("limit_hits_total{limit=\"connections\"} 0"), "{page}");
     registry.stop();
 }
+
+#[tokio::test]
+async fn a_change_without_a_transaction_coordinator_names_the_cause() {
+    let rig = Rig::start("transaction.state.log.replication.factor=3");
+    let registry = rig.registry("kafkastore.timeout.ms=2000").await;
+    let change = async || registry.client.call("PUT /config", &json!({ "compatibility": "FULL" })).await.1;
+    let cause = "transaction.state.log.replication.factor";
+    let failure = eventually(change, |failure| failure["message"].as_str().unwrap().contains(cause)).await;
+    assert_eq!(failure["error_code"], 50002);
+}
