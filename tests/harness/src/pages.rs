@@ -60,11 +60,12 @@ fn pages() -> Result<Vec<(String, String)>> {
         .collect()
 }
 
-/// Returns the README and the pages of the manual. Decisions are left out, because they also describe rejected designs.
+/// Returns the README and the pages of the manual. The design pages are left out, because they also describe rejected designs.
 fn manual() -> Result<Vec<(String, String)>> {
     let mut pages = pages()?;
-    pages
-        .retain(|(page, _)| page == "README.md" || (page.starts_with("docs/") && !page.starts_with("docs/decisions/")));
+    pages.retain(|(page, _)| {
+        page == "README.md" || (page.starts_with("docs/") && !page.starts_with("docs/internals/design/"))
+    });
     Ok(pages)
 }
 
