@@ -55,6 +55,7 @@ spec:
             description: the desired state of the bridge
             properties:
               adminClient:
+                description: the client that reads and creates topics
                 properties:
                   config:
                     description: configuration of the admin client, by Kafka's own keys
@@ -65,29 +66,38 @@ spec:
                 description: how the servers authenticate to the brokers
                 properties:
                   accessToken:
+                    description: 'oauth: a fixed access token'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - key
                     type: object
                   accessTokenIsJwt:
+                    description: 'oauth: false for opaque tokens'
                     type: boolean
                   accessTokenLocation:
+                    description: 'oauth: a file with an access token'
                     type: string
                   audience:
+                    description: 'oauth: the audience to ask for'
                     type: string
                   certificateAndKey:
                     description: the client certificate, for the type tls
                     properties:
                       certificate:
+                        description: the entry with the certificate chain
                         type: string
                       key:
+                        description: the entry with the private key
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -95,26 +105,35 @@ spec:
                     - key
                     type: object
                   clientAssertion:
+                    description: 'oauth: a signed assertion, instead of a secret'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - key
                     type: object
                   clientAssertionLocation:
+                    description: 'oauth: a file with such an assertion'
                     type: string
                   clientAssertionType:
+                    description: 'oauth: the type of the assertion'
                     type: string
                   clientId:
+                    description: 'oauth: the client''s id at the provider'
                     type: string
                   clientSecret:
+                    description: 'oauth: the client''s secret'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -125,40 +144,53 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
+                    description: 'oauth: time limit for connecting to the provider'
                     type: integer
                   disableTlsHostnameVerification:
+                    description: 'oauth: accepts a provider''s certificate for another host'
                     type: boolean
                   enableMetrics:
+                    description: 'oauth: metrics about calls to the provider; only Java workers have them'
                     type: boolean
                   grantType:
+                    description: 'oauth: the grant type, instead of client_credentials'
                     type: string
                   httpRetries:
+                    description: 'oauth: repetitions of a failed call'
                     type: integer
                   httpRetryPauseMs:
+                    description: 'oauth: pause between them'
                     type: integer
                   includeAcceptHeader:
+                    description: 'oauth: sends an Accept header; true by default'
                     type: boolean
                   maxTokenExpirySeconds:
+                    description: 'oauth: the longest use of one token'
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
+                    description: that user's password
                     properties:
                       password:
                         description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - password
                     type: object
                   readTimeoutSeconds:
+                    description: 'oauth: time limit for its answer'
                     type: integer
                   refreshToken:
+                    description: 'oauth: a refresh token'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -168,26 +200,34 @@ spec:
                     description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
+                    description: 'oauth: extensions that are sent with the token'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   scope:
+                    description: 'oauth: the scope to ask for'
                     type: string
                   tlsTrustedCertificates:
+                    description: 'oauth: the provider''s CAs, instead of the public ones'
                     items:
                       properties:
                         certificate:
+                          description: one entry, such as ca.crt
                           type: string
                         pattern:
+                          description: instead, a pattern for several entries, such as *.crt
                           type: string
                         secretName:
+                          description: name of the Secret
                           type: string
                       required:
                       - secretName
                       type: object
                     type: array
                   tokenEndpointUri:
+                    description: 'oauth: where tokens are requested'
                     type: string
                   type:
+                    description: must match the listener's authentication
                     enum:
                     - tls
                     - scram-sha-256
@@ -197,6 +237,7 @@ spec:
                     - custom
                     type: string
                   username:
+                    description: the user, for SCRAM, plain, and the password grant of oauth
                     type: string
                 required:
                 - type
@@ -205,12 +246,14 @@ spec:
                 description: addresses of the brokers, separated by commas
                 type: string
               clientRackInitImage:
+                description: 'no effect: the operator tells the servers their racks'
                 type: string
               config:
                 description: configuration of the bridge itself, such as bridge.http.authentication
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               consumer:
+                description: the consuming half of the API
                 properties:
                   config:
                     description: configuration of the consumers, by Kafka's own keys
@@ -224,7 +267,7 @@ spec:
                     type: integer
                 type: object
               enableMetrics:
-                description: replaced by metricsConfig
+                description: false turns the metrics off; metricsConfig takes precedence
                 type: boolean
               http:
                 description: the HTTP API
@@ -233,6 +276,7 @@ spec:
                     description: lets web pages of other origins call the API
                     properties:
                       allowedMethods:
+                        description: HTTP methods, such as GET
                         items:
                           type: string
                         type: array
@@ -254,12 +298,16 @@ spec:
                     description: serves HTTPS
                     properties:
                       certificateAndKey:
+                        description: a certificate and its private key in a Secret, in PEM form
                         properties:
                           certificate:
+                            description: the entry with the certificate chain
                             type: string
                           key:
+                            description: the entry with the private key
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -278,31 +326,38 @@ spec:
                 description: image of the servers; the operator's default when absent
                 type: string
               jvmOptions:
-                description: options of a Java virtual machine; Ottla has none, so they change nothing
+                description: 'no effect: the bridge has no Java virtual machine'
                 properties:
                   -XX:
+                    description: advanced options
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   -Xms:
+                    description: initial heap
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   -Xmx:
+                    description: largest heap; 75% of the memory by default
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   gcLoggingEnabled:
+                    description: logs garbage collections
                     type: boolean
                   javaSystemProperties:
+                    description: system properties
                     items:
                       properties:
                         name:
+                          description: its key
                           type: string
                         value:
+                          description: its value
                           type: string
                       type: object
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -321,18 +376,23 @@ spec:
                 description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
+                    description: levels, by Log4j's keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   name:
+                    description: the ConfigMap, until 0.22
                     type: string
                   type:
+                    description: inline reads loggers, and external reads valueFrom
                     enum:
                     - inline
                     - external
                     type: string
                   valueFrom:
+                    description: a Log4j configuration
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -350,16 +410,19 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
+                description: which metrics are served, under which names
                 properties:
                   type:
+                    description: the exporter reads valueFrom, and the reporter reads values
                     enum:
                     - jmxPrometheusExporter
                     - strimziMetricsReporter
                     type: string
                   valueFrom:
+                    description: rules of the JMX exporter
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -370,8 +433,10 @@ spec:
                         type: object
                     type: object
                   values:
+                    description: settings of the reporter
                     properties:
                       allowList:
+                        description: regular expressions for the names to serve
                         items:
                           type: string
                         type: array
@@ -380,6 +445,7 @@ spec:
                 - type
                 type: object
               producer:
+                description: the producing half of the API
                 properties:
                   config:
                     description: configuration of the producer, by Kafka's own keys
@@ -393,18 +459,20 @@ spec:
                 description: how a server learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
+                    description: the variable with the rack, for the type environment-variable
                     type: string
                   topologyKey:
                     description: label of the Kubernetes node that names the rack
                     type: string
                   type:
+                    description: topology-label by default
                     enum:
                     - topology-label
                     - environment-variable
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -424,7 +492,7 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
+                description: CPU and memory of each server, as in Kubernetes
                 properties:
                   claims:
                     items:
@@ -448,9 +516,10 @@ spec:
                 description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
+                    description: the Service of the API
                     properties:
                       ipFamilies:
+                        description: as in Kubernetes
                         items:
                           enum:
                           - IPv4
@@ -458,12 +527,14 @@ spec:
                           type: string
                         type: array
                       ipFamilyPolicy:
+                        description: as in Kubernetes
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -477,7 +548,7 @@ spec:
                     description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -508,6 +579,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -572,6 +644,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -592,9 +665,10 @@ spec:
                         type: array
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
+                    description: 'no effect: the servers need no rights in Kubernetes'
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -605,14 +679,16 @@ spec:
                         type: object
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
+                    description: metadata and strategy of the Deployment, or of the StatefulSet of workers
                     properties:
                       deploymentStrategy:
+                        description: Recreate stops all pods before a change
                         enum:
                         - RollingUpdate
                         - Recreate
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -623,10 +699,10 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
+                    description: template for the container that waits for the rack
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -657,6 +733,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -721,6 +798,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -744,7 +822,7 @@ spec:
                     description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
+                        description: node and pod affinity, as in Kubernetes
                         properties:
                           nodeAffinity:
                             properties:
@@ -1065,6 +1143,7 @@ spec:
                             type: object
                         type: object
                       dnsConfig:
+                        description: as in Kubernetes
                         properties:
                           nameservers:
                             items:
@@ -1085,6 +1164,7 @@ spec:
                             type: array
                         type: object
                       dnsPolicy:
+                        description: as in Kubernetes
                         enum:
                         - ClusterFirst
                         - ClusterFirstWithHostNet
@@ -1092,8 +1172,10 @@ spec:
                         - None
                         type: string
                       enableServiceLinks:
+                        description: as in Kubernetes
                         type: boolean
                       hostAliases:
+                        description: as in Kubernetes
                         items:
                           properties:
                             hostnames:
@@ -1105,17 +1187,19 @@ spec:
                           type: object
                         type: array
                       hostUsers:
+                        description: as in Kubernetes
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
+                        description: Secrets with credentials of a registry, as in Kubernetes
                         items:
                           properties:
                             name:
+                              description: in the same namespace
                               type: string
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1125,11 +1209,13 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       priorityClassName:
+                        description: as in Kubernetes
                         type: string
                       schedulerName:
+                        description: as in Kubernetes
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
+                        description: users, groups and profiles that the pods run with, as in Kubernetes
                         properties:
                           appArmorProfile:
                             properties:
@@ -1196,6 +1282,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
+                        description: 'no effect: all pods have the same volumes'
                         items:
                           properties:
                             configMap:
@@ -1254,10 +1341,11 @@ spec:
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
+                        description: size of /tmp; by default 5Mi for nodes, and 64Mi for workers and servers
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
+                        description: taints of nodes that the pods tolerate, as in Kubernetes
                         items:
                           properties:
                             effect:
@@ -1273,7 +1361,7 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
+                        description: how pods are spread over zones and nodes, as in Kubernetes
                         items:
                           properties:
                             labelSelector:
@@ -1314,6 +1402,7 @@ spec:
                           type: object
                         type: array
                       volumes:
+                        description: additional volumes, as in Kubernetes
                         items:
                           properties:
                             configMap:
@@ -1345,6 +1434,7 @@ spec:
                                 nodePublishSecretRef:
                                   properties:
                                     name:
+                                      description: in the same namespace
                                       type: string
                                   type: object
                                 readOnly:
@@ -1403,9 +1493,11 @@ spec:
                     description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
+                        description: pods that may be evicted at a time; 1 by default
                         minimum: 0
                         type: integer
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1416,9 +1508,10 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
+                    description: metadata of the servers' ServiceAccount
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1437,10 +1530,13 @@ spec:
                     items:
                       properties:
                         certificate:
+                          description: one entry, such as ca.crt
                           type: string
                         pattern:
+                          description: instead, a pattern for several entries, such as *.crt
                           type: string
                         secretName:
+                          description: name of the Secret
                           type: string
                       required:
                       - secretName
@@ -1451,6 +1547,7 @@ spec:
                 description: distributed tracing
                 properties:
                   type:
+                    description: opentelemetry; jaeger has no effect
                     enum:
                     - opentelemetry
                     - jaeger
@@ -1467,6 +1564,7 @@ spec:
             description: the observed state of the servers
             properties:
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -1482,10 +1580,13 @@ spec:
                   type: object
                 type: array
               labelSelector:
+                description: selects the pods, for autoscalers
                 type: string
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               replicas:
+                description: number of servers
                 type: integer
               url:
                 description: address of the API

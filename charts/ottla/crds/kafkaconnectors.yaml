@@ -61,8 +61,10 @@ spec:
                 description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                 properties:
                   fromConfigMap:
+                    description: the ConfigMap to read
                     properties:
                       name:
+                        description: in the same namespace
                         type: string
                     type: object
                 required:
@@ -89,16 +91,20 @@ spec:
                 description: where the annotation strimzi.io/connector-offsets=list writes offsets
                 properties:
                   toConfigMap:
+                    description: the ConfigMap to write
                     properties:
                       name:
+                        description: in the same namespace
                         type: string
                     type: object
                 required:
                 - toConfigMap
                 type: object
               pause:
+                description: 'the older form of state: paused'
                 type: boolean
               state:
+                description: running by default
                 enum:
                 - running
                 - paused
@@ -121,13 +127,17 @@ spec:
                 description: the automatic restarts of a connector
                 properties:
                   connectorName:
+                    description: name of the connector
                     type: string
                   count:
+                    description: number of restarts
                     type: integer
                   lastRestartTimestamp:
+                    description: time of the last one
                     type: string
                 type: object
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -154,16 +164,20 @@ spec:
                 description: selects the pods of the workers, for autoscalers
                 type: string
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               secrets:
                 description: the Secrets that the configuration names; the connector restarts when they change
                 properties:
                   changedTimestamp:
+                    description: when a change was noticed that still needs a restart
                     type: string
                   revision:
+                    description: a fingerprint of each
                     type: string
                 type: object
               tasksMax:
+                description: the configured maximum number of tasks
                 type: integer
               topics:
                 description: the topics that the connector uses

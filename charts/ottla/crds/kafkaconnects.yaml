@@ -50,6 +50,7 @@ spec:
             description: the desired state of the workers
             properties:
               affinity:
+                description: as in Kubernetes; template.pod.affinity takes precedence
                 properties:
                   nodeAffinity:
                     properties:
@@ -370,32 +371,41 @@ spec:
                     type: object
                 type: object
               authentication:
-                description: how the workers authenticate to the brokers
+                description: how the pods authenticate to the brokers
                 properties:
                   accessToken:
+                    description: 'oauth: a fixed access token'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - key
                     type: object
                   accessTokenIsJwt:
+                    description: 'oauth: false for opaque tokens'
                     type: boolean
                   accessTokenLocation:
+                    description: 'oauth: a file with an access token'
                     type: string
                   audience:
+                    description: 'oauth: the audience to ask for'
                     type: string
                   certificateAndKey:
                     description: the client certificate, for the type tls
                     properties:
                       certificate:
+                        description: the entry with the certificate chain
                         type: string
                       key:
+                        description: the entry with the private key
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -403,26 +413,35 @@ spec:
                     - key
                     type: object
                   clientAssertion:
+                    description: 'oauth: a signed assertion, instead of a secret'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - key
                     type: object
                   clientAssertionLocation:
+                    description: 'oauth: a file with such an assertion'
                     type: string
                   clientAssertionType:
+                    description: 'oauth: the type of the assertion'
                     type: string
                   clientId:
+                    description: 'oauth: the client''s id at the provider'
                     type: string
                   clientSecret:
+                    description: 'oauth: the client''s secret'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -433,40 +452,53 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
+                    description: 'oauth: time limit for connecting to the provider'
                     type: integer
                   disableTlsHostnameVerification:
+                    description: 'oauth: accepts a provider''s certificate for another host'
                     type: boolean
                   enableMetrics:
+                    description: 'oauth: metrics about calls to the provider; only Java workers have them'
                     type: boolean
                   grantType:
+                    description: 'oauth: the grant type, instead of client_credentials'
                     type: string
                   httpRetries:
+                    description: 'oauth: repetitions of a failed call'
                     type: integer
                   httpRetryPauseMs:
+                    description: 'oauth: pause between them'
                     type: integer
                   includeAcceptHeader:
+                    description: 'oauth: sends an Accept header; true by default'
                     type: boolean
                   maxTokenExpirySeconds:
+                    description: 'oauth: the longest use of one token'
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
+                    description: that user's password
                     properties:
                       password:
                         description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - password
                     type: object
                   readTimeoutSeconds:
+                    description: 'oauth: time limit for its answer'
                     type: integer
                   refreshToken:
+                    description: 'oauth: a refresh token'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -476,26 +508,34 @@ spec:
                     description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
+                    description: 'oauth: extensions that are sent with the token'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   scope:
+                    description: 'oauth: the scope to ask for'
                     type: string
                   tlsTrustedCertificates:
+                    description: 'oauth: the provider''s CAs, instead of the public ones'
                     items:
                       properties:
                         certificate:
+                          description: one entry, such as ca.crt
                           type: string
                         pattern:
+                          description: instead, a pattern for several entries, such as *.crt
                           type: string
                         secretName:
+                          description: name of the Secret
                           type: string
                       required:
                       - secretName
                       type: object
                     type: array
                   tokenEndpointUri:
+                    description: 'oauth: where tokens are requested'
                     type: string
                   type:
+                    description: must match the listener's authentication
                     enum:
                     - tls
                     - scram-sha-256
@@ -505,6 +545,7 @@ spec:
                     - custom
                     type: string
                   username:
+                    description: the user, for SCRAM, plain, and the password grant of oauth
                     type: string
                 required:
                 - type
@@ -519,23 +560,28 @@ spec:
                     description: the image to push; without it, each pod downloads the plugins when it starts
                     properties:
                       additionalBuildOptions:
+                        description: only the options for an insecure registry, such as --insecure, are read
                         items:
                           type: string
                         type: array
                       additionalKanikoOptions:
+                        description: only the options for an insecure registry, such as --insecure, are read
                         items:
                           type: string
                         type: array
                       additionalPushOptions:
+                        description: only the options for an insecure registry, such as --insecure, are read
                         items:
                           type: string
                         type: array
                       image:
+                        description: name of the image
                         type: string
                       pushSecret:
                         description: Secret with the credentials of the registry
                         type: string
                       type:
+                        description: docker pushes to a registry; with imagestream the section has no effect
                         enum:
                         - docker
                         - imagestream
@@ -545,19 +591,24 @@ spec:
                     - image
                     type: object
                   plugins:
+                    description: the plugins, each in its own directory
                     items:
                       properties:
                         artifacts:
+                          description: the files of the plugin
                           items:
                             properties:
                               artifact:
+                                description: 'maven: the artifact id'
                                 type: string
                               fileName:
                                 description: name of the file, for the type other
                                 type: string
                               group:
+                                description: 'maven: the group id'
                                 type: string
                               includeScope:
+                                description: 'maven: the scope of the dependencies to download'
                                 enum:
                                 - compile
                                 - provided
@@ -573,6 +624,7 @@ spec:
                                 items:
                                   properties:
                                     url:
+                                      description: URL of the mirror
                                       type: string
                                   required:
                                   - url
@@ -585,6 +637,7 @@ spec:
                                 description: checksum that the download must have
                                 type: string
                               type:
+                                description: tgz and zip are unpacked, and maven is resolved with its dependencies
                                 enum:
                                 - jar
                                 - tgz
@@ -593,8 +646,10 @@ spec:
                                 - other
                                 type: string
                               url:
+                                description: where to download it, for all types but maven
                                 type: string
                               version:
+                                description: 'maven: the version'
                                 type: string
                             required:
                             - type
@@ -610,7 +665,7 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory requests and limits
+                    description: CPU and memory of the build, as in Kubernetes
                     properties:
                       claims:
                         items:
@@ -634,6 +689,7 @@ spec:
                 - plugins
                 type: object
               clientRackInitImage:
+                description: 'no effect: the operator tells the workers their racks'
                 type: string
               config:
                 description: configuration of the workers, by Kafka's own keys
@@ -646,6 +702,7 @@ spec:
                 description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
                   env:
+                    description: environment variables, as in Kubernetes
                     items:
                       properties:
                         name:
@@ -677,7 +734,7 @@ spec:
                       type: object
                     type: array
                   volumes:
-                    description: mounted in /opt/kafka/external-configuration
+                    description: as in Kubernetes; mounted in /opt/kafka/external-configuration
                     items:
                       properties:
                         configMap:
@@ -731,14 +788,16 @@ spec:
                 description: group of the workers, which no other Connect cluster may use
                 type: string
               image:
-                description: image of the workers; the operator's default when absent
+                description: image of the workers; the operator's default when absent, and always for KafkaMirrorMaker and KafkaConnectS2I
                 type: string
               jmxOptions:
-                description: JMX access
+                description: opens the JMX port 9999 of a Java worker
                 properties:
                   authentication:
+                    description: requires a login
                     properties:
                       type:
+                        description: a generated password in a Secret
                         enum:
                         - password
                         type: string
@@ -747,31 +806,38 @@ spec:
                     type: object
                 type: object
               jvmOptions:
-                description: options of the Java virtual machine
+                description: options of the Java virtual machine, which a native mirror does not have
                 properties:
                   -XX:
+                    description: advanced options
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   -Xms:
+                    description: initial heap
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   -Xmx:
+                    description: largest heap; 75% of the memory by default
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   gcLoggingEnabled:
+                    description: logs garbage collections
                     type: boolean
                   javaSystemProperties:
+                    description: system properties
                     items:
                       properties:
                         name:
+                          description: its key
                           type: string
                         value:
+                          description: its value
                           type: string
                       type: object
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -790,18 +856,23 @@ spec:
                 description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
+                    description: levels, by Log4j's keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   name:
+                    description: the ConfigMap, until 0.22
                     type: string
                   type:
+                    description: inline reads loggers, and external reads valueFrom
                     enum:
                     - inline
                     - external
                     type: string
                   valueFrom:
+                    description: a Log4j configuration
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -815,20 +886,23 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
+                description: rules of the JMX exporter, until 0.22; metricsConfig takes precedence
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
+                description: which metrics are served, under which names
                 properties:
                   type:
+                    description: the exporter reads valueFrom, and the reporter reads values
                     enum:
                     - jmxPrometheusExporter
                     - strimziMetricsReporter
                     type: string
                   valueFrom:
+                    description: rules of the JMX exporter
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -839,8 +913,10 @@ spec:
                         type: object
                     type: object
                   values:
+                    description: settings of the reporter
                     properties:
                       allowList:
+                        description: regular expressions for the names to serve
                         items:
                           type: string
                         type: array
@@ -856,13 +932,17 @@ spec:
                 items:
                   properties:
                     artifacts:
+                      description: the images with its files
                       items:
                         properties:
                           pullPolicy:
+                            description: Always, Never or IfNotPresent
                             type: string
                           reference:
+                            description: name of the image
                             type: string
                           type:
+                            description: always image
                             enum:
                             - image
                             type: string
@@ -872,6 +952,7 @@ spec:
                         type: object
                       type: array
                     name:
+                      description: name of the plugin's directory
                       pattern: ^[a-z0-9][-_a-z0-9]*[a-z0-9]$
                       type: string
                   required:
@@ -883,18 +964,20 @@ spec:
                 description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
+                    description: the variable with the rack, for the type environment-variable
                     type: string
                   topologyKey:
                     description: label of the Kubernetes node that names the rack
                     type: string
                   type:
+                    description: topology-label by default
                     enum:
                     - topology-label
                     - environment-variable
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -914,7 +997,7 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
+                description: CPU and memory of each worker, as in Kubernetes
                 properties:
                   claims:
                     items:
@@ -941,9 +1024,10 @@ spec:
                 description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
+                    description: the Service of the REST API
                     properties:
                       ipFamilies:
+                        description: as in Kubernetes
                         items:
                           enum:
                           - IPv4
@@ -951,12 +1035,14 @@ spec:
                           type: string
                         type: array
                       ipFamilyPolicy:
+                        description: as in Kubernetes
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -967,9 +1053,10 @@ spec:
                         type: object
                     type: object
                   buildConfig:
-                    description: labels and annotations of the object
+                    description: metadata of the build's Job
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -979,13 +1066,14 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       pullSecret:
+                        description: Secret with the credentials for pulling the base image
                         type: string
                     type: object
                   buildContainer:
-                    description: template for the container
+                    description: template for the containers of the build
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -1016,6 +1104,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -1080,6 +1169,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -1100,10 +1190,10 @@ spec:
                         type: array
                     type: object
                   buildPod:
-                    description: template for the pods
+                    description: template for the pod that builds the image
                     properties:
                       affinity:
-                        description: node and pod affinity
+                        description: node and pod affinity, as in Kubernetes
                         properties:
                           nodeAffinity:
                             properties:
@@ -1424,6 +1514,7 @@ spec:
                             type: object
                         type: object
                       dnsConfig:
+                        description: as in Kubernetes
                         properties:
                           nameservers:
                             items:
@@ -1444,6 +1535,7 @@ spec:
                             type: array
                         type: object
                       dnsPolicy:
+                        description: as in Kubernetes
                         enum:
                         - ClusterFirst
                         - ClusterFirstWithHostNet
@@ -1451,8 +1543,10 @@ spec:
                         - None
                         type: string
                       enableServiceLinks:
+                        description: as in Kubernetes
                         type: boolean
                       hostAliases:
+                        description: as in Kubernetes
                         items:
                           properties:
                             hostnames:
@@ -1464,17 +1558,19 @@ spec:
                           type: object
                         type: array
                       hostUsers:
+                        description: as in Kubernetes
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
+                        description: Secrets with credentials of a registry, as in Kubernetes
                         items:
                           properties:
                             name:
+                              description: in the same namespace
                               type: string
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1484,11 +1580,13 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       priorityClassName:
+                        description: as in Kubernetes
                         type: string
                       schedulerName:
+                        description: as in Kubernetes
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
+                        description: users, groups and profiles that the pods run with, as in Kubernetes
                         properties:
                           appArmorProfile:
                             properties:
@@ -1555,6 +1653,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
+                        description: 'no effect: all pods have the same volumes'
                         items:
                           properties:
                             configMap:
@@ -1613,10 +1712,11 @@ spec:
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
+                        description: size of /tmp; by default 5Mi for nodes, and 64Mi for workers and servers
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
+                        description: taints of nodes that the pods tolerate, as in Kubernetes
                         items:
                           properties:
                             effect:
@@ -1632,7 +1732,7 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
+                        description: how pods are spread over zones and nodes, as in Kubernetes
                         items:
                           properties:
                             labelSelector:
@@ -1673,6 +1773,7 @@ spec:
                           type: object
                         type: array
                       volumes:
+                        description: additional volumes, as in Kubernetes
                         items:
                           properties:
                             configMap:
@@ -1704,6 +1805,7 @@ spec:
                                 nodePublishSecretRef:
                                   properties:
                                     name:
+                                      description: in the same namespace
                                       type: string
                                   type: object
                                 readOnly:
@@ -1759,9 +1861,10 @@ spec:
                         type: array
                     type: object
                   buildServiceAccount:
-                    description: labels and annotations of the object
+                    description: metadata of the build's ServiceAccount
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1772,9 +1875,10 @@ spec:
                         type: object
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
+                    description: 'no effect: the workers need no rights in Kubernetes'
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1785,10 +1889,10 @@ spec:
                         type: object
                     type: object
                   connectContainer:
-                    description: template for the container
+                    description: template for the worker's container
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -1819,6 +1923,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -1883,6 +1988,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -1903,14 +2009,16 @@ spec:
                         type: array
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
+                    description: metadata and strategy of the Deployment, or of the StatefulSet of workers
                     properties:
                       deploymentStrategy:
+                        description: Recreate stops all pods before a change
                         enum:
                         - RollingUpdate
                         - Recreate
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1921,9 +2029,10 @@ spec:
                         type: object
                     type: object
                   headlessService:
-                    description: labels, annotations and IP families of the service
+                    description: the headless Service of the workers
                     properties:
                       ipFamilies:
+                        description: as in Kubernetes
                         items:
                           enum:
                           - IPv4
@@ -1931,12 +2040,14 @@ spec:
                           type: string
                         type: array
                       ipFamilyPolicy:
+                        description: as in Kubernetes
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1947,10 +2058,10 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
+                    description: template for the container that waits for the rack
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -1981,6 +2092,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -2045,6 +2157,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -2065,9 +2178,10 @@ spec:
                         type: array
                     type: object
                   jmxSecret:
-                    description: labels and annotations of the object
+                    description: metadata of the Secret with the JMX password
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2081,7 +2195,7 @@ spec:
                     description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
+                        description: node and pod affinity, as in Kubernetes
                         properties:
                           nodeAffinity:
                             properties:
@@ -2402,6 +2516,7 @@ spec:
                             type: object
                         type: object
                       dnsConfig:
+                        description: as in Kubernetes
                         properties:
                           nameservers:
                             items:
@@ -2422,6 +2537,7 @@ spec:
                             type: array
                         type: object
                       dnsPolicy:
+                        description: as in Kubernetes
                         enum:
                         - ClusterFirst
                         - ClusterFirstWithHostNet
@@ -2429,8 +2545,10 @@ spec:
                         - None
                         type: string
                       enableServiceLinks:
+                        description: as in Kubernetes
                         type: boolean
                       hostAliases:
+                        description: as in Kubernetes
                         items:
                           properties:
                             hostnames:
@@ -2442,17 +2560,19 @@ spec:
                           type: object
                         type: array
                       hostUsers:
+                        description: as in Kubernetes
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
+                        description: Secrets with credentials of a registry, as in Kubernetes
                         items:
                           properties:
                             name:
+                              description: in the same namespace
                               type: string
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2462,11 +2582,13 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       priorityClassName:
+                        description: as in Kubernetes
                         type: string
                       schedulerName:
+                        description: as in Kubernetes
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
+                        description: users, groups and profiles that the pods run with, as in Kubernetes
                         properties:
                           appArmorProfile:
                             properties:
@@ -2533,6 +2655,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
+                        description: 'no effect: all pods have the same volumes'
                         items:
                           properties:
                             configMap:
@@ -2591,10 +2714,11 @@ spec:
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
+                        description: size of /tmp; by default 5Mi for nodes, and 64Mi for workers and servers
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
+                        description: taints of nodes that the pods tolerate, as in Kubernetes
                         items:
                           properties:
                             effect:
@@ -2610,7 +2734,7 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
+                        description: how pods are spread over zones and nodes, as in Kubernetes
                         items:
                           properties:
                             labelSelector:
@@ -2651,6 +2775,7 @@ spec:
                           type: object
                         type: array
                       volumes:
+                        description: additional volumes, as in Kubernetes
                         items:
                           properties:
                             configMap:
@@ -2682,6 +2807,7 @@ spec:
                                 nodePublishSecretRef:
                                   properties:
                                     name:
+                                      description: in the same namespace
                                       type: string
                                   type: object
                                 readOnly:
@@ -2740,9 +2866,11 @@ spec:
                     description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
+                        description: pods that may be evicted at a time; 1 by default
                         minimum: 0
                         type: integer
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2753,9 +2881,10 @@ spec:
                         type: object
                     type: object
                   podSet:
-                    description: labels and annotations of the object
+                    description: metadata of the StatefulSet
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2766,9 +2895,10 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
+                    description: metadata of the workers' ServiceAccount
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2787,10 +2917,13 @@ spec:
                     items:
                       properties:
                         certificate:
+                          description: one entry, such as ca.crt
                           type: string
                         pattern:
+                          description: instead, a pattern for several entries, such as *.crt
                           type: string
                         secretName:
+                          description: name of the Secret
                           type: string
                       required:
                       - secretName
@@ -2798,6 +2931,7 @@ spec:
                     type: array
                 type: object
               tolerations:
+                description: as in Kubernetes; template.pod.tolerations takes precedence
                 items:
                   properties:
                     effect:
@@ -2816,6 +2950,7 @@ spec:
                 description: distributed tracing
                 properties:
                   type:
+                    description: opentelemetry; jaeger has no effect
                     enum:
                     - opentelemetry
                     - jaeger
@@ -2839,6 +2974,7 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -2858,18 +2994,24 @@ spec:
                 items:
                   properties:
                     class:
+                      description: its Java class
                       type: string
                     type:
+                      description: source or sink
                       type: string
                     version:
+                      description: its version
                       type: string
                   type: object
                 type: array
               labelSelector:
+                description: selects the pods, for autoscalers
                 type: string
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               replicas:
+                description: number of workers
                 type: integer
               url:
                 description: address of the REST API

@@ -50,6 +50,7 @@ spec:
             description: the desired state of the workers; use KafkaConnect for new clusters
             properties:
               affinity:
+                description: as in Kubernetes; template.pod.affinity takes precedence
                 properties:
                   nodeAffinity:
                     properties:
@@ -370,32 +371,41 @@ spec:
                     type: object
                 type: object
               authentication:
-                description: how the workers authenticate to the brokers
+                description: how the pods authenticate to the brokers
                 properties:
                   accessToken:
+                    description: 'oauth: a fixed access token'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - key
                     type: object
                   accessTokenIsJwt:
+                    description: 'oauth: false for opaque tokens'
                     type: boolean
                   accessTokenLocation:
+                    description: 'oauth: a file with an access token'
                     type: string
                   audience:
+                    description: 'oauth: the audience to ask for'
                     type: string
                   certificateAndKey:
                     description: the client certificate, for the type tls
                     properties:
                       certificate:
+                        description: the entry with the certificate chain
                         type: string
                       key:
+                        description: the entry with the private key
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -403,26 +413,35 @@ spec:
                     - key
                     type: object
                   clientAssertion:
+                    description: 'oauth: a signed assertion, instead of a secret'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - key
                     type: object
                   clientAssertionLocation:
+                    description: 'oauth: a file with such an assertion'
                     type: string
                   clientAssertionType:
+                    description: 'oauth: the type of the assertion'
                     type: string
                   clientId:
+                    description: 'oauth: the client''s id at the provider'
                     type: string
                   clientSecret:
+                    description: 'oauth: the client''s secret'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -433,40 +452,53 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
+                    description: 'oauth: time limit for connecting to the provider'
                     type: integer
                   disableTlsHostnameVerification:
+                    description: 'oauth: accepts a provider''s certificate for another host'
                     type: boolean
                   enableMetrics:
+                    description: 'oauth: metrics about calls to the provider; only Java workers have them'
                     type: boolean
                   grantType:
+                    description: 'oauth: the grant type, instead of client_credentials'
                     type: string
                   httpRetries:
+                    description: 'oauth: repetitions of a failed call'
                     type: integer
                   httpRetryPauseMs:
+                    description: 'oauth: pause between them'
                     type: integer
                   includeAcceptHeader:
+                    description: 'oauth: sends an Accept header; true by default'
                     type: boolean
                   maxTokenExpirySeconds:
+                    description: 'oauth: the longest use of one token'
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
+                    description: that user's password
                     properties:
                       password:
                         description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - password
                     type: object
                   readTimeoutSeconds:
+                    description: 'oauth: time limit for its answer'
                     type: integer
                   refreshToken:
+                    description: 'oauth: a refresh token'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -476,26 +508,34 @@ spec:
                     description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
+                    description: 'oauth: extensions that are sent with the token'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   scope:
+                    description: 'oauth: the scope to ask for'
                     type: string
                   tlsTrustedCertificates:
+                    description: 'oauth: the provider''s CAs, instead of the public ones'
                     items:
                       properties:
                         certificate:
+                          description: one entry, such as ca.crt
                           type: string
                         pattern:
+                          description: instead, a pattern for several entries, such as *.crt
                           type: string
                         secretName:
+                          description: name of the Secret
                           type: string
                       required:
                       - secretName
                       type: object
                     type: array
                   tokenEndpointUri:
+                    description: 'oauth: where tokens are requested'
                     type: string
                   type:
+                    description: must match the listener's authentication
                     enum:
                     - tls
                     - scram-sha-256
@@ -505,11 +545,13 @@ spec:
                     - custom
                     type: string
                   username:
+                    description: the user, for SCRAM, plain, and the password grant of oauth
                     type: string
                 required:
                 - type
                 type: object
               bootstrapServers:
+                description: addresses of the brokers, separated by commas
                 type: string
               build:
                 description: plugins to download
@@ -518,23 +560,28 @@ spec:
                     description: the image to push; without it, each pod downloads the plugins when it starts
                     properties:
                       additionalBuildOptions:
+                        description: only the options for an insecure registry, such as --insecure, are read
                         items:
                           type: string
                         type: array
                       additionalKanikoOptions:
+                        description: only the options for an insecure registry, such as --insecure, are read
                         items:
                           type: string
                         type: array
                       additionalPushOptions:
+                        description: only the options for an insecure registry, such as --insecure, are read
                         items:
                           type: string
                         type: array
                       image:
+                        description: name of the image
                         type: string
                       pushSecret:
                         description: Secret with the credentials of the registry
                         type: string
                       type:
+                        description: docker pushes to a registry; with imagestream the section has no effect
                         enum:
                         - docker
                         - imagestream
@@ -544,19 +591,24 @@ spec:
                     - image
                     type: object
                   plugins:
+                    description: the plugins, each in its own directory
                     items:
                       properties:
                         artifacts:
+                          description: the files of the plugin
                           items:
                             properties:
                               artifact:
+                                description: 'maven: the artifact id'
                                 type: string
                               fileName:
                                 description: name of the file, for the type other
                                 type: string
                               group:
+                                description: 'maven: the group id'
                                 type: string
                               includeScope:
+                                description: 'maven: the scope of the dependencies to download'
                                 enum:
                                 - compile
                                 - provided
@@ -572,6 +624,7 @@ spec:
                                 items:
                                   properties:
                                     url:
+                                      description: URL of the mirror
                                       type: string
                                   required:
                                   - url
@@ -584,6 +637,7 @@ spec:
                                 description: checksum that the download must have
                                 type: string
                               type:
+                                description: tgz and zip are unpacked, and maven is resolved with its dependencies
                                 enum:
                                 - jar
                                 - tgz
@@ -592,8 +646,10 @@ spec:
                                 - other
                                 type: string
                               url:
+                                description: where to download it, for all types but maven
                                 type: string
                               version:
+                                description: 'maven: the version'
                                 type: string
                             required:
                             - type
@@ -609,7 +665,7 @@ spec:
                       type: object
                     type: array
                   resources:
-                    description: CPU and memory requests and limits
+                    description: CPU and memory of the build, as in Kubernetes
                     properties:
                       claims:
                         items:
@@ -633,7 +689,7 @@ spec:
                 - plugins
                 type: object
               buildResources:
-                description: CPU and memory requests and limits
+                description: as in Kubernetes; used if build has no resources
                 properties:
                   claims:
                     items:
@@ -654,14 +710,17 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               clientRackInitImage:
+                description: 'no effect: the operator tells the workers their racks'
                 type: string
               config:
+                description: configuration of the workers, with their group and storage topics, by Kafka's own keys
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               externalConfiguration:
                 description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
                   env:
+                    description: environment variables, as in Kubernetes
                     items:
                       properties:
                         name:
@@ -693,7 +752,7 @@ spec:
                       type: object
                     type: array
                   volumes:
-                    description: mounted in /opt/kafka/external-configuration
+                    description: as in Kubernetes; mounted in /opt/kafka/external-configuration
                     items:
                       properties:
                         configMap:
@@ -744,16 +803,19 @@ spec:
                     type: array
                 type: object
               image:
-                description: image of the workers; the operator's default when absent
+                description: image of the workers; the operator's default when absent, and always for KafkaMirrorMaker and KafkaConnectS2I
                 type: string
               insecureSourceRepository:
+                description: 'no effect: there is no Source-to-Image build'
                 type: boolean
               jmxOptions:
-                description: JMX access
+                description: opens the JMX port 9999 of a Java worker
                 properties:
                   authentication:
+                    description: requires a login
                     properties:
                       type:
+                        description: a generated password in a Secret
                         enum:
                         - password
                         type: string
@@ -762,31 +824,38 @@ spec:
                     type: object
                 type: object
               jvmOptions:
-                description: options of the Java virtual machine
+                description: options of the Java virtual machine, which a native mirror does not have
                 properties:
                   -XX:
+                    description: advanced options
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   -Xms:
+                    description: initial heap
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   -Xmx:
+                    description: largest heap; 75% of the memory by default
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   gcLoggingEnabled:
+                    description: logs garbage collections
                     type: boolean
                   javaSystemProperties:
+                    description: system properties
                     items:
                       properties:
                         name:
+                          description: its key
                           type: string
                         value:
+                          description: its value
                           type: string
                       type: object
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -805,18 +874,23 @@ spec:
                 description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
+                    description: levels, by Log4j's keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   name:
+                    description: the ConfigMap, until 0.22
                     type: string
                   type:
+                    description: inline reads loggers, and external reads valueFrom
                     enum:
                     - inline
                     - external
                     type: string
                   valueFrom:
+                    description: a Log4j configuration
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -830,20 +904,23 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
+                description: rules of the JMX exporter, until 0.22; metricsConfig takes precedence
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
+                description: which metrics are served, under which names
                 properties:
                   type:
+                    description: the exporter reads valueFrom, and the reporter reads values
                     enum:
                     - jmxPrometheusExporter
                     - strimziMetricsReporter
                     type: string
                   valueFrom:
+                    description: rules of the JMX exporter
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -854,8 +931,10 @@ spec:
                         type: object
                     type: object
                   values:
+                    description: settings of the reporter
                     properties:
                       allowList:
+                        description: regular expressions for the names to serve
                         items:
                           type: string
                         type: array
@@ -867,18 +946,20 @@ spec:
                 description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
+                    description: the variable with the rack, for the type environment-variable
                     type: string
                   topologyKey:
                     description: label of the Kubernetes node that names the rack
                     type: string
                   type:
+                    description: topology-label by default
                     enum:
                     - topology-label
                     - environment-variable
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -898,7 +979,7 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
+                description: CPU and memory of each worker, as in Kubernetes
                 properties:
                   claims:
                     items:
@@ -922,9 +1003,10 @@ spec:
                 description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
+                    description: the Service of the REST API
                     properties:
                       ipFamilies:
+                        description: as in Kubernetes
                         items:
                           enum:
                           - IPv4
@@ -932,12 +1014,14 @@ spec:
                           type: string
                         type: array
                       ipFamilyPolicy:
+                        description: as in Kubernetes
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -948,9 +1032,10 @@ spec:
                         type: object
                     type: object
                   buildConfig:
-                    description: labels and annotations of the object
+                    description: metadata of the build's Job
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -960,13 +1045,14 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       pullSecret:
+                        description: Secret with the credentials for pulling the base image
                         type: string
                     type: object
                   buildContainer:
-                    description: template for the container
+                    description: template for the containers of the build
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -997,6 +1083,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -1061,6 +1148,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -1081,10 +1169,10 @@ spec:
                         type: array
                     type: object
                   buildPod:
-                    description: template for the pods
+                    description: template for the pod that builds the image
                     properties:
                       affinity:
-                        description: node and pod affinity
+                        description: node and pod affinity, as in Kubernetes
                         properties:
                           nodeAffinity:
                             properties:
@@ -1405,6 +1493,7 @@ spec:
                             type: object
                         type: object
                       dnsConfig:
+                        description: as in Kubernetes
                         properties:
                           nameservers:
                             items:
@@ -1425,6 +1514,7 @@ spec:
                             type: array
                         type: object
                       dnsPolicy:
+                        description: as in Kubernetes
                         enum:
                         - ClusterFirst
                         - ClusterFirstWithHostNet
@@ -1432,8 +1522,10 @@ spec:
                         - None
                         type: string
                       enableServiceLinks:
+                        description: as in Kubernetes
                         type: boolean
                       hostAliases:
+                        description: as in Kubernetes
                         items:
                           properties:
                             hostnames:
@@ -1445,17 +1537,19 @@ spec:
                           type: object
                         type: array
                       hostUsers:
+                        description: as in Kubernetes
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
+                        description: Secrets with credentials of a registry, as in Kubernetes
                         items:
                           properties:
                             name:
+                              description: in the same namespace
                               type: string
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1465,11 +1559,13 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       priorityClassName:
+                        description: as in Kubernetes
                         type: string
                       schedulerName:
+                        description: as in Kubernetes
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
+                        description: users, groups and profiles that the pods run with, as in Kubernetes
                         properties:
                           appArmorProfile:
                             properties:
@@ -1536,6 +1632,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
+                        description: 'no effect: all pods have the same volumes'
                         items:
                           properties:
                             configMap:
@@ -1594,10 +1691,11 @@ spec:
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
+                        description: size of /tmp; by default 5Mi for nodes, and 64Mi for workers and servers
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
+                        description: taints of nodes that the pods tolerate, as in Kubernetes
                         items:
                           properties:
                             effect:
@@ -1613,7 +1711,7 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
+                        description: how pods are spread over zones and nodes, as in Kubernetes
                         items:
                           properties:
                             labelSelector:
@@ -1654,6 +1752,7 @@ spec:
                           type: object
                         type: array
                       volumes:
+                        description: additional volumes, as in Kubernetes
                         items:
                           properties:
                             configMap:
@@ -1685,6 +1784,7 @@ spec:
                                 nodePublishSecretRef:
                                   properties:
                                     name:
+                                      description: in the same namespace
                                       type: string
                                   type: object
                                 readOnly:
@@ -1740,9 +1840,10 @@ spec:
                         type: array
                     type: object
                   buildServiceAccount:
-                    description: labels and annotations of the object
+                    description: metadata of the build's ServiceAccount
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1753,9 +1854,10 @@ spec:
                         type: object
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
+                    description: 'no effect: the workers need no rights in Kubernetes'
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1766,10 +1868,10 @@ spec:
                         type: object
                     type: object
                   connectContainer:
-                    description: template for the container
+                    description: template for the worker's container
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -1800,6 +1902,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -1864,6 +1967,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -1884,14 +1988,16 @@ spec:
                         type: array
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
+                    description: metadata and strategy of the Deployment, or of the StatefulSet of workers
                     properties:
                       deploymentStrategy:
+                        description: Recreate stops all pods before a change
                         enum:
                         - RollingUpdate
                         - Recreate
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1902,9 +2008,10 @@ spec:
                         type: object
                     type: object
                   headlessService:
-                    description: labels, annotations and IP families of the service
+                    description: the headless Service of the workers
                     properties:
                       ipFamilies:
+                        description: as in Kubernetes
                         items:
                           enum:
                           - IPv4
@@ -1912,12 +2019,14 @@ spec:
                           type: string
                         type: array
                       ipFamilyPolicy:
+                        description: as in Kubernetes
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1928,10 +2037,10 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
+                    description: template for the container that waits for the rack
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -1962,6 +2071,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -2026,6 +2136,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -2046,9 +2157,10 @@ spec:
                         type: array
                     type: object
                   jmxSecret:
-                    description: labels and annotations of the object
+                    description: metadata of the Secret with the JMX password
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2062,7 +2174,7 @@ spec:
                     description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
+                        description: node and pod affinity, as in Kubernetes
                         properties:
                           nodeAffinity:
                             properties:
@@ -2383,6 +2495,7 @@ spec:
                             type: object
                         type: object
                       dnsConfig:
+                        description: as in Kubernetes
                         properties:
                           nameservers:
                             items:
@@ -2403,6 +2516,7 @@ spec:
                             type: array
                         type: object
                       dnsPolicy:
+                        description: as in Kubernetes
                         enum:
                         - ClusterFirst
                         - ClusterFirstWithHostNet
@@ -2410,8 +2524,10 @@ spec:
                         - None
                         type: string
                       enableServiceLinks:
+                        description: as in Kubernetes
                         type: boolean
                       hostAliases:
+                        description: as in Kubernetes
                         items:
                           properties:
                             hostnames:
@@ -2423,17 +2539,19 @@ spec:
                           type: object
                         type: array
                       hostUsers:
+                        description: as in Kubernetes
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
+                        description: Secrets with credentials of a registry, as in Kubernetes
                         items:
                           properties:
                             name:
+                              description: in the same namespace
                               type: string
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2443,11 +2561,13 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       priorityClassName:
+                        description: as in Kubernetes
                         type: string
                       schedulerName:
+                        description: as in Kubernetes
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
+                        description: users, groups and profiles that the pods run with, as in Kubernetes
                         properties:
                           appArmorProfile:
                             properties:
@@ -2514,6 +2634,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
+                        description: 'no effect: all pods have the same volumes'
                         items:
                           properties:
                             configMap:
@@ -2572,10 +2693,11 @@ spec:
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
+                        description: size of /tmp; by default 5Mi for nodes, and 64Mi for workers and servers
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
+                        description: taints of nodes that the pods tolerate, as in Kubernetes
                         items:
                           properties:
                             effect:
@@ -2591,7 +2713,7 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
+                        description: how pods are spread over zones and nodes, as in Kubernetes
                         items:
                           properties:
                             labelSelector:
@@ -2632,6 +2754,7 @@ spec:
                           type: object
                         type: array
                       volumes:
+                        description: additional volumes, as in Kubernetes
                         items:
                           properties:
                             configMap:
@@ -2663,6 +2786,7 @@ spec:
                                 nodePublishSecretRef:
                                   properties:
                                     name:
+                                      description: in the same namespace
                                       type: string
                                   type: object
                                 readOnly:
@@ -2721,9 +2845,11 @@ spec:
                     description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
+                        description: pods that may be evicted at a time; 1 by default
                         minimum: 0
                         type: integer
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2734,9 +2860,10 @@ spec:
                         type: object
                     type: object
                   podSet:
-                    description: labels and annotations of the object
+                    description: metadata of the StatefulSet
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2747,9 +2874,10 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
+                    description: metadata of the workers' ServiceAccount
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2768,10 +2896,13 @@ spec:
                     items:
                       properties:
                         certificate:
+                          description: one entry, such as ca.crt
                           type: string
                         pattern:
+                          description: instead, a pattern for several entries, such as *.crt
                           type: string
                         secretName:
+                          description: name of the Secret
                           type: string
                       required:
                       - secretName
@@ -2779,6 +2910,7 @@ spec:
                     type: array
                 type: object
               tolerations:
+                description: as in Kubernetes; template.pod.tolerations takes precedence
                 items:
                   properties:
                     effect:
@@ -2797,6 +2929,7 @@ spec:
                 description: distributed tracing
                 properties:
                   type:
+                    description: opentelemetry; jaeger has no effect
                     enum:
                     - opentelemetry
                     - jaeger
@@ -2820,8 +2953,10 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               buildConfigName:
+                description: only Strimzi writes it
                 type: string
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -2841,18 +2976,24 @@ spec:
                 items:
                   properties:
                     class:
+                      description: its Java class
                       type: string
                     type:
+                      description: source or sink
                       type: string
                     version:
+                      description: its version
                       type: string
                   type: object
                 type: array
               labelSelector:
+                description: selects the pods, for autoscalers
                 type: string
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               replicas:
+                description: number of workers
                 type: integer
               url:
                 description: address of the REST API

@@ -66,7 +66,7 @@ spec:
             description: the desired state of the cluster
             properties:
               clientsCa:
-                description: a certificate authority
+                description: the authority for the certificates of users
                 properties:
                   certManager:
                     description: the issuer, for the type cert-manager
@@ -75,31 +75,40 @@ spec:
                         description: the entry of a Secret with the CA certificates of the issuer, in PEM form
                         properties:
                           certificate:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         type: object
                       issuerRef:
                         description: copied into each Certificate
                         properties:
                           group:
+                            description: cert-manager.io by default
                             type: string
                           kind:
+                            description: Issuer by default
                             type: string
                           name:
+                            description: name of the issuer
                             type: string
                         type: object
                     type: object
                   certificateExpirationPolicy:
+                    description: whether a renewal keeps the CA's key (the default) or replaces it
                     enum:
                     - renew-certificate
                     - replace-key
                     type: string
                   generateCertificateAuthority:
+                    description: false if you provide the CA, or cert-manager does
                     type: boolean
                   generateSecretOwnerReference:
+                    description: false keeps the CA's Secrets when the cluster is deleted
                     type: boolean
                   renewalDays:
+                    description: how long before its expiry a certificate is renewed; 30 by default
                     minimum: 1
                     type: integer
                   type:
@@ -111,11 +120,12 @@ spec:
                     - cert-manager.io
                     type: string
                   validityDays:
+                    description: validity of new certificates; 365 by default
                     minimum: 1
                     type: integer
                 type: object
               clusterCa:
-                description: a certificate authority
+                description: the authority for the certificates of the nodes
                 properties:
                   certManager:
                     description: the issuer, for the type cert-manager
@@ -124,31 +134,40 @@ spec:
                         description: the entry of a Secret with the CA certificates of the issuer, in PEM form
                         properties:
                           certificate:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         type: object
                       issuerRef:
                         description: copied into each Certificate
                         properties:
                           group:
+                            description: cert-manager.io by default
                             type: string
                           kind:
+                            description: Issuer by default
                             type: string
                           name:
+                            description: name of the issuer
                             type: string
                         type: object
                     type: object
                   certificateExpirationPolicy:
+                    description: whether a renewal keeps the CA's key (the default) or replaces it
                     enum:
                     - renew-certificate
                     - replace-key
                     type: string
                   generateCertificateAuthority:
+                    description: false if you provide the CA, or cert-manager does
                     type: boolean
                   generateSecretOwnerReference:
+                    description: false keeps the CA's Secrets when the cluster is deleted
                     type: boolean
                   renewalDays:
+                    description: how long before its expiry a certificate is renewed; 30 by default
                     minimum: 1
                     type: integer
                   type:
@@ -160,21 +179,25 @@ spec:
                     - cert-manager.io
                     type: string
                   validityDays:
+                    description: validity of new certificates; 365 by default
                     minimum: 1
                     type: integer
                 type: object
               cruiseControl:
-                description: moves partitions between brokers
+                description: settings of the operator's balancer, which needs no pod
                 properties:
                   apiUsers:
+                    description: 'no effect: Cruise Control''s REST API is not served'
                     properties:
                       type:
                         enum:
                         - hashLoginService
                         type: string
                       valueFrom:
+                        description: an entry of a Secret
                         properties:
                           secretKeyRef:
+                            description: as in Kubernetes
                             properties:
                               key:
                                 type: string
@@ -189,17 +212,21 @@ spec:
                     - valueFrom
                     type: object
                   autoRebalance:
+                    description: the rebalances that the operator starts itself
                     items:
                       properties:
                         mode:
+                          description: after a scale-up, before a scale-down, or when the load is uneven
                           enum:
                           - add-brokers
                           - remove-brokers
                           - imbalance
                           type: string
                         template:
+                          description: a KafkaRebalance whose goals and limits are copied
                           properties:
                             name:
+                              description: in the same namespace
                               type: string
                           type: object
                       required:
@@ -207,37 +234,48 @@ spec:
                       type: object
                     type: array
                   brokerCapacity:
+                    description: the load that a broker can carry
                     properties:
                       cpu:
+                        description: cores, such as 500m; by default from the broker's resources
                         pattern: ^[0-9]+([.][0-9]{0,3}|[m]?)$
                         type: string
                       cpuUtilization:
+                        description: 'no effect: use cpu'
                         maximum: 100
                         minimum: 0
                         type: integer
                       disk:
+                        description: 'no effect: the brokers report the sizes of their volumes'
                         pattern: ^[0-9]+([.][0-9]*)?([KMGTPE]i?|e[0-9]+)?$
                         type: string
                       inboundNetwork:
+                        description: a rate such as 10MiB/s
                         pattern: '[0-9]+([KMG]i?)?B/s'
                         type: string
                       outboundNetwork:
+                        description: a rate such as 10MiB/s
                         pattern: '[0-9]+([KMG]i?)?B/s'
                         type: string
                       overrides:
+                        description: other capacities for some brokers
                         items:
                           properties:
                             brokers:
+                              description: their ids
                               items:
                                 type: integer
                               type: array
                             cpu:
+                              description: cores, such as 500m
                               pattern: ^[0-9]+([.][0-9]{0,3}|[m]?)$
                               type: string
                             inboundNetwork:
+                              description: a rate such as 10MiB/s
                               pattern: '[0-9]+([KMG]i?)?B/s'
                               type: string
                             outboundNetwork:
+                              description: a rate such as 10MiB/s
                               pattern: '[0-9]+([KMG]i?)?B/s'
                               type: string
                           required:
@@ -246,36 +284,45 @@ spec:
                         type: array
                     type: object
                   config:
+                    description: goals, thresholds and limits, by Cruise Control's keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   image:
+                    description: 'no effect: there is no pod'
                     type: string
                   jvmOptions:
-                    description: options of a Java virtual machine; Ottla has none, so they change nothing
+                    description: 'no effect: there is no pod'
                     properties:
                       -XX:
+                        description: advanced options
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       -Xms:
+                        description: initial heap
                         pattern: '[0-9]+[mMgG]?'
                         type: string
                       -Xmx:
+                        description: largest heap; 75% of the memory by default
                         pattern: '[0-9]+[mMgG]?'
                         type: string
                       gcLoggingEnabled:
+                        description: logs garbage collections
                         type: boolean
                       javaSystemProperties:
+                        description: system properties
                         items:
                           properties:
                             name:
+                              description: its key
                               type: string
                             value:
+                              description: its value
                               type: string
                           type: object
                         type: array
                     type: object
                   livenessProbe:
-                    description: settings of a liveness or readiness probe
+                    description: 'no effect: there is no pod'
                     properties:
                       failureThreshold:
                         type: integer
@@ -291,21 +338,26 @@ spec:
                         type: integer
                     type: object
                   logging:
-                    description: log levels, here or in a ConfigMap
+                    description: the operator's log level for this cluster's rebalances and healing
                     properties:
                       loggers:
+                        description: levels, by Log4j's keys
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       name:
+                        description: the ConfigMap, until 0.22
                         type: string
                       type:
+                        description: inline reads loggers, and external reads valueFrom
                         enum:
                         - inline
                         - external
                         type: string
                       valueFrom:
+                        description: a Log4j configuration
                         properties:
                           configMapKeyRef:
+                            description: as in Kubernetes
                             properties:
                               key:
                                 type: string
@@ -319,19 +371,23 @@ spec:
                     - type
                     type: object
                   metrics:
+                    description: 'no effect: there is no pod'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   metricsConfig:
-                    description: which metrics are exposed
+                    description: 'no effect: there is no pod'
                     properties:
                       type:
+                        description: the exporter reads valueFrom, and the reporter reads values
                         enum:
                         - jmxPrometheusExporter
                         - strimziMetricsReporter
                         type: string
                       valueFrom:
+                        description: rules of the JMX exporter
                         properties:
                           configMapKeyRef:
+                            description: as in Kubernetes
                             properties:
                               key:
                                 type: string
@@ -342,8 +398,10 @@ spec:
                             type: object
                         type: object
                       values:
+                        description: settings of the reporter
                         properties:
                           allowList:
+                            description: regular expressions for the names to serve
                             items:
                               type: string
                             type: array
@@ -352,7 +410,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: settings of a liveness or readiness probe
+                    description: 'no effect: there is no pod'
                     properties:
                       failureThreshold:
                         type: integer
@@ -368,7 +426,7 @@ spec:
                         type: integer
                     type: object
                   resources:
-                    description: CPU and memory requests and limits
+                    description: 'no effect: there is no pod'
                     properties:
                       claims:
                         items:
@@ -389,6 +447,7 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   template:
+                    description: 'no effect: there is no pod'
                     properties:
                       apiService:
                         description: labels, annotations and IP families of the service
@@ -399,7 +458,7 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       deployment:
-                        description: labels, annotations and strategy of the deployment
+                        description: metadata and strategy of the Deployment, or of the StatefulSet of workers
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       pod:
@@ -420,12 +479,12 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   tlsSidecar:
-                    description: the TLS sidecar, which only ZooKeeper needed
+                    description: 'no effect: no sidecar is needed'
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: timing of the probe, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       logLevel:
@@ -440,19 +499,20 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: timing of the probe, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       resources:
-                        description: CPU and memory requests and limits
+                        description: CPU and memory requests and limits, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                 type: object
               entityOperator:
-                description: the operators of topics and users
+                description: turns on the management of topics and users, which needs no pod
                 properties:
                   affinity:
+                    description: 'no effect: there is no pod'
                     properties:
                       nodeAffinity:
                         type: object
@@ -465,55 +525,56 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   template:
+                    description: only some variables of the two containers are read
                     properties:
                       deployment:
-                        description: labels, annotations and strategy of the deployment
+                        description: 'no effect: there is no pod'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       entityOperatorRole:
-                        description: labels and annotations of the object
+                        description: 'no effect: there is no pod'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       pod:
-                        description: template for the pods
+                        description: 'no effect: there is no pod'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       podDisruptionBudget:
-                        description: labels, annotations and maxUnavailable of the PodDisruptionBudget
+                        description: 'no effect: there is no pod'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       serviceAccount:
-                        description: labels and annotations of the object
+                        description: 'no effect: there is no pod'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       tlsSidecarContainer:
-                        description: template for the container
+                        description: 'no effect: there is no pod'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       topicOperatorContainer:
-                        description: template for the container
+                        description: only the variable STRIMZI_ALTERABLE_TOPIC_CONFIG is read
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       topicOperatorRoleBinding:
-                        description: labels and annotations of the object
+                        description: 'no effect: there is no pod'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       userOperatorContainer:
-                        description: template for the container
+                        description: only the variables STRIMZI_IGNORED_USERS_PATTERN and STRIMZI_SCRAM_SHA_PASSWORD_LENGTH are read
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       userOperatorRoleBinding:
-                        description: labels and annotations of the object
+                        description: 'no effect: there is no pod'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   tlsSidecar:
-                    description: the TLS sidecar, which only ZooKeeper needed
+                    description: 'no effect: no sidecar is needed'
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: timing of the probe, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       logLevel:
@@ -528,15 +589,16 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: timing of the probe, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       resources:
-                        description: CPU and memory requests and limits
+                        description: CPU and memory requests and limits, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   tolerations:
+                    description: 'no effect: there is no pod'
                     items:
                       properties:
                         effect:
@@ -555,33 +617,41 @@ spec:
                     description: manages KafkaTopic resources
                     properties:
                       image:
+                        description: 'no effect: there is no pod'
                         type: string
                       jvmOptions:
-                        description: options of a Java virtual machine; Ottla has none, so they change nothing
+                        description: 'no effect: there is no pod'
                         properties:
                           -XX:
+                            description: advanced options
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           -Xms:
+                            description: initial heap
                             pattern: '[0-9]+[mMgG]?'
                             type: string
                           -Xmx:
+                            description: largest heap; 75% of the memory by default
                             pattern: '[0-9]+[mMgG]?'
                             type: string
                           gcLoggingEnabled:
+                            description: logs garbage collections
                             type: boolean
                           javaSystemProperties:
+                            description: system properties
                             items:
                               properties:
                                 name:
+                                  description: its key
                                   type: string
                                 value:
+                                  description: its value
                                   type: string
                               type: object
                             type: array
                         type: object
                       livenessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: 'no effect: there is no pod'
                         properties:
                           failureThreshold:
                             type: integer
@@ -597,21 +667,26 @@ spec:
                             type: integer
                         type: object
                       logging:
-                        description: log levels, here or in a ConfigMap
+                        description: the operator's log level for this cluster's topics
                         properties:
                           loggers:
+                            description: levels, by Log4j's keys
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           name:
+                            description: the ConfigMap, until 0.22
                             type: string
                           type:
+                            description: inline reads loggers, and external reads valueFrom
                             enum:
                             - inline
                             - external
                             type: string
                           valueFrom:
+                            description: a Log4j configuration
                             properties:
                               configMapKeyRef:
+                                description: as in Kubernetes
                                 properties:
                                   key:
                                     type: string
@@ -625,7 +700,7 @@ spec:
                         - type
                         type: object
                       readinessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: 'no effect: there is no pod'
                         properties:
                           failureThreshold:
                             type: integer
@@ -641,13 +716,15 @@ spec:
                             type: integer
                         type: object
                       reconciliationIntervalMs:
+                        description: time between full comparisons with the brokers; 120000 by default
                         minimum: 0
                         type: integer
                       reconciliationIntervalSeconds:
+                        description: the older form of reconciliationIntervalMs
                         minimum: 0
                         type: integer
                       resources:
-                        description: CPU and memory requests and limits
+                        description: 'no effect: there is no pod'
                         properties:
                           claims:
                             items:
@@ -668,7 +745,7 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       startupProbe:
-                        description: settings of a liveness or readiness probe
+                        description: 'no effect: there is no pod'
                         properties:
                           failureThreshold:
                             type: integer
@@ -684,11 +761,14 @@ spec:
                             type: integer
                         type: object
                       topicMetadataMaxAttempts:
+                        description: no effect
                         minimum: 0
                         type: integer
                       watchedNamespace:
+                        description: namespace of the KafkaTopics, if the operator allows another than the cluster's
                         type: string
                       zookeeperSessionTimeoutSeconds:
+                        description: no effect
                         minimum: 0
                         type: integer
                     type: object
@@ -696,33 +776,41 @@ spec:
                     description: manages KafkaUser resources
                     properties:
                       image:
+                        description: 'no effect: there is no pod'
                         type: string
                       jvmOptions:
-                        description: options of a Java virtual machine; Ottla has none, so they change nothing
+                        description: 'no effect: there is no pod'
                         properties:
                           -XX:
+                            description: advanced options
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           -Xms:
+                            description: initial heap
                             pattern: '[0-9]+[mMgG]?'
                             type: string
                           -Xmx:
+                            description: largest heap; 75% of the memory by default
                             pattern: '[0-9]+[mMgG]?'
                             type: string
                           gcLoggingEnabled:
+                            description: logs garbage collections
                             type: boolean
                           javaSystemProperties:
+                            description: system properties
                             items:
                               properties:
                                 name:
+                                  description: its key
                                   type: string
                                 value:
+                                  description: its value
                                   type: string
                               type: object
                             type: array
                         type: object
                       livenessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: 'no effect: there is no pod'
                         properties:
                           failureThreshold:
                             type: integer
@@ -738,21 +826,26 @@ spec:
                             type: integer
                         type: object
                       logging:
-                        description: log levels, here or in a ConfigMap
+                        description: the operator's log level for this cluster's users
                         properties:
                           loggers:
+                            description: levels, by Log4j's keys
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           name:
+                            description: the ConfigMap, until 0.22
                             type: string
                           type:
+                            description: inline reads loggers, and external reads valueFrom
                             enum:
                             - inline
                             - external
                             type: string
                           valueFrom:
+                            description: a Log4j configuration
                             properties:
                               configMapKeyRef:
+                                description: as in Kubernetes
                                 properties:
                                   key:
                                     type: string
@@ -766,7 +859,7 @@ spec:
                         - type
                         type: object
                       readinessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: 'no effect: there is no pod'
                         properties:
                           failureThreshold:
                             type: integer
@@ -782,13 +875,15 @@ spec:
                             type: integer
                         type: object
                       reconciliationIntervalMs:
+                        description: time between full comparisons with the brokers; 120000 by default
                         minimum: 0
                         type: integer
                       reconciliationIntervalSeconds:
+                        description: the older form of reconciliationIntervalMs
                         minimum: 0
                         type: integer
                       resources:
-                        description: CPU and memory requests and limits
+                        description: 'no effect: there is no pod'
                         properties:
                           claims:
                             items:
@@ -809,16 +904,19 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       secretPrefix:
+                        description: prefix of the names of users' Secrets
                         type: string
                       watchedNamespace:
+                        description: namespace of the KafkaUsers, if the operator allows another than the cluster's
                         type: string
                       zookeeperSessionTimeoutSeconds:
+                        description: no effect
                         minimum: 0
                         type: integer
                     type: object
                 type: object
               jmxTrans:
-                description: JmxTrans, which forwarded metrics until 0.34
+                description: 'no effect: the brokers serve their metrics to Prometheus'
                 properties:
                   image:
                     type: string
@@ -835,7 +933,7 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                     type: array
                   resources:
-                    description: CPU and memory requests and limits
+                    description: CPU and memory requests and limits, as in Kubernetes
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   template:
@@ -849,6 +947,7 @@ spec:
                 description: the brokers and controllers
                 properties:
                   affinity:
+                    description: as in Kubernetes; template.pod.affinity takes precedence
                     properties:
                       nodeAffinity:
                         properties:
@@ -1172,46 +1271,64 @@ spec:
                     description: authorization of clients
                     properties:
                       allowOnError:
+                        description: 'opa: allows a request if the policy cannot be asked'
                         type: boolean
                       authorizerClass:
+                        description: 'custom: Kafka''s StandardAuthorizer, OpaAuthorizer or KeycloakAuthorizer'
                         type: string
                       clientId:
+                        description: 'keycloak: the client that owns the permissions'
                         type: string
                       connectTimeoutSeconds:
+                        description: 'keycloak: 60 by default'
                         minimum: 1
                         type: integer
                       delegateToKafkaAcls:
+                        description: 'keycloak: ACLs decide what Keycloak does not grant'
                         type: boolean
                       disableTlsHostnameVerification:
+                        description: 'keycloak: accepts a certificate for another host'
                         type: boolean
                       enableMetrics:
+                        description: 'no effect: calls to the service are always counted'
                         type: boolean
                       expireAfterMs:
+                        description: 'opa: how long a decision is cached; an hour by default'
                         type: integer
                       grantsAlwaysLatest:
+                        description: 'keycloak: fetches grants for each new session'
                         type: boolean
                       grantsGcPeriodSeconds:
+                        description: 'keycloak: time between removals of unused grants; 300 by default'
                         minimum: 1
                         type: integer
                       grantsMaxIdleTimeSeconds:
+                        description: 'keycloak: how long unused grants are kept; 300 by default'
                         minimum: 1
                         type: integer
                       grantsRefreshPeriodSeconds:
+                        description: 'keycloak: time between refreshes of grants; 60 by default'
                         minimum: 0
                         type: integer
                       grantsRefreshPoolSize:
+                        description: 'keycloak: refreshes at a time; 5 by default'
                         minimum: 1
                         type: integer
                       httpRetries:
+                        description: 'keycloak: repetitions of a failed call; 0 by default'
                         minimum: 0
                         type: integer
                       includeAcceptHeader:
+                        description: 'keycloak: sends an Accept header; true by default'
                         type: boolean
                       initialCacheCapacity:
+                        description: 'no effect: the cache grows as needed'
                         type: integer
                       maximumCacheSize:
+                        description: 'opa: cached decisions; 50000 by default'
                         type: integer
                       readTimeoutSeconds:
+                        description: 'keycloak: 60 by default'
                         minimum: 1
                         type: integer
                       superUsers:
@@ -1220,23 +1337,30 @@ spec:
                           type: string
                         type: array
                       supportsAdminApi:
+                        description: 'custom: lets the operator manage the ACLs of KafkaUsers'
                         type: boolean
                       tlsTrustedCertificates:
+                        description: 'opa, keycloak: the CAs of the service, instead of the public ones'
                         items:
                           properties:
                             certificate:
+                              description: one entry, such as ca.crt
                               type: string
                             pattern:
+                              description: instead, a pattern for several entries, such as *.crt
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
                           type: object
                         type: array
                       tokenEndpointUri:
+                        description: 'keycloak: where grants are requested'
                         type: string
                       type:
+                        description: simple uses ACLs; opa and keycloak ask those services; custom names a built-in class
                         enum:
                         - simple
                         - opa
@@ -1244,11 +1368,13 @@ spec:
                         - custom
                         type: string
                       url:
+                        description: 'opa: the deciding rule, on a server or in a file'
                         type: string
                     required:
                     - type
                     type: object
                   brokerRackInitImage:
+                    description: 'no effect: the operator tells the brokers their racks'
                     type: string
                   config:
                     description: 'configuration of the brokers, by Kafka''s own keys, such as `default.replication.factor: 3`'
@@ -1258,11 +1384,13 @@ spec:
                     description: image of the pods; the operator's default when absent
                     type: string
                   jmxOptions:
-                    description: JMX access
+                    description: 'no effect: the brokers have no Java virtual machine'
                     properties:
                       authentication:
+                        description: requires a login
                         properties:
                           type:
+                            description: a generated password in a Secret
                             enum:
                             - password
                             type: string
@@ -1271,25 +1399,32 @@ spec:
                         type: object
                     type: object
                   jvmOptions:
-                    description: options of a Java virtual machine; Ottla has none, so they change nothing
+                    description: 'no effect: the brokers have no Java virtual machine'
                     properties:
                       -XX:
+                        description: advanced options
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       -Xms:
+                        description: initial heap
                         pattern: '[0-9]+[mMgG]?'
                         type: string
                       -Xmx:
+                        description: largest heap; 75% of the memory by default
                         pattern: '[0-9]+[mMgG]?'
                         type: string
                       gcLoggingEnabled:
+                        description: logs garbage collections
                         type: boolean
                       javaSystemProperties:
+                        description: system properties
                         items:
                           properties:
                             name:
+                              description: its key
                               type: string
                             value:
+                              description: its value
                               type: string
                           type: object
                         type: array
@@ -1304,51 +1439,51 @@ spec:
                         type <internal | cluster-ip | nodeport | loadbalancer | route | ingress | tlsroute> -required-: how clients reach it; internal is for clients in the same Kubernetes
                         tls <boolean> -required-: whether connections are encrypted
                         authentication <Object>: how clients authenticate; without it, everyone may connect
-                          type <tls | scram-sha-512 | oauth | custom> -required-: tls: client certificates
-                          sasl <boolean>
-                          listenerConfig <Object>
-                          secrets <[]Object>
-                          accessTokenIsJwt <boolean>
-                          checkAccessTokenType <boolean>
-                          checkAudience <boolean>
-                          checkIssuer <boolean>
-                          clientAudience <string>
-                          clientGrantType <string>
-                          clientId <string>
-                          clientScope <string>
-                          clientSecret <Object>
-                          connectTimeoutSeconds <integer>
-                          customClaimCheck <string>
-                          disableTlsHostnameVerification <boolean>
-                          enableECDSA <boolean>
-                          enableMetrics <boolean>
-                          enableOauthBearer <boolean>
-                          enablePlain <boolean>
-                          failFast <boolean>
-                          fallbackUserNameClaim <string>
-                          fallbackUserNamePrefix <string>
-                          groupsClaim <string>
-                          groupsClaimDelimiter <string>
-                          httpRetries <integer>
-                          httpRetryPauseMs <integer>
-                          includeAcceptHeader <boolean>
-                          introspectionEndpointUri <string>
-                          jwksEndpointUri <string>
-                          jwksExpirySeconds <integer>
-                          jwksIgnoreKeyUse <boolean>
-                          jwksMinRefreshPauseSeconds <integer>
-                          jwksRefreshSeconds <integer>
-                          maxSecondsWithoutReauthentication <integer>
-                          readTimeoutSeconds <integer>
-                          serverBearerTokenLocation <string>
-                          tlsTrustedCertificates <[]Object>
-                          tokenEndpointUri <string>
-                          userInfoEndpointUri <string>
-                          userNameClaim <string>
-                          userNamePrefix <string>
-                          validIssuerUri <string>
-                          validTokenType <string>
-                        networkPolicyPeers <[]Object>: who may connect; everybody when absent
+                          type <tls | scram-sha-512 | oauth | custom> -required-: client certificates, passwords, access tokens, or listenerConfig
+                          sasl <boolean>: custom: uses SASL
+                          listenerConfig <Object>: custom: the listener's settings, by Kafka's keys without their prefix
+                          secrets <[]Object>: not supported: the listener stays closed; mount Secrets through the templates
+                          accessTokenIsJwt <boolean>: oauth: false for opaque tokens, which need introspection
+                          checkAccessTokenType <boolean>: oauth: requires the token type Bearer; true by default
+                          checkAudience <boolean>: oauth: requires clientId among the audiences
+                          checkIssuer <boolean>: oauth: requires validIssuerUri; true by default
+                          clientAudience <string>: oauth: audience of tokens for PLAIN clients
+                          clientGrantType <string>: oauth: grant type of tokens for PLAIN clients
+                          clientId <string>: oauth: the brokers' id at the provider
+                          clientScope <string>: oauth: scope of tokens for PLAIN clients
+                          clientSecret <Object>: oauth: the brokers' secret, for introspection
+                          connectTimeoutSeconds <integer>: oauth: 60 by default
+                          customClaimCheck <string>: oauth: a JsonPath filter that tokens must match
+                          disableTlsHostnameVerification <boolean>: oauth: accepts a provider's certificate for another host
+                          enableECDSA <boolean>: no effect: always enabled
+                          enableMetrics <boolean>: no effect: calls are always counted
+                          enableOauthBearer <boolean>: oauth: offers OAUTHBEARER; true by default
+                          enablePlain <boolean>: oauth: offers PLAIN
+                          failFast <boolean>: oauth: a broker does not start without the provider's keys
+                          fallbackUserNameClaim <string>: oauth: used if userNameClaim is missing
+                          fallbackUserNamePrefix <string>: oauth: prefix of such names
+                          groupsClaim <string>: no effect: no authorizer uses groups
+                          groupsClaimDelimiter <string>: no effect: no authorizer uses groups
+                          httpRetries <integer>: oauth: repetitions of a failed call; 0 by default
+                          httpRetryPauseMs <integer>: oauth: pause between them
+                          includeAcceptHeader <boolean>: oauth: sends an Accept header; true by default
+                          introspectionEndpointUri <string>: oauth: asks the provider about each token
+                          jwksEndpointUri <string>: oauth: the keys that verify tokens on the broker
+                          jwksExpirySeconds <integer>: oauth: how long keys stay valid; 360 by default
+                          jwksIgnoreKeyUse <boolean>: oauth: also uses keys not marked for signing
+                          jwksMinRefreshPauseSeconds <integer>: oauth: least time between downloads; 1 by default
+                          jwksRefreshSeconds <integer>: oauth: time between downloads; 300 by default
+                          maxSecondsWithoutReauthentication <integer>: oauth: longest session
+                          readTimeoutSeconds <integer>: oauth: 60 by default
+                          serverBearerTokenLocation <string>: oauth: a file with a token for calling the provider
+                          tlsTrustedCertificates <[]Object>: oauth: the provider's CAs, instead of the public ones
+                          tokenEndpointUri <string>: oauth: exchanges the id and secret of PLAIN clients for tokens
+                          userInfoEndpointUri <string>: oauth: asked for the name if introspection has none
+                          userNameClaim <string>: oauth: the claim with the user's name
+                          userNamePrefix <string>: oauth: prefix of user names
+                          validIssuerUri <string>: oauth: the required issuer
+                          validTokenType <string>: oauth: the token type that introspection must report
+                        networkPolicyPeers <[]Object>: who may connect, as in Kubernetes; everybody when absent
                           ipBlock <Object>
                           namespaceSelector <Object>
                           podSelector <Object>
@@ -1356,47 +1491,47 @@ spec:
                           brokerCertChainAndKey <Object>: a certificate of your own
                           bootstrap <Object>: the address that clients start with
                           brokers <[]Object>: the addresses of single brokers
-                          hostTemplate <string>
-                          advertisedHostTemplate <string>
-                          advertisedPortTemplate <string>
+                          hostTemplate <string>: host of each broker's Ingress or route, with {nodeId} or {nodePodName}
+                          advertisedHostTemplate <string>: the host that each broker tells clients, in the same form
+                          advertisedPortTemplate <string>: the port that each broker tells clients, such as 9000 + {nodeId}
                           sharedAddressPortTemplate <string>: puts all brokers behind one load balancer address, each at its own port, such as 9100 + {nodeId}
-                          perBrokerAnnotationsTemplate <Object>
-                          perBrokerLabelsTemplate <Object>
-                          class <string>
-                          externalTrafficPolicy <Local | Cluster>
-                          loadBalancerSourceRanges <[]string>
-                          finalizers <[]string>
-                          createBootstrapService <boolean>
-                          allocateLoadBalancerNodePorts <boolean>
-                          publishNotReadyAddresses <boolean>
-                          useServiceDnsDomain <boolean>
-                          ipFamilyPolicy <SingleStack | PreferDualStack | RequireDualStack>
-                          ipFamilies <[]IPv4 | IPv6>
+                          perBrokerAnnotationsTemplate <Object>: annotations of each broker's Service and route
+                          perBrokerLabelsTemplate <Object>: labels of each broker's Service and route
+                          class <string>: class of the Ingresses or load balancers
+                          externalTrafficPolicy <Local | Cluster>: nodeport, loadbalancer: as in Kubernetes
+                          loadBalancerSourceRanges <[]string>: loadbalancer: as in Kubernetes
+                          finalizers <[]string>: loadbalancer: finalizers of the Services
+                          createBootstrapService <boolean>: loadbalancer: true by default
+                          allocateLoadBalancerNodePorts <boolean>: loadbalancer: as in Kubernetes
+                          publishNotReadyAddresses <boolean>: of the listener's own Services, as in Kubernetes
+                          useServiceDnsDomain <boolean>: internal, cluster-ip: advertises names with the cluster's DNS domain
+                          ipFamilyPolicy <SingleStack | PreferDualStack | RequireDualStack>: of the listener's own Services, as in Kubernetes
+                          ipFamilies <[]IPv4 | IPv6>: of the listener's own Services, as in Kubernetes
                           maxConnections <integer>: maximum connections per broker
                           maxConnectionCreationRate <integer>: maximum new connections per broker and second
-                          preferredNodePortAddressType <ExternalDNS | ExternalIP | InternalDNS | InternalIP | Hostname>
-                          parentRefs <[]Object>
+                          preferredNodePortAddressType <ExternalDNS | ExternalIP | InternalDNS | InternalIP | Hostname>: nodeport: the address of the machine to advertise
+                          parentRefs <[]Object>: tlsroute: the Gateways, as in Kubernetes
 
 
                       Fields of an object:
-                        plain <Object>
-                          authentication <Object>
-                          networkPolicyPeers <[]Object>
-                        tls <Object>
-                          authentication <Object>
-                          networkPolicyPeers <[]Object>
-                          configuration <Object>
-                        external <Object>
-                          type <route | loadbalancer | nodeport | ingress> -required-
-                          tls <boolean>
-                          authentication <Object>
-                          class <string>
-                          networkPolicyPeers <[]Object>
-                          configuration <Object>
-                          overrides <Object>
+                        plain <Object>: port 9092, without TLS
+                          authentication <Object>: how clients authenticate
+                          networkPolicyPeers <[]Object>: who may connect, as in Kubernetes
+                        tls <Object>: port 9093, with TLS
+                          authentication <Object>: how clients authenticate
+                          networkPolicyPeers <[]Object>: who may connect, as in Kubernetes
+                          configuration <Object>: a certificate of your own
+                        external <Object>: port 9094, for clients outside Kubernetes
+                          type <route | loadbalancer | nodeport | ingress> -required-: how clients reach it
+                          tls <boolean>: true by default
+                          authentication <Object>: how clients authenticate
+                          class <string>: class of the Ingresses
+                          networkPolicyPeers <[]Object>: who may connect, as in Kubernetes
+                          configuration <Object>: certificates and addresses
+                          overrides <Object>: more addresses
                     x-kubernetes-preserve-unknown-fields: true
                   livenessProbe:
-                    description: settings of a liveness or readiness probe
+                    description: timing of the probe, as in Kubernetes
                     properties:
                       failureThreshold:
                         type: integer
@@ -1415,18 +1550,23 @@ spec:
                     description: log levels, here or in a ConfigMap
                     properties:
                       loggers:
+                        description: levels, by Log4j's keys
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       name:
+                        description: the ConfigMap, until 0.22
                         type: string
                       type:
+                        description: inline reads loggers, and external reads valueFrom
                         enum:
                         - inline
                         - external
                         type: string
                       valueFrom:
+                        description: a Log4j configuration
                         properties:
                           configMapKeyRef:
+                            description: as in Kubernetes
                             properties:
                               key:
                                 type: string
@@ -1440,23 +1580,26 @@ spec:
                     - type
                     type: object
                   metadataVersion:
-                    description: version of the metadata log's format
+                    description: version of the metadata log's format; only compared with the cluster's, and a difference gets a warning
                     type: string
                   metrics:
-                    description: rules of the JMX exporter, until 0.22
+                    description: rules of the JMX exporter, until 0.22; metricsConfig takes precedence
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   metricsConfig:
-                    description: which metrics are exposed
+                    description: which metrics are served, under which names
                     properties:
                       type:
+                        description: the exporter reads valueFrom, and the reporter reads values
                         enum:
                         - jmxPrometheusExporter
                         - strimziMetricsReporter
                         type: string
                       valueFrom:
+                        description: rules of the JMX exporter
                         properties:
                           configMapKeyRef:
+                            description: as in Kubernetes
                             properties:
                               key:
                                 type: string
@@ -1467,8 +1610,10 @@ spec:
                             type: object
                         type: object
                       values:
+                        description: settings of the reporter
                         properties:
                           allowList:
+                            description: regular expressions for the names to serve
                             items:
                               type: string
                             type: array
@@ -1477,32 +1622,40 @@ spec:
                     - type
                     type: object
                   quotas:
-                    description: default client quotas
+                    description: default quotas of each user
                     properties:
                       consumerByteRate:
+                        description: bytes per second that a user may read from each broker
                         minimum: 0
                         type: integer
                       controllerMutationRate:
+                        description: partitions created or deleted per second
                         minimum: 0
                         type: number
                       excludedPrincipals:
+                        description: 'no effect: Strimzi''s quota plugin is not supported'
                         items:
                           type: string
                         type: array
                       minAvailableBytesPerVolume:
+                        description: 'no effect: Strimzi''s quota plugin is not supported'
                         minimum: 0
                         type: integer
                       minAvailableRatioPerVolume:
+                        description: 'no effect: Strimzi''s quota plugin is not supported'
                         maximum: 1
                         minimum: 0
                         type: number
                       producerByteRate:
+                        description: bytes per second that a user may write to each broker
                         minimum: 0
                         type: integer
                       requestPercentage:
+                        description: share of one thread's time on each broker
                         minimum: 0
                         type: integer
                       type:
+                        description: kafka; with strimzi the section has no effect
                         enum:
                         - kafka
                         - strimzi
@@ -1514,18 +1667,20 @@ spec:
                     description: how a broker learns its rack
                     properties:
                       envVarName:
+                        description: the variable with the rack, for the type environment-variable
                         type: string
                       topologyKey:
                         description: label of the Kubernetes node that names the rack
                         type: string
                       type:
+                        description: topology-label by default
                         enum:
                         - topology-label
                         - environment-variable
                         type: string
                     type: object
                   readinessProbe:
-                    description: settings of a liveness or readiness probe
+                    description: timing of the probe, as in Kubernetes
                     properties:
                       failureThreshold:
                         type: integer
@@ -1545,7 +1700,7 @@ spec:
                     minimum: 1
                     type: integer
                   resources:
-                    description: CPU and memory requests and limits
+                    description: CPU and memory of nodes whose pool sets none, as in Kubernetes
                     properties:
                       claims:
                         items:
@@ -1566,7 +1721,7 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   storage:
-                    description: storage of the nodes
+                    description: storage of the nodes of a cluster without node pools
                     properties:
                       class:
                         description: storage class of the claim
@@ -1575,16 +1730,16 @@ spec:
                         description: whether the claim is deleted with the cluster
                         type: boolean
                       id:
-                        description: number of the volume among those of jbod
+                        description: 'no effect: only the volumes of jbod have ids'
                         minimum: 0
                         type: integer
                       kraftMetadata:
-                        description: marks the volume of the metadata log
+                        description: 'no effect: a single volume always has the metadata log'
                         enum:
                         - shared
                         type: string
                       overrides:
-                        description: storage class of single brokers; node pools replaced it in 0.46
+                        description: 'no effect: use a node pool for each class'
                         items:
                           properties:
                             broker:
@@ -1598,7 +1753,7 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       size:
-                        description: size of the claim
+                        description: size of the claim, which can only grow
                         type: string
                       sizeLimit:
                         description: size limit of ephemeral storage
@@ -1612,24 +1767,29 @@ spec:
                         - jbod
                         type: string
                       volumeAttributesClass:
+                        description: VolumeAttributesClass of the claim
                         type: string
                       volumes:
                         description: the volumes of jbod
                         items:
                           properties:
                             class:
+                              description: storage class of the claim
                               type: string
                             deleteClaim:
+                              description: whether the claim is deleted with the cluster
                               type: boolean
                             id:
                               description: number of the volume, which names its claims
                               minimum: 0
                               type: integer
                             kraftMetadata:
+                              description: marks the volume of the metadata log; by default the one with the lowest id
                               enum:
                               - shared
                               type: string
                             overrides:
+                              description: 'no effect: use a node pool for each class'
                               items:
                                 properties:
                                   broker:
@@ -1639,21 +1799,25 @@ spec:
                                 type: object
                               type: array
                             selector:
+                              description: labels of the volume that the claim may bind
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             size:
-                              description: size of the claim
+                              description: size of the claim, which can only grow
                               type: string
                             sizeLimit:
+                              description: size limit of an ephemeral volume
                               pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                               type: string
                             type:
+                              description: ephemeral or persistent-claim
                               enum:
                               - ephemeral
                               - persistent-claim
                               - jbod
                               type: string
                             volumeAttributesClass:
+                              description: VolumeAttributesClass of the claim
                               type: string
                           required:
                           - type
@@ -1666,9 +1830,10 @@ spec:
                     description: templates for the generated objects
                     properties:
                       bootstrapService:
-                        description: labels, annotations and IP families of the service
+                        description: the Service that pods bootstrap from
                         properties:
                           ipFamilies:
+                            description: as in Kubernetes
                             items:
                               enum:
                               - IPv4
@@ -1676,12 +1841,14 @@ spec:
                               type: string
                             type: array
                           ipFamilyPolicy:
+                            description: as in Kubernetes
                             enum:
                             - SingleStack
                             - PreferDualStack
                             - RequireDualStack
                             type: string
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -1692,9 +1859,10 @@ spec:
                             type: object
                         type: object
                       brokersService:
-                        description: labels, annotations and IP families of the service
+                        description: the headless Service of the nodes
                         properties:
                           ipFamilies:
+                            description: as in Kubernetes
                             items:
                               enum:
                               - IPv4
@@ -1702,12 +1870,14 @@ spec:
                               type: string
                             type: array
                           ipFamilyPolicy:
+                            description: as in Kubernetes
                             enum:
                             - SingleStack
                             - PreferDualStack
                             - RequireDualStack
                             type: string
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -1718,9 +1888,10 @@ spec:
                             type: object
                         type: object
                       clusterCaCert:
-                        description: labels and annotations of the object
+                        description: metadata of the Secret with the cluster CA's certificate
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -1731,9 +1902,10 @@ spec:
                             type: object
                         type: object
                       clusterRoleBinding:
-                        description: labels and annotations of the object
+                        description: 'no effect: the brokers need no rights in Kubernetes'
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -1744,9 +1916,10 @@ spec:
                             type: object
                         type: object
                       externalBootstrapIngress:
-                        description: labels and annotations of the object
+                        description: metadata of the bootstrap Ingresses
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -1757,9 +1930,10 @@ spec:
                             type: object
                         type: object
                       externalBootstrapRoute:
-                        description: labels and annotations of the object
+                        description: metadata of the bootstrap Routes and TLSRoutes
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -1770,18 +1944,21 @@ spec:
                             type: object
                         type: object
                       externalBootstrapService:
-                        description: labels and annotations of the service
+                        description: the bootstrap Service of each listener that is not internal
                         properties:
                           externalTrafficPolicy:
+                            description: used if the listener's configuration has none
                             enum:
                             - Local
                             - Cluster
                             type: string
                           loadBalancerSourceRanges:
+                            description: used if the listener's configuration has none
                             items:
                               type: string
                             type: array
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -1792,10 +1969,10 @@ spec:
                             type: object
                         type: object
                       initContainer:
-                        description: template for the container
+                        description: template for the container that formats the volumes
                         properties:
                           env:
-                            description: additional environment variables
+                            description: additional environment variables, as in Kubernetes
                             items:
                               properties:
                                 name:
@@ -1826,6 +2003,7 @@ spec:
                               type: object
                             type: array
                           securityContext:
+                            description: as in Kubernetes
                             properties:
                               allowPrivilegeEscalation:
                                 type: boolean
@@ -1890,6 +2068,7 @@ spec:
                                 type: object
                             type: object
                           volumeMounts:
+                            description: mounts below /mnt, as in Kubernetes
                             items:
                               properties:
                                 mountPath:
@@ -1910,9 +2089,10 @@ spec:
                             type: array
                         type: object
                       jmxSecret:
-                        description: labels and annotations of the object
+                        description: 'no effect: the brokers have no Java virtual machine'
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -1923,10 +2103,10 @@ spec:
                             type: object
                         type: object
                       kafkaContainer:
-                        description: template for the container
+                        description: template for the node's container
                         properties:
                           env:
-                            description: additional environment variables
+                            description: additional environment variables, as in Kubernetes
                             items:
                               properties:
                                 name:
@@ -1957,6 +2137,7 @@ spec:
                               type: object
                             type: array
                           securityContext:
+                            description: as in Kubernetes
                             properties:
                               allowPrivilegeEscalation:
                                 type: boolean
@@ -2021,6 +2202,7 @@ spec:
                                 type: object
                             type: object
                           volumeMounts:
+                            description: mounts below /mnt, as in Kubernetes
                             items:
                               properties:
                                 mountPath:
@@ -2041,9 +2223,10 @@ spec:
                             type: array
                         type: object
                       perPodIngress:
-                        description: labels and annotations of the object
+                        description: metadata of each broker's Ingresses
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -2054,9 +2237,10 @@ spec:
                             type: object
                         type: object
                       perPodRoute:
-                        description: labels and annotations of the object
+                        description: metadata of each broker's Routes and TLSRoutes
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -2067,18 +2251,21 @@ spec:
                             type: object
                         type: object
                       perPodService:
-                        description: labels and annotations of the service
+                        description: each broker's Service for such a listener
                         properties:
                           externalTrafficPolicy:
+                            description: used if the listener's configuration has none
                             enum:
                             - Local
                             - Cluster
                             type: string
                           loadBalancerSourceRanges:
+                            description: used if the listener's configuration has none
                             items:
                               type: string
                             type: array
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -2089,9 +2276,10 @@ spec:
                             type: object
                         type: object
                       persistentVolumeClaim:
-                        description: labels and annotations of the object
+                        description: metadata of the claims
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -2105,7 +2293,7 @@ spec:
                         description: template for the pods
                         properties:
                           affinity:
-                            description: node and pod affinity
+                            description: node and pod affinity, as in Kubernetes
                             properties:
                               nodeAffinity:
                                 properties:
@@ -2426,6 +2614,7 @@ spec:
                                 type: object
                             type: object
                           dnsConfig:
+                            description: as in Kubernetes
                             properties:
                               nameservers:
                                 items:
@@ -2446,6 +2635,7 @@ spec:
                                 type: array
                             type: object
                           dnsPolicy:
+                            description: as in Kubernetes
                             enum:
                             - ClusterFirst
                             - ClusterFirstWithHostNet
@@ -2453,8 +2643,10 @@ spec:
                             - None
                             type: string
                           enableServiceLinks:
+                            description: as in Kubernetes
                             type: boolean
                           hostAliases:
+                            description: as in Kubernetes
                             items:
                               properties:
                                 hostnames:
@@ -2466,17 +2658,19 @@ spec:
                               type: object
                             type: array
                           hostUsers:
+                            description: as in Kubernetes
                             type: boolean
                           imagePullSecrets:
-                            description: Secrets with credentials of a registry
+                            description: Secrets with credentials of a registry, as in Kubernetes
                             items:
                               properties:
                                 name:
+                                  description: in the same namespace
                                   type: string
                               type: object
                             type: array
                           metadata:
-                            description: labels and annotations
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -2486,11 +2680,13 @@ spec:
                                 x-kubernetes-preserve-unknown-fields: true
                             type: object
                           priorityClassName:
+                            description: as in Kubernetes
                             type: string
                           schedulerName:
+                            description: as in Kubernetes
                             type: string
                           securityContext:
-                            description: users, groups and profiles that the pods run with
+                            description: users, groups and profiles that the pods run with, as in Kubernetes
                             properties:
                               appArmorProfile:
                                 properties:
@@ -2557,6 +2753,7 @@ spec:
                                 type: object
                             type: object
                           templatedVolumes:
+                            description: 'no effect: all pods have the same volumes'
                             items:
                               properties:
                                 configMap:
@@ -2615,10 +2812,11 @@ spec:
                             minimum: 0
                             type: integer
                           tmpDirSizeLimit:
+                            description: size of /tmp; by default 5Mi for nodes, and 64Mi for workers and servers
                             pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                             type: string
                           tolerations:
-                            description: taints of nodes that the pods tolerate
+                            description: taints of nodes that the pods tolerate, as in Kubernetes
                             items:
                               properties:
                                 effect:
@@ -2634,7 +2832,7 @@ spec:
                               type: object
                             type: array
                           topologySpreadConstraints:
-                            description: how pods are spread over zones and nodes
+                            description: how pods are spread over zones and nodes, as in Kubernetes
                             items:
                               properties:
                                 labelSelector:
@@ -2675,6 +2873,7 @@ spec:
                               type: object
                             type: array
                           volumes:
+                            description: additional volumes, as in Kubernetes
                             items:
                               properties:
                                 configMap:
@@ -2706,6 +2905,7 @@ spec:
                                     nodePublishSecretRef:
                                       properties:
                                         name:
+                                          description: in the same namespace
                                           type: string
                                       type: object
                                     readOnly:
@@ -2764,9 +2964,11 @@ spec:
                         description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                         properties:
                           maxUnavailable:
+                            description: pods that may be evicted at a time; 1 by default
                             minimum: 0
                             type: integer
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -2777,9 +2979,10 @@ spec:
                             type: object
                         type: object
                       podSet:
-                        description: labels and annotations of the object
+                        description: metadata of the StatefulSets
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -2790,9 +2993,10 @@ spec:
                             type: object
                         type: object
                       serviceAccount:
-                        description: labels and annotations of the object
+                        description: metadata of the nodes' ServiceAccount
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -2803,9 +3007,10 @@ spec:
                             type: object
                         type: object
                       statefulset:
-                        description: labels, annotations and pod management policy of the stateful set
+                        description: the older name of podSet
                         properties:
                           metadata:
+                            description: labels and annotations, as in Kubernetes
                             properties:
                               annotations:
                                 type: object
@@ -2815,16 +3020,17 @@ spec:
                                 x-kubernetes-preserve-unknown-fields: true
                             type: object
                           podManagementPolicy:
+                            description: 'no effect: pods are managed in parallel'
                             enum:
                             - OrderedReady
                             - Parallel
                             type: string
                         type: object
                       tlsSidecarContainer:
-                        description: template for the container
+                        description: 'no effect: no sidecar is needed'
                         properties:
                           env:
-                            description: additional environment variables
+                            description: additional environment variables, as in Kubernetes
                             items:
                               properties:
                                 name:
@@ -2855,6 +3061,7 @@ spec:
                               type: object
                             type: array
                           securityContext:
+                            description: as in Kubernetes
                             properties:
                               allowPrivilegeEscalation:
                                 type: boolean
@@ -2919,6 +3126,7 @@ spec:
                                 type: object
                             type: object
                           volumeMounts:
+                            description: mounts below /mnt, as in Kubernetes
                             items:
                               properties:
                                 mountPath:
@@ -2943,16 +3151,21 @@ spec:
                     description: older segments in a remote store
                     properties:
                       remoteStorageManager:
+                        description: the store
                         properties:
                           className:
+                            description: the class of Aiven's plug-in, or absent; any other leaves tiering off
                             type: string
                           classPath:
+                            description: 'no effect: tiered storage is built in'
                             type: string
                           config:
+                            description: settings of the store, by the keys of Aiven's plug-in
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       type:
+                        description: always custom, although the store is built in
                         enum:
                         - custom
                         type: string
@@ -2960,12 +3173,12 @@ spec:
                     - type
                     type: object
                   tlsSidecar:
-                    description: the TLS sidecar, which only ZooKeeper needed
+                    description: 'no effect: no sidecar is needed'
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: timing of the probe, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       logLevel:
@@ -2980,15 +3193,16 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: timing of the probe, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       resources:
-                        description: CPU and memory requests and limits
+                        description: CPU and memory requests and limits, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   tolerations:
+                    description: as in Kubernetes; template.pod.tolerations takes precedence
                     items:
                       properties:
                         effect:
@@ -3010,18 +3224,22 @@ spec:
                 - listeners
                 type: object
               kafkaExporter:
-                description: metrics of topics and groups
+                description: makes the brokers serve Kafka Exporter's metrics of topics and groups
                 properties:
                   enableSaramaLogging:
+                    description: 'no effect: there is no pod'
                     type: boolean
                   groupExcludeRegex:
+                    description: the groups that are left out
                     type: string
                   groupRegex:
+                    description: the groups that are reported
                     type: string
                   image:
+                    description: 'no effect: there is no pod'
                     type: string
                   livenessProbe:
-                    description: settings of a liveness or readiness probe
+                    description: 'no effect: there is no pod'
                     properties:
                       failureThreshold:
                         type: integer
@@ -3037,9 +3255,10 @@ spec:
                         type: integer
                     type: object
                   logging:
+                    description: 'no effect: there is no pod'
                     type: string
                   readinessProbe:
-                    description: settings of a liveness or readiness probe
+                    description: 'no effect: there is no pod'
                     properties:
                       failureThreshold:
                         type: integer
@@ -3055,7 +3274,7 @@ spec:
                         type: integer
                     type: object
                   resources:
-                    description: CPU and memory requests and limits
+                    description: 'no effect: there is no pod'
                     properties:
                       claims:
                         items:
@@ -3076,15 +3295,17 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   showAllOffsets:
+                    description: also reports partitions that no member is assigned; true by default
                     type: boolean
                   template:
+                    description: 'no effect: there is no pod'
                     properties:
                       container:
                         description: template for the container
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       deployment:
-                        description: labels, annotations and strategy of the deployment
+                        description: metadata and strategy of the Deployment, or of the StatefulSet of workers
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       pod:
@@ -3105,19 +3326,22 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   topicExcludeRegex:
+                    description: the topics that are left out
                     type: string
                   topicRegex:
+                    description: the topics that are reported
                     type: string
                 type: object
               maintenanceTimeWindows:
-                description: when certificates may be renewed
+                description: 'when certificates are renewed and optional healing runs: Quartz cron expressions in UTC'
                 items:
                   type: string
                 type: array
               topicOperator:
-                description: the topic operator, as the oldest versions declared it
+                description: the oldest form of entityOperator.topicOperator
                 properties:
                   affinity:
+                    description: 'no effect: there is no pod'
                     properties:
                       nodeAffinity:
                         type: object
@@ -3130,33 +3354,41 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   image:
+                    description: 'no effect: there is no pod'
                     type: string
                   jvmOptions:
-                    description: options of a Java virtual machine; Ottla has none, so they change nothing
+                    description: 'no effect: there is no pod'
                     properties:
                       -XX:
+                        description: advanced options
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       -Xms:
+                        description: initial heap
                         pattern: '[0-9]+[mMgG]?'
                         type: string
                       -Xmx:
+                        description: largest heap; 75% of the memory by default
                         pattern: '[0-9]+[mMgG]?'
                         type: string
                       gcLoggingEnabled:
+                        description: logs garbage collections
                         type: boolean
                       javaSystemProperties:
+                        description: system properties
                         items:
                           properties:
                             name:
+                              description: its key
                               type: string
                             value:
+                              description: its value
                               type: string
                           type: object
                         type: array
                     type: object
                   livenessProbe:
-                    description: settings of a liveness or readiness probe
+                    description: 'no effect: there is no pod'
                     properties:
                       failureThreshold:
                         type: integer
@@ -3172,21 +3404,26 @@ spec:
                         type: integer
                     type: object
                   logging:
-                    description: log levels, here or in a ConfigMap
+                    description: the operator's log level for this cluster's topics
                     properties:
                       loggers:
+                        description: levels, by Log4j's keys
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       name:
+                        description: the ConfigMap, until 0.22
                         type: string
                       type:
+                        description: inline reads loggers, and external reads valueFrom
                         enum:
                         - inline
                         - external
                         type: string
                       valueFrom:
+                        description: a Log4j configuration
                         properties:
                           configMapKeyRef:
+                            description: as in Kubernetes
                             properties:
                               key:
                                 type: string
@@ -3200,7 +3437,7 @@ spec:
                     - type
                     type: object
                   readinessProbe:
-                    description: settings of a liveness or readiness probe
+                    description: 'no effect: there is no pod'
                     properties:
                       failureThreshold:
                         type: integer
@@ -3216,10 +3453,11 @@ spec:
                         type: integer
                     type: object
                   reconciliationIntervalSeconds:
+                    description: time between full comparisons with the brokers; 120 by default
                     minimum: 0
                     type: integer
                   resources:
-                    description: CPU and memory requests and limits
+                    description: 'no effect: there is no pod'
                     properties:
                       claims:
                         items:
@@ -3240,12 +3478,12 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   tlsSidecar:
-                    description: the TLS sidecar, which only ZooKeeper needed
+                    description: 'no effect: no sidecar is needed'
                     properties:
                       image:
                         type: string
                       livenessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: timing of the probe, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       logLevel:
@@ -3260,25 +3498,28 @@ spec:
                         - debug
                         type: string
                       readinessProbe:
-                        description: settings of a liveness or readiness probe
+                        description: timing of the probe, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       resources:
-                        description: CPU and memory requests and limits
+                        description: CPU and memory requests and limits, as in Kubernetes
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   topicMetadataMaxAttempts:
+                    description: no effect
                     minimum: 0
                     type: integer
                   watchedNamespace:
+                    description: namespace of the KafkaTopics, if the operator allows another than the cluster's
                     type: string
                   zookeeperSessionTimeoutSeconds:
+                    description: no effect
                     minimum: 0
                     type: integer
                 type: object
               zookeeper:
-                description: ZooKeeper, which no cluster needs any more
+                description: 'no effect: no ZooKeeper is run'
                 properties:
                   affinity:
                     type: object
@@ -3289,15 +3530,15 @@ spec:
                   image:
                     type: string
                   jmxOptions:
-                    description: JMX access
+                    description: opens the JMX port 9999 of a Java worker
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   jvmOptions:
-                    description: options of a Java virtual machine; Ottla has none, so they change nothing
+                    description: options of the Java virtual machine
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   livenessProbe:
-                    description: settings of a liveness or readiness probe
+                    description: timing of the probe, as in Kubernetes
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   logging:
@@ -3308,18 +3549,18 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   metricsConfig:
-                    description: which metrics are exposed
+                    description: which metrics are served, under which names
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   readinessProbe:
-                    description: settings of a liveness or readiness probe
+                    description: timing of the probe, as in Kubernetes
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   replicas:
                     minimum: 1
                     type: integer
                   resources:
-                    description: CPU and memory requests and limits
+                    description: CPU and memory requests and limits, as in Kubernetes
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   storage:
@@ -3330,7 +3571,7 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   tlsSidecar:
-                    description: the TLS sidecar, which only ZooKeeper needed
+                    description: 'no effect: no sidecar is needed'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   tolerations:
@@ -3351,17 +3592,22 @@ spec:
             description: the observed state of the cluster
             properties:
               autoRebalance:
+                description: the state of spec.cruiseControl.autoRebalance
                 properties:
                   lastTransitionTime:
+                    description: when the state last changed
                     type: string
                   modes:
+                    description: the rebalances that are due
                     items:
                       properties:
                         brokers:
+                          description: the brokers to fill or to empty
                           items:
                             type: integer
                           type: array
                         mode:
+                          description: the kind of rebalance
                           enum:
                           - add-brokers
                           - remove-brokers
@@ -3370,6 +3616,7 @@ spec:
                       type: object
                     type: array
                   state:
+                    description: the rebalance in progress
                     enum:
                     - Idle
                     - RebalanceOnScaleDown
@@ -3378,11 +3625,14 @@ spec:
                     type: string
                 type: object
               clusterId:
+                description: Kafka's id of the cluster
                 type: string
               clusterSecurity:
+                description: only Strimzi writes it
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -3398,6 +3648,7 @@ spec:
                   type: object
                 type: array
               kafkaMetadataState:
+                description: only Strimzi writes it
                 enum:
                 - ZooKeeper
                 - KRaftMigration
@@ -3407,44 +3658,57 @@ spec:
                 - KRaft
                 type: string
               kafkaMetadataVersion:
+                description: version of the metadata log's format
                 type: string
               kafkaNodePools:
+                description: the pools of the cluster
                 items:
                   properties:
                     name:
+                      description: in the same namespace
                       type: string
                   type: object
                 type: array
               kafkaVersion:
+                description: version of Kafka that the brokers speak
                 type: string
               listeners:
                 description: addresses for clients
                 items:
                   properties:
                     addresses:
+                      description: the bootstrap addresses
                       items:
                         properties:
                           host:
+                            description: a name or an IP address
                             type: string
                           port:
+                            description: its port
                             type: integer
                         type: object
                       type: array
                     bootstrapServers:
+                      description: the same, as a value for bootstrap.servers
                       type: string
                     certificates:
+                      description: the certificates that clients must trust, in PEM form
                       items:
                         type: string
                       type: array
                     name:
+                      description: name of the listener
                       type: string
                     type:
+                      description: the name again, if spec.kafka.listeners is an object
                       type: string
                   type: object
                 type: array
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               operatorLastSuccessfulVersion:
+                description: the release of the operator that last found the cluster ready and settled
                 type: string
               phase:
                 description: short description of the state of the cluster
@@ -3453,6 +3717,7 @@ spec:
                 description: ready and total brokers, such as 1/1
                 type: string
               registeredNodeIds:
+                description: the nodes that have joined the cluster
                 items:
                   type: integer
                 type: array

@@ -58,15 +58,15 @@ spec:
             description: the desired state of the topic
             properties:
               config:
-                description: configuration of the topic
+                description: configuration of the topic, by Kafka's own keys; other settings are reset to their defaults
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               partitions:
-                description: number of partitions, which can only grow
+                description: number of partitions, which can only grow; the brokers' default for a new topic
                 minimum: 1
                 type: integer
               replicas:
-                description: replication factor
+                description: replication factor; the brokers' default for a new topic
                 maximum: 32767
                 minimum: 1
                 type: integer
@@ -80,6 +80,7 @@ spec:
             description: the observed state of the topic
             properties:
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -95,24 +96,32 @@ spec:
                   type: object
                 type: array
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               replicasChange:
+                description: present while the replication factor changes
                 properties:
                   message:
+                    description: what a pending change waits for
                     type: string
                   sessionId:
+                    description: identifies an ongoing change
                     type: string
                   state:
+                    description: ongoing while partitions move
                     enum:
                     - pending
                     - ongoing
                     type: string
                   targetReplicas:
+                    description: the wanted factor
                     type: integer
                 type: object
               topicId:
+                description: Kafka's id of the topic
                 type: string
               topicName:
+                description: name in Kafka
                 type: string
             type: object
         type: object

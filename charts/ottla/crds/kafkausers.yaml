@@ -61,10 +61,13 @@ spec:
                 description: how the user authenticates
                 properties:
                   password:
+                    description: 'scram-sha-512: your own password, instead of a generated one'
                     properties:
                       valueFrom:
+                        description: an entry of a Secret
                         properties:
                           secretKeyRef:
+                            description: as in Kubernetes
                             properties:
                               key:
                                 type: string
@@ -78,15 +81,18 @@ spec:
                     - valueFrom
                     type: object
                   renewalDays:
+                    description: 'tls: how long before its expiry it is renewed; by default that of spec.clientsCa'
                     minimum: 1
                     type: integer
                   type:
+                    description: a certificate from the clients CA, a certificate from elsewhere, or a password
                     enum:
                     - tls
                     - tls-external
                     - scram-sha-512
                     type: string
                   validityDays:
+                    description: 'tls: validity of the certificate; by default that of spec.clientsCa of the Kafka'
                     minimum: 1
                     type: integer
                 required:
@@ -96,9 +102,11 @@ spec:
                 description: access rules of the user
                 properties:
                   acls:
+                    description: the rules
                     items:
                       properties:
                         host:
+                          description: the client's IP address or range; all by default
                           type: string
                         operation:
                           description: the only form until 0.31
@@ -116,6 +124,7 @@ spec:
                           - All
                           type: string
                         operations:
+                          description: what the rule allows or denies
                           items:
                             enum:
                             - Read
@@ -132,15 +141,19 @@ spec:
                             type: string
                           type: array
                         resource:
+                          description: what the rule applies to
                           properties:
                             name:
+                              description: its name, or * for all; a cluster needs none
                               type: string
                             patternType:
+                              description: literal by default
                               enum:
                               - literal
                               - prefix
                               type: string
                             type:
+                              description: the kind of resource
                               enum:
                               - topic
                               - group
@@ -151,6 +164,7 @@ spec:
                           - type
                           type: object
                         type:
+                          description: allow by default
                           enum:
                           - allow
                           - deny
@@ -160,6 +174,7 @@ spec:
                       type: object
                     type: array
                   type:
+                    description: always simple
                     enum:
                     - simple
                     type: string
@@ -171,24 +186,30 @@ spec:
                 description: quotas of the user
                 properties:
                   consumerByteRate:
+                    description: bytes per second that the user may read from each broker
                     minimum: 0
                     type: integer
                   controllerMutationRate:
+                    description: partitions created or deleted per second
                     minimum: 0
                     type: number
                   producerByteRate:
+                    description: bytes per second that the user may write to each broker
                     minimum: 0
                     type: integer
                   requestPercentage:
+                    description: share of one thread's time on each broker
                     minimum: 0
                     type: integer
                 type: object
               template:
+                description: templates for the generated objects
                 properties:
                   secret:
-                    description: labels and annotations of the object
+                    description: metadata of the user's Secret
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -206,6 +227,7 @@ spec:
             description: the observed state of the user
             properties:
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -221,10 +243,13 @@ spec:
                   type: object
                 type: array
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               secret:
+                description: name of the Secret with the credentials
                 type: string
               username:
+                description: the user's name on the brokers
                 type: string
             type: object
         type: object

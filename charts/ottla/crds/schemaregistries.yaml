@@ -61,29 +61,38 @@ spec:
                 description: how the servers authenticate to the brokers
                 properties:
                   accessToken:
+                    description: 'oauth: a fixed access token'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - key
                     type: object
                   accessTokenIsJwt:
+                    description: 'oauth: false for opaque tokens'
                     type: boolean
                   accessTokenLocation:
+                    description: 'oauth: a file with an access token'
                     type: string
                   audience:
+                    description: 'oauth: the audience to ask for'
                     type: string
                   certificateAndKey:
                     description: the client certificate, for the type tls
                     properties:
                       certificate:
+                        description: the entry with the certificate chain
                         type: string
                       key:
+                        description: the entry with the private key
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -91,26 +100,35 @@ spec:
                     - key
                     type: object
                   clientAssertion:
+                    description: 'oauth: a signed assertion, instead of a secret'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - key
                     type: object
                   clientAssertionLocation:
+                    description: 'oauth: a file with such an assertion'
                     type: string
                   clientAssertionType:
+                    description: 'oauth: the type of the assertion'
                     type: string
                   clientId:
+                    description: 'oauth: the client''s id at the provider'
                     type: string
                   clientSecret:
+                    description: 'oauth: the client''s secret'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -121,40 +139,53 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   connectTimeoutSeconds:
+                    description: 'oauth: time limit for connecting to the provider'
                     type: integer
                   disableTlsHostnameVerification:
+                    description: 'oauth: accepts a provider''s certificate for another host'
                     type: boolean
                   enableMetrics:
+                    description: 'oauth: metrics about calls to the provider; only Java workers have them'
                     type: boolean
                   grantType:
+                    description: 'oauth: the grant type, instead of client_credentials'
                     type: string
                   httpRetries:
+                    description: 'oauth: repetitions of a failed call'
                     type: integer
                   httpRetryPauseMs:
+                    description: 'oauth: pause between them'
                     type: integer
                   includeAcceptHeader:
+                    description: 'oauth: sends an Accept header; true by default'
                     type: boolean
                   maxTokenExpirySeconds:
+                    description: 'oauth: the longest use of one token'
                     type: integer
                   passwordSecret:
-                    description: the entry of a Secret with a password
+                    description: that user's password
                     properties:
                       password:
                         description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
                     - password
                     type: object
                   readTimeoutSeconds:
+                    description: 'oauth: time limit for its answer'
                     type: integer
                   refreshToken:
+                    description: 'oauth: a refresh token'
                     properties:
                       key:
+                        description: key of the entry
                         type: string
                       secretName:
+                        description: name of the Secret
                         type: string
                     required:
                     - secretName
@@ -164,26 +195,34 @@ spec:
                     description: whether the type custom uses SASL
                     type: boolean
                   saslExtensions:
+                    description: 'oauth: extensions that are sent with the token'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   scope:
+                    description: 'oauth: the scope to ask for'
                     type: string
                   tlsTrustedCertificates:
+                    description: 'oauth: the provider''s CAs, instead of the public ones'
                     items:
                       properties:
                         certificate:
+                          description: one entry, such as ca.crt
                           type: string
                         pattern:
+                          description: instead, a pattern for several entries, such as *.crt
                           type: string
                         secretName:
+                          description: name of the Secret
                           type: string
                       required:
                       - secretName
                       type: object
                     type: array
                   tokenEndpointUri:
+                    description: 'oauth: where tokens are requested'
                     type: string
                   type:
+                    description: must match the listener's authentication
                     enum:
                     - tls
                     - scram-sha-256
@@ -193,6 +232,7 @@ spec:
                     - custom
                     type: string
                   username:
+                    description: the user, for SCRAM, plain, and the password grant of oauth
                     type: string
                 required:
                 - type
@@ -228,6 +268,7 @@ spec:
                         description: accepts passwords and tokens without TLS
                         type: boolean
                       type:
+                        description: passwords, access tokens or client certificates, which the brokers check
                         enum:
                         - basic
                         - bearer
@@ -237,7 +278,7 @@ spec:
                     - type
                     type: object
                   networkPolicyPeers:
-                    description: who may connect; everybody when absent
+                    description: who may connect, as in Kubernetes; everybody when absent
                     items:
                       properties:
                         ipBlock:
@@ -298,12 +339,16 @@ spec:
                     description: serves HTTPS
                     properties:
                       certificateAndKey:
+                        description: a certificate and its private key in a Secret, in PEM form
                         properties:
                           certificate:
+                            description: the entry with the certificate chain
                             type: string
                           key:
+                            description: the entry with the private key
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -315,10 +360,13 @@ spec:
                         items:
                           properties:
                             certificate:
+                              description: one entry, such as ca.crt
                               type: string
                             pattern:
+                              description: instead, a pattern for several entries, such as *.crt
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
@@ -335,7 +383,7 @@ spec:
                 description: name of a listener of that Kafka; by default the operator chooses one
                 type: string
               livenessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -354,18 +402,23 @@ spec:
                 description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
+                    description: levels, by Log4j's keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   name:
+                    description: the ConfigMap, until 0.22
                     type: string
                   type:
+                    description: inline reads loggers, and external reads valueFrom
                     enum:
                     - inline
                     - external
                     type: string
                   valueFrom:
+                    description: a Log4j configuration
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -379,7 +432,7 @@ spec:
                 - type
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -399,7 +452,7 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
+                description: CPU and memory of each server, as in Kubernetes
                 properties:
                   claims:
                     items:
@@ -423,9 +476,10 @@ spec:
                 description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
+                    description: the Service of the API
                     properties:
                       ipFamilies:
+                        description: as in Kubernetes
                         items:
                           enum:
                           - IPv4
@@ -433,12 +487,14 @@ spec:
                           type: string
                         type: array
                       ipFamilyPolicy:
+                        description: as in Kubernetes
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -449,14 +505,16 @@ spec:
                         type: object
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
+                    description: metadata and strategy of the Deployment, or of the StatefulSet of workers
                     properties:
                       deploymentStrategy:
+                        description: Recreate stops all pods before a change
                         enum:
                         - RollingUpdate
                         - Recreate
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -470,7 +528,7 @@ spec:
                     description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
+                        description: node and pod affinity, as in Kubernetes
                         properties:
                           nodeAffinity:
                             properties:
@@ -791,6 +849,7 @@ spec:
                             type: object
                         type: object
                       dnsConfig:
+                        description: as in Kubernetes
                         properties:
                           nameservers:
                             items:
@@ -811,6 +870,7 @@ spec:
                             type: array
                         type: object
                       dnsPolicy:
+                        description: as in Kubernetes
                         enum:
                         - ClusterFirst
                         - ClusterFirstWithHostNet
@@ -818,8 +878,10 @@ spec:
                         - None
                         type: string
                       enableServiceLinks:
+                        description: as in Kubernetes
                         type: boolean
                       hostAliases:
+                        description: as in Kubernetes
                         items:
                           properties:
                             hostnames:
@@ -831,17 +893,19 @@ spec:
                           type: object
                         type: array
                       hostUsers:
+                        description: as in Kubernetes
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
+                        description: Secrets with credentials of a registry, as in Kubernetes
                         items:
                           properties:
                             name:
+                              description: in the same namespace
                               type: string
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -851,11 +915,13 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       priorityClassName:
+                        description: as in Kubernetes
                         type: string
                       schedulerName:
+                        description: as in Kubernetes
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
+                        description: users, groups and profiles that the pods run with, as in Kubernetes
                         properties:
                           appArmorProfile:
                             properties:
@@ -922,6 +988,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
+                        description: 'no effect: all pods have the same volumes'
                         items:
                           properties:
                             configMap:
@@ -980,10 +1047,11 @@ spec:
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
+                        description: size of /tmp; by default 5Mi for nodes, and 64Mi for workers and servers
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
+                        description: taints of nodes that the pods tolerate, as in Kubernetes
                         items:
                           properties:
                             effect:
@@ -999,7 +1067,7 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
+                        description: how pods are spread over zones and nodes, as in Kubernetes
                         items:
                           properties:
                             labelSelector:
@@ -1040,6 +1108,7 @@ spec:
                           type: object
                         type: array
                       volumes:
+                        description: additional volumes, as in Kubernetes
                         items:
                           properties:
                             configMap:
@@ -1071,6 +1140,7 @@ spec:
                                 nodePublishSecretRef:
                                   properties:
                                     name:
+                                      description: in the same namespace
                                       type: string
                                   type: object
                                 readOnly:
@@ -1129,9 +1199,11 @@ spec:
                     description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
+                        description: pods that may be evicted at a time; 1 by default
                         minimum: 0
                         type: integer
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1145,7 +1217,7 @@ spec:
                     description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -1176,6 +1248,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -1240,6 +1313,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -1260,9 +1334,10 @@ spec:
                         type: array
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
+                    description: metadata of the servers' ServiceAccount
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1281,10 +1356,13 @@ spec:
                     items:
                       properties:
                         certificate:
+                          description: one entry, such as ca.crt
                           type: string
                         pattern:
+                          description: instead, a pattern for several entries, such as *.crt
                           type: string
                         secretName:
+                          description: name of the Secret
                           type: string
                       required:
                       - secretName
@@ -1304,6 +1382,7 @@ spec:
                 description: addresses of the brokers that store the schemas
                 type: string
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -1322,10 +1401,13 @@ spec:
                 description: the group with which the servers run
                 type: string
               labelSelector:
+                description: selects the pods, for autoscalers
                 type: string
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               replicas:
+                description: number of servers
                 type: integer
               topic:
                 description: the topic with which the servers run

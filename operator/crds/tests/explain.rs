@@ -1,6 +1,6 @@
-//! The output of `kubectl explain` for the most commonly used sections.
+//! The output of `kubectl explain` describes every field.
 
-use ottla_crds::Kind;
+use ottla_crds::{Kind, Schema};
 use serde_json::Value;
 
 /// Returns the schema at a path of fields, descending through lists.
@@ -22,25 +22,37 @@ fn the_fields_of_listeners_are_described_although_any_form_is_accepted() {
         "  name <string> -required-: 1 to 11 lower-case letters and digits",
         "  tls <boolean> -required-: whether connections are encrypted",
         "    bootstrap <Object>: the address that clients start with",
-        "  plain <Object>",
+        "  plain <Object>: port 9092, without TLS",
     ] {
         assert!(text.lines().any(|described| described == line), "{line} is missing:\n{text}");
     }
     assert!(text.len() < 8000, "{} characters are too many to read", text.len());
 }
 
-#[test]
-fn commonly_used_sections_are_described() {
-    for (kind, path) in [
-        (Kind::Kafka, "spec.kafka.config"),
-        (Kind::Kafka, "spec.kafka.resources.requests"),
-        (Kind::Kafka, "spec.kafka.storage.size"),
-        (Kind::Kafka, "spec.kafka.template.pod.affinity"),
-        (Kind::Kafka, "spec.entityOperator.topicOperator"),
-        (Kind::KafkaNodePool, "spec.storage.volumes.size"),
-        (Kind::KafkaNodePool, "spec.roles"),
-        (Kind::KafkaTopic, "spec.partitions"),
-    ] {
-        assert!(schema(kind, path)["description"].is_string(), "{} {path} is not described", kind.name());
+/// Collects the paths of the fields that lack a description. Kubernetes describes its own structures.
+fn undescribed(schema: &Schema, path: &str, found: &mut Vec<String>) {
+    match schema {
+        Schema::List(item) => undescribed(item, path, found),
+        Schema::Loose(shapes) => shapes.iter().for_each(|shape| undescribed(shape, path, found)),
+        Schema::Object(fields) => {
+            for field in fields {
+                let path = format!("{path}.{}", field.name);
+                match field.description.as_deref() {
+                    None => found.push(path),
+                    Some(text) if text.starts_with("no effect") || text.contains("as in Kubernetes") => {}
+                    Some(_) => undescribed(&field.schema, &path, found),
+                }
+            }
+        }
+        _ => {}
     }
+}
+
+#[test]
+fn every_field_is_described() {
+    let mut found = Vec::new();
+    for kind in Kind::ALL {
+        undescribed(kind.schema(), kind.name(), &mut found);
+    }
+    assert!(found.is_empty(), "describe these fields in operator/crds/schema: {found:#?}");
 }

@@ -76,11 +76,13 @@ spec:
                 description: name of the Secret; by default the name of this resource
                 type: string
               template:
+                description: templates for the generated objects
                 properties:
                   secret:
-                    description: labels and annotations of the object
+                    description: metadata of the Secret
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -120,12 +122,14 @@ spec:
             description: the state of the Secret
             properties:
               binding:
+                description: the Secret, for servicebinding.io
                 properties:
                   name:
                     description: name of the Secret
                     type: string
                 type: object
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -141,6 +145,7 @@ spec:
                   type: object
                 type: array
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
             type: object
         type: object

@@ -54,6 +54,7 @@ spec:
             description: the desired state of the mirror
             properties:
               affinity:
+                description: as in Kubernetes; template.pod.affinity takes precedence
                 properties:
                   nodeAffinity:
                     properties:
@@ -374,6 +375,7 @@ spec:
                     type: object
                 type: object
               clientRackInitImage:
+                description: 'no effect: the operator tells the workers their racks'
                 type: string
               clusters:
                 description: the target and the sources, in versions before v1
@@ -384,32 +386,41 @@ spec:
                       pattern: ^[a-zA-Z0-9\._\-]{1,100}$
                       type: string
                     authentication:
-                      description: how the workers authenticate to the brokers
+                      description: how the pods authenticate to the brokers
                       properties:
                         accessToken:
+                          description: 'oauth: a fixed access token'
                           properties:
                             key:
+                              description: key of the entry
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
                           - key
                           type: object
                         accessTokenIsJwt:
+                          description: 'oauth: false for opaque tokens'
                           type: boolean
                         accessTokenLocation:
+                          description: 'oauth: a file with an access token'
                           type: string
                         audience:
+                          description: 'oauth: the audience to ask for'
                           type: string
                         certificateAndKey:
                           description: the client certificate, for the type tls
                           properties:
                             certificate:
+                              description: the entry with the certificate chain
                               type: string
                             key:
+                              description: the entry with the private key
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
@@ -417,26 +428,35 @@ spec:
                           - key
                           type: object
                         clientAssertion:
+                          description: 'oauth: a signed assertion, instead of a secret'
                           properties:
                             key:
+                              description: key of the entry
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
                           - key
                           type: object
                         clientAssertionLocation:
+                          description: 'oauth: a file with such an assertion'
                           type: string
                         clientAssertionType:
+                          description: 'oauth: the type of the assertion'
                           type: string
                         clientId:
+                          description: 'oauth: the client''s id at the provider'
                           type: string
                         clientSecret:
+                          description: 'oauth: the client''s secret'
                           properties:
                             key:
+                              description: key of the entry
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
@@ -447,40 +467,53 @@ spec:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         connectTimeoutSeconds:
+                          description: 'oauth: time limit for connecting to the provider'
                           type: integer
                         disableTlsHostnameVerification:
+                          description: 'oauth: accepts a provider''s certificate for another host'
                           type: boolean
                         enableMetrics:
+                          description: 'oauth: metrics about calls to the provider; only Java workers have them'
                           type: boolean
                         grantType:
+                          description: 'oauth: the grant type, instead of client_credentials'
                           type: string
                         httpRetries:
+                          description: 'oauth: repetitions of a failed call'
                           type: integer
                         httpRetryPauseMs:
+                          description: 'oauth: pause between them'
                           type: integer
                         includeAcceptHeader:
+                          description: 'oauth: sends an Accept header; true by default'
                           type: boolean
                         maxTokenExpirySeconds:
+                          description: 'oauth: the longest use of one token'
                           type: integer
                         passwordSecret:
-                          description: the entry of a Secret with a password
+                          description: that user's password
                           properties:
                             password:
                               description: key of the entry
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
                           - password
                           type: object
                         readTimeoutSeconds:
+                          description: 'oauth: time limit for its answer'
                           type: integer
                         refreshToken:
+                          description: 'oauth: a refresh token'
                           properties:
                             key:
+                              description: key of the entry
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
@@ -490,26 +523,34 @@ spec:
                           description: whether the type custom uses SASL
                           type: boolean
                         saslExtensions:
+                          description: 'oauth: extensions that are sent with the token'
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         scope:
+                          description: 'oauth: the scope to ask for'
                           type: string
                         tlsTrustedCertificates:
+                          description: 'oauth: the provider''s CAs, instead of the public ones'
                           items:
                             properties:
                               certificate:
+                                description: one entry, such as ca.crt
                                 type: string
                               pattern:
+                                description: instead, a pattern for several entries, such as *.crt
                                 type: string
                               secretName:
+                                description: name of the Secret
                                 type: string
                             required:
                             - secretName
                             type: object
                           type: array
                         tokenEndpointUri:
+                          description: 'oauth: where tokens are requested'
                           type: string
                         type:
+                          description: must match the listener's authentication
                           enum:
                           - tls
                           - scram-sha-256
@@ -519,6 +560,7 @@ spec:
                           - custom
                           type: string
                         username:
+                          description: the user, for SCRAM, plain, and the password grant of oauth
                           type: string
                       required:
                       - type
@@ -527,7 +569,7 @@ spec:
                       description: addresses of the brokers, separated by commas
                       type: string
                     config:
-                      description: configuration of the clients, by Kafka's own keys
+                      description: configuration of the workers for a target, and TLS and SASL settings for a source, by Kafka's own keys
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     tls:
@@ -538,10 +580,13 @@ spec:
                           items:
                             properties:
                               certificate:
+                                description: one entry, such as ca.crt
                                 type: string
                               pattern:
+                                description: instead, a pattern for several entries, such as *.crt
                                 type: string
                               secretName:
+                                description: name of the Secret
                                 type: string
                             required:
                             - secretName
@@ -560,6 +605,7 @@ spec:
                 description: Secrets and ConfigMaps for connectors, as environment variables or files
                 properties:
                   env:
+                    description: environment variables, as in Kubernetes
                     items:
                       properties:
                         name:
@@ -591,7 +637,7 @@ spec:
                       type: object
                     type: array
                   volumes:
-                    description: mounted in /opt/kafka/external-configuration
+                    description: as in Kubernetes; mounted in /opt/kafka/external-configuration
                     items:
                       properties:
                         configMap:
@@ -642,14 +688,16 @@ spec:
                     type: array
                 type: object
               image:
-                description: image of the workers; the operator's default when absent
+                description: image of the workers; the operator's default when absent, and always for KafkaMirrorMaker and KafkaConnectS2I
                 type: string
               jmxOptions:
-                description: JMX access
+                description: opens the JMX port 9999 of a Java worker
                 properties:
                   authentication:
+                    description: requires a login
                     properties:
                       type:
+                        description: a generated password in a Secret
                         enum:
                         - password
                         type: string
@@ -658,31 +706,38 @@ spec:
                     type: object
                 type: object
               jvmOptions:
-                description: options of the Java virtual machine
+                description: options of the Java virtual machine, which a native mirror does not have
                 properties:
                   -XX:
+                    description: advanced options
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   -Xms:
+                    description: initial heap
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   -Xmx:
+                    description: largest heap; 75% of the memory by default
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   gcLoggingEnabled:
+                    description: logs garbage collections
                     type: boolean
                   javaSystemProperties:
+                    description: system properties
                     items:
                       properties:
                         name:
+                          description: its key
                           type: string
                         value:
+                          description: its value
                           type: string
                       type: object
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -701,18 +756,23 @@ spec:
                 description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
+                    description: levels, by Log4j's keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   name:
+                    description: the ConfigMap, until 0.22
                     type: string
                   type:
+                    description: inline reads loggers, and external reads valueFrom
                     enum:
                     - inline
                     - external
                     type: string
                   valueFrom:
+                    description: a Log4j configuration
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -726,20 +786,23 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
+                description: rules of the JMX exporter, until 0.22; metricsConfig takes precedence
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
+                description: which metrics are served, under which names
                 properties:
                   type:
+                    description: the exporter reads valueFrom, and the reporter reads values
                     enum:
                     - jmxPrometheusExporter
                     - strimziMetricsReporter
                     type: string
                   valueFrom:
+                    description: rules of the JMX exporter
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -750,8 +813,10 @@ spec:
                         type: object
                     type: object
                   values:
+                    description: settings of the reporter
                     properties:
                       allowList:
+                        description: regular expressions for the names to serve
                         items:
                           type: string
                         type: array
@@ -770,8 +835,10 @@ spec:
                           description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                           properties:
                             fromConfigMap:
+                              description: the ConfigMap to read
                               properties:
                                 name:
+                                  description: in the same namespace
                                   type: string
                               type: object
                           required:
@@ -795,16 +862,20 @@ spec:
                           description: where the annotation strimzi.io/connector-offsets=list writes offsets
                           properties:
                             toConfigMap:
+                              description: the ConfigMap to write
                               properties:
                                 name:
+                                  description: in the same namespace
                                   type: string
                               type: object
                           required:
                           - toConfigMap
                           type: object
                         pause:
+                          description: 'the older form of state: paused'
                           type: boolean
                         state:
+                          description: running by default
                           enum:
                           - running
                           - paused
@@ -819,8 +890,10 @@ spec:
                           type: string
                       type: object
                     groupsBlacklistPattern:
+                      description: the older name of groupsExcludePattern
                       type: string
                     groupsExcludePattern:
+                      description: regular expressions for the groups to leave out
                       type: string
                     groupsPattern:
                       description: regular expressions for the groups whose offsets are translated
@@ -832,8 +905,10 @@ spec:
                           description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                           properties:
                             fromConfigMap:
+                              description: the ConfigMap to read
                               properties:
                                 name:
+                                  description: in the same namespace
                                   type: string
                               type: object
                           required:
@@ -857,16 +932,20 @@ spec:
                           description: where the annotation strimzi.io/connector-offsets=list writes offsets
                           properties:
                             toConfigMap:
+                              description: the ConfigMap to write
                               properties:
                                 name:
+                                  description: in the same namespace
                                   type: string
                               type: object
                           required:
                           - toConfigMap
                           type: object
                         pause:
+                          description: 'the older form of state: paused'
                           type: boolean
                         state:
+                          description: running by default
                           enum:
                           - running
                           - paused
@@ -888,32 +967,41 @@ spec:
                           pattern: ^[a-zA-Z0-9\._\-]{1,100}$
                           type: string
                         authentication:
-                          description: how the workers authenticate to the brokers
+                          description: how the pods authenticate to the brokers
                           properties:
                             accessToken:
+                              description: 'oauth: a fixed access token'
                               properties:
                                 key:
+                                  description: key of the entry
                                   type: string
                                 secretName:
+                                  description: name of the Secret
                                   type: string
                               required:
                               - secretName
                               - key
                               type: object
                             accessTokenIsJwt:
+                              description: 'oauth: false for opaque tokens'
                               type: boolean
                             accessTokenLocation:
+                              description: 'oauth: a file with an access token'
                               type: string
                             audience:
+                              description: 'oauth: the audience to ask for'
                               type: string
                             certificateAndKey:
                               description: the client certificate, for the type tls
                               properties:
                                 certificate:
+                                  description: the entry with the certificate chain
                                   type: string
                                 key:
+                                  description: the entry with the private key
                                   type: string
                                 secretName:
+                                  description: name of the Secret
                                   type: string
                               required:
                               - secretName
@@ -921,26 +1009,35 @@ spec:
                               - key
                               type: object
                             clientAssertion:
+                              description: 'oauth: a signed assertion, instead of a secret'
                               properties:
                                 key:
+                                  description: key of the entry
                                   type: string
                                 secretName:
+                                  description: name of the Secret
                                   type: string
                               required:
                               - secretName
                               - key
                               type: object
                             clientAssertionLocation:
+                              description: 'oauth: a file with such an assertion'
                               type: string
                             clientAssertionType:
+                              description: 'oauth: the type of the assertion'
                               type: string
                             clientId:
+                              description: 'oauth: the client''s id at the provider'
                               type: string
                             clientSecret:
+                              description: 'oauth: the client''s secret'
                               properties:
                                 key:
+                                  description: key of the entry
                                   type: string
                                 secretName:
+                                  description: name of the Secret
                                   type: string
                               required:
                               - secretName
@@ -951,40 +1048,53 @@ spec:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             connectTimeoutSeconds:
+                              description: 'oauth: time limit for connecting to the provider'
                               type: integer
                             disableTlsHostnameVerification:
+                              description: 'oauth: accepts a provider''s certificate for another host'
                               type: boolean
                             enableMetrics:
+                              description: 'oauth: metrics about calls to the provider; only Java workers have them'
                               type: boolean
                             grantType:
+                              description: 'oauth: the grant type, instead of client_credentials'
                               type: string
                             httpRetries:
+                              description: 'oauth: repetitions of a failed call'
                               type: integer
                             httpRetryPauseMs:
+                              description: 'oauth: pause between them'
                               type: integer
                             includeAcceptHeader:
+                              description: 'oauth: sends an Accept header; true by default'
                               type: boolean
                             maxTokenExpirySeconds:
+                              description: 'oauth: the longest use of one token'
                               type: integer
                             passwordSecret:
-                              description: the entry of a Secret with a password
+                              description: that user's password
                               properties:
                                 password:
                                   description: key of the entry
                                   type: string
                                 secretName:
+                                  description: name of the Secret
                                   type: string
                               required:
                               - secretName
                               - password
                               type: object
                             readTimeoutSeconds:
+                              description: 'oauth: time limit for its answer'
                               type: integer
                             refreshToken:
+                              description: 'oauth: a refresh token'
                               properties:
                                 key:
+                                  description: key of the entry
                                   type: string
                                 secretName:
+                                  description: name of the Secret
                                   type: string
                               required:
                               - secretName
@@ -994,26 +1104,34 @@ spec:
                               description: whether the type custom uses SASL
                               type: boolean
                             saslExtensions:
+                              description: 'oauth: extensions that are sent with the token'
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             scope:
+                              description: 'oauth: the scope to ask for'
                               type: string
                             tlsTrustedCertificates:
+                              description: 'oauth: the provider''s CAs, instead of the public ones'
                               items:
                                 properties:
                                   certificate:
+                                    description: one entry, such as ca.crt
                                     type: string
                                   pattern:
+                                    description: instead, a pattern for several entries, such as *.crt
                                     type: string
                                   secretName:
+                                    description: name of the Secret
                                     type: string
                                 required:
                                 - secretName
                                 type: object
                               type: array
                             tokenEndpointUri:
+                              description: 'oauth: where tokens are requested'
                               type: string
                             type:
+                              description: must match the listener's authentication
                               enum:
                               - tls
                               - scram-sha-256
@@ -1023,6 +1141,7 @@ spec:
                               - custom
                               type: string
                             username:
+                              description: the user, for SCRAM, plain, and the password grant of oauth
                               type: string
                           required:
                           - type
@@ -1031,7 +1150,7 @@ spec:
                           description: addresses of the brokers, separated by commas
                           type: string
                         config:
-                          description: configuration of the clients, by Kafka's own keys
+                          description: configuration of the workers for a target, and TLS and SASL settings for a source, by Kafka's own keys
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         tls:
@@ -1042,10 +1161,13 @@ spec:
                               items:
                                 properties:
                                   certificate:
+                                    description: one entry, such as ca.crt
                                     type: string
                                   pattern:
+                                    description: instead, a pattern for several entries, such as *.crt
                                     type: string
                                   secretName:
+                                    description: name of the Secret
                                     type: string
                                 required:
                                 - secretName
@@ -1057,6 +1179,7 @@ spec:
                       - bootstrapServers
                       type: object
                     sourceCluster:
+                      description: alias of the source among `clusters`, in versions before v1
                       type: string
                     sourceConnector:
                       description: copies records, topic configuration and ACLs
@@ -1065,8 +1188,10 @@ spec:
                           description: where the annotation strimzi.io/connector-offsets=alter reads offsets
                           properties:
                             fromConfigMap:
+                              description: the ConfigMap to read
                               properties:
                                 name:
+                                  description: in the same namespace
                                   type: string
                               type: object
                           required:
@@ -1090,16 +1215,20 @@ spec:
                           description: where the annotation strimzi.io/connector-offsets=list writes offsets
                           properties:
                             toConfigMap:
+                              description: the ConfigMap to write
                               properties:
                                 name:
+                                  description: in the same namespace
                                   type: string
                               type: object
                           required:
                           - toConfigMap
                           type: object
                         pause:
+                          description: 'the older form of state: paused'
                           type: boolean
                         state:
+                          description: running by default
                           enum:
                           - running
                           - paused
@@ -1114,10 +1243,13 @@ spec:
                           type: string
                       type: object
                     targetCluster:
+                      description: alias of the target, in versions before v1
                       type: string
                     topicsBlacklistPattern:
+                      description: the older name of topicsExcludePattern
                       type: string
                     topicsExcludePattern:
+                      description: regular expressions for the topics to leave out
                       type: string
                     topicsPattern:
                       description: regular expressions for the topics to copy, separated by commas
@@ -1128,18 +1260,20 @@ spec:
                 description: how a worker learns its rack, so that it reads from the nearest replica
                 properties:
                   envVarName:
+                    description: the variable with the rack, for the type environment-variable
                     type: string
                   topologyKey:
                     description: label of the Kubernetes node that names the rack
                     type: string
                   type:
+                    description: topology-label by default
                     enum:
                     - topology-label
                     - environment-variable
                     type: string
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -1159,7 +1293,7 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
+                description: CPU and memory of each worker, as in Kubernetes
                 properties:
                   claims:
                     items:
@@ -1187,32 +1321,41 @@ spec:
                     pattern: ^[a-zA-Z0-9\._\-]{1,100}$
                     type: string
                   authentication:
-                    description: how the workers authenticate to the brokers
+                    description: how the pods authenticate to the brokers
                     properties:
                       accessToken:
+                        description: 'oauth: a fixed access token'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
                         - key
                         type: object
                       accessTokenIsJwt:
+                        description: 'oauth: false for opaque tokens'
                         type: boolean
                       accessTokenLocation:
+                        description: 'oauth: a file with an access token'
                         type: string
                       audience:
+                        description: 'oauth: the audience to ask for'
                         type: string
                       certificateAndKey:
                         description: the client certificate, for the type tls
                         properties:
                           certificate:
+                            description: the entry with the certificate chain
                             type: string
                           key:
+                            description: the entry with the private key
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -1220,26 +1363,35 @@ spec:
                         - key
                         type: object
                       clientAssertion:
+                        description: 'oauth: a signed assertion, instead of a secret'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
                         - key
                         type: object
                       clientAssertionLocation:
+                        description: 'oauth: a file with such an assertion'
                         type: string
                       clientAssertionType:
+                        description: 'oauth: the type of the assertion'
                         type: string
                       clientId:
+                        description: 'oauth: the client''s id at the provider'
                         type: string
                       clientSecret:
+                        description: 'oauth: the client''s secret'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -1250,40 +1402,53 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       connectTimeoutSeconds:
+                        description: 'oauth: time limit for connecting to the provider'
                         type: integer
                       disableTlsHostnameVerification:
+                        description: 'oauth: accepts a provider''s certificate for another host'
                         type: boolean
                       enableMetrics:
+                        description: 'oauth: metrics about calls to the provider; only Java workers have them'
                         type: boolean
                       grantType:
+                        description: 'oauth: the grant type, instead of client_credentials'
                         type: string
                       httpRetries:
+                        description: 'oauth: repetitions of a failed call'
                         type: integer
                       httpRetryPauseMs:
+                        description: 'oauth: pause between them'
                         type: integer
                       includeAcceptHeader:
+                        description: 'oauth: sends an Accept header; true by default'
                         type: boolean
                       maxTokenExpirySeconds:
+                        description: 'oauth: the longest use of one token'
                         type: integer
                       passwordSecret:
-                        description: the entry of a Secret with a password
+                        description: that user's password
                         properties:
                           password:
                             description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
                         - password
                         type: object
                       readTimeoutSeconds:
+                        description: 'oauth: time limit for its answer'
                         type: integer
                       refreshToken:
+                        description: 'oauth: a refresh token'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -1293,26 +1458,34 @@ spec:
                         description: whether the type custom uses SASL
                         type: boolean
                       saslExtensions:
+                        description: 'oauth: extensions that are sent with the token'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       scope:
+                        description: 'oauth: the scope to ask for'
                         type: string
                       tlsTrustedCertificates:
+                        description: 'oauth: the provider''s CAs, instead of the public ones'
                         items:
                           properties:
                             certificate:
+                              description: one entry, such as ca.crt
                               type: string
                             pattern:
+                              description: instead, a pattern for several entries, such as *.crt
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
                           type: object
                         type: array
                       tokenEndpointUri:
+                        description: 'oauth: where tokens are requested'
                         type: string
                       type:
+                        description: must match the listener's authentication
                         enum:
                         - tls
                         - scram-sha-256
@@ -1322,6 +1495,7 @@ spec:
                         - custom
                         type: string
                       username:
+                        description: the user, for SCRAM, plain, and the password grant of oauth
                         type: string
                     required:
                     - type
@@ -1330,7 +1504,7 @@ spec:
                     description: addresses of the brokers, separated by commas
                     type: string
                   config:
-                    description: configuration of the clients, by Kafka's own keys
+                    description: configuration of the workers for a target, and TLS and SASL settings for a source, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   configStorageTopic:
@@ -1353,10 +1527,13 @@ spec:
                         items:
                           properties:
                             certificate:
+                              description: one entry, such as ca.crt
                               type: string
                             pattern:
+                              description: instead, a pattern for several entries, such as *.crt
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
@@ -1375,9 +1552,10 @@ spec:
                 description: templates for the generated objects
                 properties:
                   apiService:
-                    description: labels, annotations and IP families of the service
+                    description: the Service of the REST API
                     properties:
                       ipFamilies:
+                        description: as in Kubernetes
                         items:
                           enum:
                           - IPv4
@@ -1385,12 +1563,14 @@ spec:
                           type: string
                         type: array
                       ipFamilyPolicy:
+                        description: as in Kubernetes
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1401,9 +1581,10 @@ spec:
                         type: object
                     type: object
                   buildConfig:
-                    description: labels and annotations of the object
+                    description: metadata of the build's Job
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1413,18 +1594,22 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       pullSecret:
+                        description: Secret with the credentials for pulling the base image
                         type: string
                     type: object
                   buildContainer:
+                    description: 'no effect: mirrors build no image'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   buildPod:
+                    description: 'no effect: mirrors build no image'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   buildServiceAccount:
-                    description: labels and annotations of the object
+                    description: metadata of the build's ServiceAccount
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1435,9 +1620,10 @@ spec:
                         type: object
                     type: object
                   clusterRoleBinding:
-                    description: labels and annotations of the object
+                    description: 'no effect: the workers need no rights in Kubernetes'
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1448,10 +1634,10 @@ spec:
                         type: object
                     type: object
                   connectContainer:
-                    description: template for the container
+                    description: template for the worker's container
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -1482,6 +1668,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -1546,6 +1733,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -1566,14 +1754,16 @@ spec:
                         type: array
                     type: object
                   deployment:
-                    description: labels, annotations and strategy of the deployment
+                    description: metadata and strategy of the Deployment, or of the StatefulSet of workers
                     properties:
                       deploymentStrategy:
+                        description: Recreate stops all pods before a change
                         enum:
                         - RollingUpdate
                         - Recreate
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1584,9 +1774,10 @@ spec:
                         type: object
                     type: object
                   headlessService:
-                    description: labels, annotations and IP families of the service
+                    description: the headless Service of the workers
                     properties:
                       ipFamilies:
+                        description: as in Kubernetes
                         items:
                           enum:
                           - IPv4
@@ -1594,12 +1785,14 @@ spec:
                           type: string
                         type: array
                       ipFamilyPolicy:
+                        description: as in Kubernetes
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1610,10 +1803,10 @@ spec:
                         type: object
                     type: object
                   initContainer:
-                    description: template for the container
+                    description: template for the container that waits for the rack
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -1644,6 +1837,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -1708,6 +1902,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -1728,9 +1923,10 @@ spec:
                         type: array
                     type: object
                   jmxSecret:
-                    description: labels and annotations of the object
+                    description: metadata of the Secret with the JMX password
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1744,7 +1940,7 @@ spec:
                     description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
+                        description: node and pod affinity, as in Kubernetes
                         properties:
                           nodeAffinity:
                             properties:
@@ -2065,6 +2261,7 @@ spec:
                             type: object
                         type: object
                       dnsConfig:
+                        description: as in Kubernetes
                         properties:
                           nameservers:
                             items:
@@ -2085,6 +2282,7 @@ spec:
                             type: array
                         type: object
                       dnsPolicy:
+                        description: as in Kubernetes
                         enum:
                         - ClusterFirst
                         - ClusterFirstWithHostNet
@@ -2092,8 +2290,10 @@ spec:
                         - None
                         type: string
                       enableServiceLinks:
+                        description: as in Kubernetes
                         type: boolean
                       hostAliases:
+                        description: as in Kubernetes
                         items:
                           properties:
                             hostnames:
@@ -2105,17 +2305,19 @@ spec:
                           type: object
                         type: array
                       hostUsers:
+                        description: as in Kubernetes
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
+                        description: Secrets with credentials of a registry, as in Kubernetes
                         items:
                           properties:
                             name:
+                              description: in the same namespace
                               type: string
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2125,11 +2327,13 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       priorityClassName:
+                        description: as in Kubernetes
                         type: string
                       schedulerName:
+                        description: as in Kubernetes
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
+                        description: users, groups and profiles that the pods run with, as in Kubernetes
                         properties:
                           appArmorProfile:
                             properties:
@@ -2196,6 +2400,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
+                        description: 'no effect: all pods have the same volumes'
                         items:
                           properties:
                             configMap:
@@ -2254,10 +2459,11 @@ spec:
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
+                        description: size of /tmp; by default 5Mi for nodes, and 64Mi for workers and servers
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
+                        description: taints of nodes that the pods tolerate, as in Kubernetes
                         items:
                           properties:
                             effect:
@@ -2273,7 +2479,7 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
+                        description: how pods are spread over zones and nodes, as in Kubernetes
                         items:
                           properties:
                             labelSelector:
@@ -2314,6 +2520,7 @@ spec:
                           type: object
                         type: array
                       volumes:
+                        description: additional volumes, as in Kubernetes
                         items:
                           properties:
                             configMap:
@@ -2345,6 +2552,7 @@ spec:
                                 nodePublishSecretRef:
                                   properties:
                                     name:
+                                      description: in the same namespace
                                       type: string
                                   type: object
                                 readOnly:
@@ -2403,9 +2611,11 @@ spec:
                     description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
+                        description: pods that may be evicted at a time; 1 by default
                         minimum: 0
                         type: integer
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2416,9 +2626,10 @@ spec:
                         type: object
                     type: object
                   podSet:
-                    description: labels and annotations of the object
+                    description: metadata of the StatefulSet
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2429,9 +2640,10 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
+                    description: metadata of the workers' ServiceAccount
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -2443,6 +2655,7 @@ spec:
                     type: object
                 type: object
               tolerations:
+                description: as in Kubernetes; template.pod.tolerations takes precedence
                 items:
                   properties:
                     effect:
@@ -2461,6 +2674,7 @@ spec:
                 description: distributed tracing
                 properties:
                   type:
+                    description: opentelemetry; jaeger has no effect
                     enum:
                     - opentelemetry
                     - jaeger
@@ -2482,17 +2696,22 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
+                description: the automatic restarts of each connector
                 items:
                   properties:
                     connectorName:
+                      description: name of the connector
                       type: string
                     count:
+                      description: number of restarts
                       type: integer
                     lastRestartTimestamp:
+                      description: time of the last one
                       type: string
                   type: object
                 type: array
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -2508,13 +2727,17 @@ spec:
                   type: object
                 type: array
               connectorPlugins:
+                description: the installed connectors
                 items:
                   properties:
                     class:
+                      description: its Java class
                       type: string
                     type:
+                      description: source or sink
                       type: string
                     version:
+                      description: its version
                       type: string
                   type: object
                 type: array
@@ -2531,10 +2754,13 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                 type: array
               labelSelector:
+                description: selects the pods, for autoscalers
                 type: string
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               replicas:
+                description: number of workers
                 type: integer
               runtime:
                 description: native or java

@@ -64,6 +64,7 @@ spec:
             description: the desired state of the mirror; use KafkaMirrorMaker2 for new mirrors
             properties:
               affinity:
+                description: as in Kubernetes; template.pod.affinity takes precedence
                 properties:
                   nodeAffinity:
                     properties:
@@ -387,32 +388,41 @@ spec:
                 description: the source cluster
                 properties:
                   authentication:
-                    description: how the workers authenticate to the brokers
+                    description: how the pods authenticate to the brokers
                     properties:
                       accessToken:
+                        description: 'oauth: a fixed access token'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
                         - key
                         type: object
                       accessTokenIsJwt:
+                        description: 'oauth: false for opaque tokens'
                         type: boolean
                       accessTokenLocation:
+                        description: 'oauth: a file with an access token'
                         type: string
                       audience:
+                        description: 'oauth: the audience to ask for'
                         type: string
                       certificateAndKey:
                         description: the client certificate, for the type tls
                         properties:
                           certificate:
+                            description: the entry with the certificate chain
                             type: string
                           key:
+                            description: the entry with the private key
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -420,26 +430,35 @@ spec:
                         - key
                         type: object
                       clientAssertion:
+                        description: 'oauth: a signed assertion, instead of a secret'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
                         - key
                         type: object
                       clientAssertionLocation:
+                        description: 'oauth: a file with such an assertion'
                         type: string
                       clientAssertionType:
+                        description: 'oauth: the type of the assertion'
                         type: string
                       clientId:
+                        description: 'oauth: the client''s id at the provider'
                         type: string
                       clientSecret:
+                        description: 'oauth: the client''s secret'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -450,40 +469,53 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       connectTimeoutSeconds:
+                        description: 'oauth: time limit for connecting to the provider'
                         type: integer
                       disableTlsHostnameVerification:
+                        description: 'oauth: accepts a provider''s certificate for another host'
                         type: boolean
                       enableMetrics:
+                        description: 'oauth: metrics about calls to the provider; only Java workers have them'
                         type: boolean
                       grantType:
+                        description: 'oauth: the grant type, instead of client_credentials'
                         type: string
                       httpRetries:
+                        description: 'oauth: repetitions of a failed call'
                         type: integer
                       httpRetryPauseMs:
+                        description: 'oauth: pause between them'
                         type: integer
                       includeAcceptHeader:
+                        description: 'oauth: sends an Accept header; true by default'
                         type: boolean
                       maxTokenExpirySeconds:
+                        description: 'oauth: the longest use of one token'
                         type: integer
                       passwordSecret:
-                        description: the entry of a Secret with a password
+                        description: that user's password
                         properties:
                           password:
                             description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
                         - password
                         type: object
                       readTimeoutSeconds:
+                        description: 'oauth: time limit for its answer'
                         type: integer
                       refreshToken:
+                        description: 'oauth: a refresh token'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -493,26 +525,34 @@ spec:
                         description: whether the type custom uses SASL
                         type: boolean
                       saslExtensions:
+                        description: 'oauth: extensions that are sent with the token'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       scope:
+                        description: 'oauth: the scope to ask for'
                         type: string
                       tlsTrustedCertificates:
+                        description: 'oauth: the provider''s CAs, instead of the public ones'
                         items:
                           properties:
                             certificate:
+                              description: one entry, such as ca.crt
                               type: string
                             pattern:
+                              description: instead, a pattern for several entries, such as *.crt
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
                           type: object
                         type: array
                       tokenEndpointUri:
+                        description: 'oauth: where tokens are requested'
                         type: string
                       type:
+                        description: must match the listener's authentication
                         enum:
                         - tls
                         - scram-sha-256
@@ -522,22 +562,27 @@ spec:
                         - custom
                         type: string
                       username:
+                        description: the user, for SCRAM, plain, and the password grant of oauth
                         type: string
                     required:
                     - type
                     type: object
                   bootstrapServers:
+                    description: addresses of the brokers, separated by commas
                     type: string
                   config:
+                    description: configuration of the consumer, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   groupId:
                     description: the group whose committed offsets the mirror starts at
                     type: string
                   numStreams:
+                    description: tasks for each worker
                     minimum: 1
                     type: integer
                   offsetCommitInterval:
+                    description: milliseconds between commits of the mirrored positions
                     type: integer
                   tls:
                     description: 'TLS for connections to the brokers; `tls: {}` trusts the public certificate authorities'
@@ -547,10 +592,13 @@ spec:
                         items:
                           properties:
                             certificate:
+                              description: one entry, such as ca.crt
                               type: string
                             pattern:
+                              description: instead, a pattern for several entries, such as *.crt
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
@@ -562,37 +610,44 @@ spec:
                 - groupId
                 type: object
               image:
-                description: image of the workers; the operator's default when absent
+                description: image of the workers; the operator's default when absent, and always for KafkaMirrorMaker and KafkaConnectS2I
                 type: string
               include:
                 description: regular expression for the topics to copy
                 type: string
               jvmOptions:
-                description: options of the Java virtual machine
+                description: options of the Java virtual machine, which a native mirror does not have
                 properties:
                   -XX:
+                    description: advanced options
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   -Xms:
+                    description: initial heap
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   -Xmx:
+                    description: largest heap; 75% of the memory by default
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   gcLoggingEnabled:
+                    description: logs garbage collections
                     type: boolean
                   javaSystemProperties:
+                    description: system properties
                     items:
                       properties:
                         name:
+                          description: its key
                           type: string
                         value:
+                          description: its value
                           type: string
                       type: object
                     type: array
                 type: object
               livenessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -611,18 +666,23 @@ spec:
                 description: log levels, here or in a ConfigMap
                 properties:
                   loggers:
+                    description: levels, by Log4j's keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   name:
+                    description: the ConfigMap, until 0.22
                     type: string
                   type:
+                    description: inline reads loggers, and external reads valueFrom
                     enum:
                     - inline
                     - external
                     type: string
                   valueFrom:
+                    description: a Log4j configuration
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -636,20 +696,23 @@ spec:
                 - type
                 type: object
               metrics:
-                description: rules of the JMX exporter, until 0.22
+                description: rules of the JMX exporter, until 0.22; metricsConfig takes precedence
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               metricsConfig:
-                description: which metrics are exposed
+                description: which metrics are served, under which names
                 properties:
                   type:
+                    description: the exporter reads valueFrom, and the reporter reads values
                     enum:
                     - jmxPrometheusExporter
                     - strimziMetricsReporter
                     type: string
                   valueFrom:
+                    description: rules of the JMX exporter
                     properties:
                       configMapKeyRef:
+                        description: as in Kubernetes
                         properties:
                           key:
                             type: string
@@ -660,8 +723,10 @@ spec:
                         type: object
                     type: object
                   values:
+                    description: settings of the reporter
                     properties:
                       allowList:
+                        description: regular expressions for the names to serve
                         items:
                           type: string
                         type: array
@@ -673,34 +738,44 @@ spec:
                 description: the target cluster
                 properties:
                   abortOnSendFailure:
+                    description: 'no effect: a record that the target rejects is never skipped'
                     type: boolean
                   authentication:
-                    description: how the workers authenticate to the brokers
+                    description: how the pods authenticate to the brokers
                     properties:
                       accessToken:
+                        description: 'oauth: a fixed access token'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
                         - key
                         type: object
                       accessTokenIsJwt:
+                        description: 'oauth: false for opaque tokens'
                         type: boolean
                       accessTokenLocation:
+                        description: 'oauth: a file with an access token'
                         type: string
                       audience:
+                        description: 'oauth: the audience to ask for'
                         type: string
                       certificateAndKey:
                         description: the client certificate, for the type tls
                         properties:
                           certificate:
+                            description: the entry with the certificate chain
                             type: string
                           key:
+                            description: the entry with the private key
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -708,26 +783,35 @@ spec:
                         - key
                         type: object
                       clientAssertion:
+                        description: 'oauth: a signed assertion, instead of a secret'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
                         - key
                         type: object
                       clientAssertionLocation:
+                        description: 'oauth: a file with such an assertion'
                         type: string
                       clientAssertionType:
+                        description: 'oauth: the type of the assertion'
                         type: string
                       clientId:
+                        description: 'oauth: the client''s id at the provider'
                         type: string
                       clientSecret:
+                        description: 'oauth: the client''s secret'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -738,40 +822,53 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       connectTimeoutSeconds:
+                        description: 'oauth: time limit for connecting to the provider'
                         type: integer
                       disableTlsHostnameVerification:
+                        description: 'oauth: accepts a provider''s certificate for another host'
                         type: boolean
                       enableMetrics:
+                        description: 'oauth: metrics about calls to the provider; only Java workers have them'
                         type: boolean
                       grantType:
+                        description: 'oauth: the grant type, instead of client_credentials'
                         type: string
                       httpRetries:
+                        description: 'oauth: repetitions of a failed call'
                         type: integer
                       httpRetryPauseMs:
+                        description: 'oauth: pause between them'
                         type: integer
                       includeAcceptHeader:
+                        description: 'oauth: sends an Accept header; true by default'
                         type: boolean
                       maxTokenExpirySeconds:
+                        description: 'oauth: the longest use of one token'
                         type: integer
                       passwordSecret:
-                        description: the entry of a Secret with a password
+                        description: that user's password
                         properties:
                           password:
                             description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
                         - password
                         type: object
                       readTimeoutSeconds:
+                        description: 'oauth: time limit for its answer'
                         type: integer
                       refreshToken:
+                        description: 'oauth: a refresh token'
                         properties:
                           key:
+                            description: key of the entry
                             type: string
                           secretName:
+                            description: name of the Secret
                             type: string
                         required:
                         - secretName
@@ -781,26 +878,34 @@ spec:
                         description: whether the type custom uses SASL
                         type: boolean
                       saslExtensions:
+                        description: 'oauth: extensions that are sent with the token'
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       scope:
+                        description: 'oauth: the scope to ask for'
                         type: string
                       tlsTrustedCertificates:
+                        description: 'oauth: the provider''s CAs, instead of the public ones'
                         items:
                           properties:
                             certificate:
+                              description: one entry, such as ca.crt
                               type: string
                             pattern:
+                              description: instead, a pattern for several entries, such as *.crt
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
                           type: object
                         type: array
                       tokenEndpointUri:
+                        description: 'oauth: where tokens are requested'
                         type: string
                       type:
+                        description: must match the listener's authentication
                         enum:
                         - tls
                         - scram-sha-256
@@ -810,13 +915,16 @@ spec:
                         - custom
                         type: string
                       username:
+                        description: the user, for SCRAM, plain, and the password grant of oauth
                         type: string
                     required:
                     - type
                     type: object
                   bootstrapServers:
+                    description: addresses of the brokers, separated by commas
                     type: string
                   config:
+                    description: configuration of the producer, by Kafka's own keys
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   tls:
@@ -827,10 +935,13 @@ spec:
                         items:
                           properties:
                             certificate:
+                              description: one entry, such as ca.crt
                               type: string
                             pattern:
+                              description: instead, a pattern for several entries, such as *.crt
                               type: string
                             secretName:
+                              description: name of the Secret
                               type: string
                           required:
                           - secretName
@@ -841,7 +952,7 @@ spec:
                 - bootstrapServers
                 type: object
               readinessProbe:
-                description: settings of a liveness or readiness probe
+                description: timing of the probe, as in Kubernetes
                 properties:
                   failureThreshold:
                     type: integer
@@ -861,7 +972,7 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
+                description: CPU and memory of each worker, as in Kubernetes
                 properties:
                   claims:
                     items:
@@ -885,14 +996,16 @@ spec:
                 description: templates for the generated objects
                 properties:
                   deployment:
-                    description: labels, annotations and strategy of the deployment
+                    description: metadata and strategy of the Deployment, or of the StatefulSet of workers
                     properties:
                       deploymentStrategy:
+                        description: Recreate stops all pods before a change
                         enum:
                         - RollingUpdate
                         - Recreate
                         type: string
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -906,7 +1019,7 @@ spec:
                     description: template for the container
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -937,6 +1050,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -1001,6 +1115,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -1024,7 +1139,7 @@ spec:
                     description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
+                        description: node and pod affinity, as in Kubernetes
                         properties:
                           nodeAffinity:
                             properties:
@@ -1345,6 +1460,7 @@ spec:
                             type: object
                         type: object
                       dnsConfig:
+                        description: as in Kubernetes
                         properties:
                           nameservers:
                             items:
@@ -1365,6 +1481,7 @@ spec:
                             type: array
                         type: object
                       dnsPolicy:
+                        description: as in Kubernetes
                         enum:
                         - ClusterFirst
                         - ClusterFirstWithHostNet
@@ -1372,8 +1489,10 @@ spec:
                         - None
                         type: string
                       enableServiceLinks:
+                        description: as in Kubernetes
                         type: boolean
                       hostAliases:
+                        description: as in Kubernetes
                         items:
                           properties:
                             hostnames:
@@ -1385,17 +1504,19 @@ spec:
                           type: object
                         type: array
                       hostUsers:
+                        description: as in Kubernetes
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
+                        description: Secrets with credentials of a registry, as in Kubernetes
                         items:
                           properties:
                             name:
+                              description: in the same namespace
                               type: string
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1405,11 +1526,13 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       priorityClassName:
+                        description: as in Kubernetes
                         type: string
                       schedulerName:
+                        description: as in Kubernetes
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
+                        description: users, groups and profiles that the pods run with, as in Kubernetes
                         properties:
                           appArmorProfile:
                             properties:
@@ -1476,6 +1599,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
+                        description: 'no effect: all pods have the same volumes'
                         items:
                           properties:
                             configMap:
@@ -1534,10 +1658,11 @@ spec:
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
+                        description: size of /tmp; by default 5Mi for nodes, and 64Mi for workers and servers
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
+                        description: taints of nodes that the pods tolerate, as in Kubernetes
                         items:
                           properties:
                             effect:
@@ -1553,7 +1678,7 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
+                        description: how pods are spread over zones and nodes, as in Kubernetes
                         items:
                           properties:
                             labelSelector:
@@ -1594,6 +1719,7 @@ spec:
                           type: object
                         type: array
                       volumes:
+                        description: additional volumes, as in Kubernetes
                         items:
                           properties:
                             configMap:
@@ -1625,6 +1751,7 @@ spec:
                                 nodePublishSecretRef:
                                   properties:
                                     name:
+                                      description: in the same namespace
                                       type: string
                                   type: object
                                 readOnly:
@@ -1683,9 +1810,11 @@ spec:
                     description: labels, annotations and maxUnavailable of the PodDisruptionBudget
                     properties:
                       maxUnavailable:
+                        description: pods that may be evicted at a time; 1 by default
                         minimum: 0
                         type: integer
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1696,9 +1825,10 @@ spec:
                         type: object
                     type: object
                   serviceAccount:
-                    description: labels and annotations of the object
+                    description: metadata of the workers' ServiceAccount
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1710,6 +1840,7 @@ spec:
                     type: object
                 type: object
               tolerations:
+                description: as in Kubernetes; template.pod.tolerations takes precedence
                 items:
                   properties:
                     effect:
@@ -1728,6 +1859,7 @@ spec:
                 description: distributed tracing
                 properties:
                   type:
+                    description: opentelemetry; jaeger has no effect
                     enum:
                     - opentelemetry
                     - jaeger
@@ -1739,6 +1871,7 @@ spec:
                 description: version of Kafka; the image decides which one runs
                 type: string
               whitelist:
+                description: the older name of include
                 type: string
             required:
             - consumer
@@ -1754,17 +1887,22 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               autoRestartStatuses:
+                description: the automatic restarts of each connector
                 items:
                   properties:
                     connectorName:
+                      description: name of the connector
                       type: string
                     count:
+                      description: number of restarts
                       type: integer
                     lastRestartTimestamp:
+                      description: time of the last one
                       type: string
                   type: object
                 type: array
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -1780,13 +1918,17 @@ spec:
                   type: object
                 type: array
               connectorPlugins:
+                description: the installed connectors
                 items:
                   properties:
                     class:
+                      description: its Java class
                       type: string
                     type:
+                      description: source or sink
                       type: string
                     version:
+                      description: its version
                       type: string
                   type: object
                 type: array
@@ -1803,10 +1945,13 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                 type: array
               labelSelector:
+                description: selects the pods, for autoscalers
                 type: string
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               replicas:
+                description: number of workers
                 type: integer
               runtime:
                 description: native or java

@@ -54,25 +54,32 @@ spec:
             description: the desired state of the nodes
             properties:
               jvmOptions:
-                description: options of a Java virtual machine; Ottla has none, so they change nothing
+                description: 'no effect: the brokers have no Java virtual machine'
                 properties:
                   -XX:
+                    description: advanced options
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   -Xms:
+                    description: initial heap
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   -Xmx:
+                    description: largest heap; 75% of the memory by default
                     pattern: '[0-9]+[mMgG]?'
                     type: string
                   gcLoggingEnabled:
+                    description: logs garbage collections
                     type: boolean
                   javaSystemProperties:
+                    description: system properties
                     items:
                       properties:
                         name:
+                          description: its key
                           type: string
                         value:
+                          description: its value
                           type: string
                       type: object
                     type: array
@@ -82,7 +89,7 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: CPU and memory requests and limits
+                description: CPU and memory of each node, as in Kubernetes; replaces that of the Kafka resource
                 properties:
                   claims:
                     items:
@@ -120,16 +127,16 @@ spec:
                     description: whether the claim is deleted with the cluster
                     type: boolean
                   id:
-                    description: number of the volume among those of jbod
+                    description: 'no effect: only the volumes of jbod have ids'
                     minimum: 0
                     type: integer
                   kraftMetadata:
-                    description: marks the volume of the metadata log
+                    description: 'no effect: a single volume always has the metadata log'
                     enum:
                     - shared
                     type: string
                   overrides:
-                    description: storage class of single brokers; node pools replaced it in 0.46
+                    description: 'no effect: use a node pool for each class'
                     items:
                       properties:
                         broker:
@@ -143,7 +150,7 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   size:
-                    description: size of the claim
+                    description: size of the claim, which can only grow
                     type: string
                   sizeLimit:
                     description: size limit of ephemeral storage
@@ -157,24 +164,29 @@ spec:
                     - jbod
                     type: string
                   volumeAttributesClass:
+                    description: VolumeAttributesClass of the claim
                     type: string
                   volumes:
                     description: the volumes of jbod
                     items:
                       properties:
                         class:
+                          description: storage class of the claim
                           type: string
                         deleteClaim:
+                          description: whether the claim is deleted with the cluster
                           type: boolean
                         id:
                           description: number of the volume, which names its claims
                           minimum: 0
                           type: integer
                         kraftMetadata:
+                          description: marks the volume of the metadata log; by default the one with the lowest id
                           enum:
                           - shared
                           type: string
                         overrides:
+                          description: 'no effect: use a node pool for each class'
                           items:
                             properties:
                               broker:
@@ -184,21 +196,25 @@ spec:
                             type: object
                           type: array
                         selector:
+                          description: labels of the volume that the claim may bind
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         size:
-                          description: size of the claim
+                          description: size of the claim, which can only grow
                           type: string
                         sizeLimit:
+                          description: size limit of an ephemeral volume
                           pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                           type: string
                         type:
+                          description: ephemeral or persistent-claim
                           enum:
                           - ephemeral
                           - persistent-claim
                           - jbod
                           type: string
                         volumeAttributesClass:
+                          description: VolumeAttributesClass of the claim
                           type: string
                       required:
                       - type
@@ -211,10 +227,10 @@ spec:
                 description: templates for the objects of this pool; each part replaces that of the Kafka resource
                 properties:
                   initContainer:
-                    description: template for the container
+                    description: template for the container that formats the volumes
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -245,6 +261,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -309,6 +326,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -329,10 +347,10 @@ spec:
                         type: array
                     type: object
                   kafkaContainer:
-                    description: template for the container
+                    description: template for the node's container
                     properties:
                       env:
-                        description: additional environment variables
+                        description: additional environment variables, as in Kubernetes
                         items:
                           properties:
                             name:
@@ -363,6 +381,7 @@ spec:
                           type: object
                         type: array
                       securityContext:
+                        description: as in Kubernetes
                         properties:
                           allowPrivilegeEscalation:
                             type: boolean
@@ -427,6 +446,7 @@ spec:
                             type: object
                         type: object
                       volumeMounts:
+                        description: mounts below /mnt, as in Kubernetes
                         items:
                           properties:
                             mountPath:
@@ -447,9 +467,10 @@ spec:
                         type: array
                     type: object
                   perPodIngress:
-                    description: labels and annotations of the object
+                    description: metadata of each broker's Ingresses
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -460,9 +481,10 @@ spec:
                         type: object
                     type: object
                   perPodRoute:
-                    description: labels and annotations of the object
+                    description: metadata of each broker's Routes and TLSRoutes
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -473,9 +495,10 @@ spec:
                         type: object
                     type: object
                   perPodService:
-                    description: labels and annotations of the object
+                    description: metadata of each broker's Services
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -486,9 +509,10 @@ spec:
                         type: object
                     type: object
                   persistentVolumeClaim:
-                    description: labels and annotations of the object
+                    description: metadata of the claims
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -502,7 +526,7 @@ spec:
                     description: template for the pods
                     properties:
                       affinity:
-                        description: node and pod affinity
+                        description: node and pod affinity, as in Kubernetes
                         properties:
                           nodeAffinity:
                             properties:
@@ -823,6 +847,7 @@ spec:
                             type: object
                         type: object
                       dnsConfig:
+                        description: as in Kubernetes
                         properties:
                           nameservers:
                             items:
@@ -843,6 +868,7 @@ spec:
                             type: array
                         type: object
                       dnsPolicy:
+                        description: as in Kubernetes
                         enum:
                         - ClusterFirst
                         - ClusterFirstWithHostNet
@@ -850,8 +876,10 @@ spec:
                         - None
                         type: string
                       enableServiceLinks:
+                        description: as in Kubernetes
                         type: boolean
                       hostAliases:
+                        description: as in Kubernetes
                         items:
                           properties:
                             hostnames:
@@ -863,17 +891,19 @@ spec:
                           type: object
                         type: array
                       hostUsers:
+                        description: as in Kubernetes
                         type: boolean
                       imagePullSecrets:
-                        description: Secrets with credentials of a registry
+                        description: Secrets with credentials of a registry, as in Kubernetes
                         items:
                           properties:
                             name:
+                              description: in the same namespace
                               type: string
                           type: object
                         type: array
                       metadata:
-                        description: labels and annotations
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -883,11 +913,13 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                       priorityClassName:
+                        description: as in Kubernetes
                         type: string
                       schedulerName:
+                        description: as in Kubernetes
                         type: string
                       securityContext:
-                        description: users, groups and profiles that the pods run with
+                        description: users, groups and profiles that the pods run with, as in Kubernetes
                         properties:
                           appArmorProfile:
                             properties:
@@ -954,6 +986,7 @@ spec:
                             type: object
                         type: object
                       templatedVolumes:
+                        description: 'no effect: all pods have the same volumes'
                         items:
                           properties:
                             configMap:
@@ -1012,10 +1045,11 @@ spec:
                         minimum: 0
                         type: integer
                       tmpDirSizeLimit:
+                        description: size of /tmp; by default 5Mi for nodes, and 64Mi for workers and servers
                         pattern: ^([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$
                         type: string
                       tolerations:
-                        description: taints of nodes that the pods tolerate
+                        description: taints of nodes that the pods tolerate, as in Kubernetes
                         items:
                           properties:
                             effect:
@@ -1031,7 +1065,7 @@ spec:
                           type: object
                         type: array
                       topologySpreadConstraints:
-                        description: how pods are spread over zones and nodes
+                        description: how pods are spread over zones and nodes, as in Kubernetes
                         items:
                           properties:
                             labelSelector:
@@ -1072,6 +1106,7 @@ spec:
                           type: object
                         type: array
                       volumes:
+                        description: additional volumes, as in Kubernetes
                         items:
                           properties:
                             configMap:
@@ -1103,6 +1138,7 @@ spec:
                                 nodePublishSecretRef:
                                   properties:
                                     name:
+                                      description: in the same namespace
                                       type: string
                                   type: object
                                 readOnly:
@@ -1158,9 +1194,10 @@ spec:
                         type: array
                     type: object
                   podSet:
-                    description: labels and annotations of the object
+                    description: metadata of the StatefulSet
                     properties:
                       metadata:
+                        description: labels and annotations, as in Kubernetes
                         properties:
                           annotations:
                             type: object
@@ -1182,8 +1219,10 @@ spec:
             description: the observed state of the nodes
             properties:
               clusterId:
+                description: Kafka's id of the cluster
                 type: string
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -1199,6 +1238,7 @@ spec:
                   type: object
                 type: array
               labelSelector:
+                description: selects the pods, for autoscalers
                 type: string
               nodeIds:
                 description: ids of the nodes
@@ -1206,10 +1246,13 @@ spec:
                   type: integer
                 type: array
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               replicas:
+                description: number of nodes, with those that are leaving
                 type: integer
               roles:
+                description: the roles that the nodes have
                 items:
                   enum:
                   - controller

@@ -91,8 +91,10 @@ spec:
                 items:
                   properties:
                     brokerId:
+                      description: id of the broker
                       type: integer
                     volumeIds:
+                      description: ids of its volumes
                       items:
                         type: integer
                       type: array
@@ -123,6 +125,7 @@ spec:
             description: the state of the rebalance
             properties:
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -138,12 +141,14 @@ spec:
                   type: object
                 type: array
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               optimizationResult:
                 description: summary of the proposal
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               progress:
+                description: where the progress is reported
                 properties:
                   rebalanceProgressConfigMap:
                     description: name of the ConfigMap with the progress

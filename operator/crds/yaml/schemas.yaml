@@ -80,8 +80,10 @@ spec:
                       description: the type name, $ref or import path in the text
                       type: string
                     subject:
+                      description: the subject of the other schema
                       type: string
                     version:
+                      description: its version
                       minimum: 1
                       type: integer
                   required:
@@ -110,6 +112,7 @@ spec:
                 description: the entry of a ConfigMap with the text
                 properties:
                   configMapKeyRef:
+                    description: as in Kubernetes
                     properties:
                       key:
                         type: string
@@ -131,6 +134,7 @@ spec:
                 description: the level that the operator has set on the subject
                 type: string
               conditions:
+                description: the state and any warnings, as in Kubernetes
                 items:
                   properties:
                     lastTransitionTime:
@@ -149,6 +153,7 @@ spec:
                 description: the id of that schema
                 type: integer
               observedGeneration:
+                description: the generation of the spec that this status describes
                 type: integer
               subject:
                 description: the subject under which a schema was last registered
