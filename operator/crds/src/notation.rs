@@ -24,13 +24,8 @@ impl std::error::Error for NotationError {}
 /// # Errors
 /// If a line is invalid or a shape is undefined.
 pub fn parse(texts: &[&str]) -> Result<BTreeMap<String, Schema>, NotationError> {
-    let mut definitions = Definitions::default();
-    for text in texts {
-        let lines: Vec<Line<'_>> = text.lines().filter_map(Line::read).collect();
-        definitions.read(&lines)?;
-    }
-    let kinds = definitions.kinds.clone();
-    kinds.into_iter().map(|(name, body)| Ok((name, definitions.object(&body)?))).collect()
+    let definitions = Definitions::parse(texts)?;
+    definitions.kinds.iter().map(|(name, body)| Ok((name.clone(), definitions.object(body)?))).collect()
 }
 
 /// A parsed line: its indentation, text and description.
@@ -58,21 +53,42 @@ impl<'a> Line<'a> {
 
 /// A field and its nested fields, before shapes are expanded.
 #[derive(Clone, Debug)]
-struct Entry {
-    name: String,
-    required: bool,
-    form: String,
-    description: Option<String>,
-    below: Vec<Entry>,
+pub struct Entry {
+    /// The field's name.
+    pub name: String,
+    /// True if the field is required.
+    pub required: bool,
+    /// The field's type, in the notation.
+    pub form: String,
+    /// The field's own description.
+    pub description: Option<String>,
+    /// The fields that are indented below it.
+    pub below: Vec<Entry>,
 }
 
-#[derive(Default)]
-struct Definitions {
-    kinds: BTreeMap<String, Vec<Entry>>,
-    shapes: BTreeMap<String, (Option<String>, Vec<Entry>)>,
+/// The contents of schema files, before shapes are expanded. The manual describes each shape once from these.
+#[derive(Debug, Default)]
+pub struct Definitions {
+    /// The fields of each kind.
+    pub kinds: BTreeMap<String, Vec<Entry>>,
+    /// The description and the fields of each shape.
+    pub shapes: BTreeMap<String, (Option<String>, Vec<Entry>)>,
 }
 
 impl Definitions {
+    /// Parses schema files.
+    ///
+    /// # Errors
+    /// If a line is invalid.
+    pub fn parse(texts: &[&str]) -> Result<Definitions, NotationError> {
+        let mut definitions = Definitions::default();
+        for text in texts {
+            let lines: Vec<Line<'_>> = text.lines().filter_map(Line::read).collect();
+            definitions.read(&lines)?;
+        }
+        Ok(definitions)
+    }
+
     fn read(&mut self, lines: &[Line<'_>]) -> Result<(), NotationError> {
         let mut rest = lines;
         while let Some((head, after)) = rest.split_first() {
