@@ -27,15 +27,7 @@ fn answers_are_those_of_apache_kafka() -> Result<()> {
 #[test]
 fn the_page_for_users_is_made_from_the_list() -> Result<()> {
     let known = Known::parse(&std::fs::read_to_string(source("differences.txt"))?)?;
-    let page = source("../../docs/reference/differences.md");
-    if std::env::var_os("OTTLA_ACCEPT").is_some() {
-        std::fs::write(&page, &known.page)?;
-    }
-    assert!(
-        std::fs::read_to_string(page)? == known.page,
-        "docs/reference/differences.md is stale; run with OTTLA_ACCEPT=1"
-    );
-    Ok(())
+    ottla_harness::pages::check_generated("docs/reference/differences.md", &known.page)
 }
 
 /// A case whose answer has these fields.

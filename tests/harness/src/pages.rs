@@ -1,4 +1,5 @@
-//! Extracts the examples from the project's Markdown pages, so that each program can check those that concern it.
+//! Extracts the examples from the project's Markdown pages, so that each program can check those that concern it,
+//! and keeps generated pages fresh.
 //!
 //! Pages are read at run time: editing one does not recompile any test.
 
@@ -9,7 +10,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 /// Our programs, and the folders of their packages.
-const PROGRAMS: [(&str, &str); 7] = [
+pub const PROGRAMS: [(&str, &str); 7] = [
     ("ottla", "cli"),
     ("ottla-broker", "broker/program"),
     ("ottla-operator", "operator/program"),
@@ -38,31 +39,46 @@ fn read(page: &str) -> Result<String> {
     std::fs::read_to_string(checkout().join(page)).with_context(|| format!("read {page}"))
 }
 
+/// Checks that a generated page, such as `docs/reference/metrics.md`, has this text. `OTTLA_ACCEPT=1` writes it first.
+///
+/// # Errors
+/// Fails if the page is stale, or cannot be read or written.
+pub fn check_generated(page: &str, text: &str) -> Result<()> {
+    if std::env::var_os("OTTLA_ACCEPT").is_some() {
+        std::fs::write(checkout().join(page), text).with_context(|| format!("write {page}"))?;
+    }
+    ensure!(read(page).is_ok_and(|written| written == text), "{page} is stale; run this test with OTTLA_ACCEPT=1");
+    Ok(())
+}
+
 /// Returns the code blocks of all pages.
 ///
 /// # Errors
 /// Fails if git cannot list the pages, or if one cannot be read.
 pub fn blocks() -> Result<Vec<Block>> {
-    Ok(pages()?.iter().flat_map(|(page, text)| blocks_of(page, text)).collect())
+    Ok(files(&["*.md"])?.iter().flat_map(|(page, text)| blocks_of(page, text)).collect())
 }
 
-/// Returns the path and the text of each page.
-fn pages() -> Result<Vec<(String, String)>> {
+/// Returns the path and the text of each file of the checkout that git's `pathspecs` select, such as `*.md`.
+///
+/// # Errors
+/// Fails if git cannot list the files, or if one cannot be read.
+pub fn files(pathspecs: &[&str]) -> Result<Vec<(String, String)>> {
     let mut git = Command::new("git");
-    git.args(["ls-files", "--cached", "--others", "--exclude-standard", "--", "*.md"]).current_dir(checkout());
+    git.args(["ls-files", "--cached", "--others", "--exclude-standard", "--"]).args(pathspecs).current_dir(checkout());
     let listed = git.output().context("start git")?;
-    ensure!(listed.status.success(), "git cannot list the pages: {}", String::from_utf8_lossy(&listed.stderr));
+    ensure!(listed.status.success(), "git cannot list the files: {}", String::from_utf8_lossy(&listed.stderr));
     let listed = String::from_utf8_lossy(&listed.stdout);
     listed
         .lines()
-        .filter(|page| checkout().join(page).is_file())
-        .map(|page| Ok((page.to_owned(), read(page)?)))
+        .filter(|file| checkout().join(file).is_file())
+        .map(|file| Ok((file.to_owned(), read(file)?)))
         .collect()
 }
 
 /// Returns the README and the pages of the manual. Decisions are left out, because they also describe rejected designs.
 fn manual() -> Result<Vec<(String, String)>> {
-    let mut pages = pages()?;
+    let mut pages = files(&["*.md"])?;
     pages
         .retain(|(page, _)| page == "README.md" || (page.starts_with("docs/") && !page.starts_with("docs/decisions/")));
     Ok(pages)

@@ -1,7 +1,5 @@
 //! Checks that docs/reference/metrics.md matches the table; with `OTTLA_ACCEPT=1` it writes the page first.
 
-use std::path::Path;
-
 use ottla_harness::pages;
 use ottla_metrics::table::{self, Metric, Process};
 
@@ -51,14 +49,7 @@ fn page() -> String {
 
 #[test]
 fn the_page_is_fresh() {
-    let (file, expected) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/metrics.md"), page());
-    if std::env::var_os("OTTLA_ACCEPT").is_some() {
-        std::fs::write(&file, &expected).unwrap();
-    }
-    assert!(
-        std::fs::read_to_string(file).unwrap() == expected,
-        "docs/reference/metrics.md is stale; run with OTTLA_ACCEPT=1"
-    );
+    pages::check_generated("docs/reference/metrics.md", &page()).unwrap();
 }
 
 #[test]
