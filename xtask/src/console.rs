@@ -40,6 +40,8 @@ enum Task {
     Sample,
     /// Write pictures of every screen to target/console/pictures.
     Pictures,
+    /// Write the screenshots of the manual to docs/images.
+    Screenshots,
 }
 
 /// Runs the command.
@@ -54,6 +56,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         Some(Task::Test { files, no_build }) => playwright(files, !no_build),
         Some(Task::Sample) => playwright(&["--config", "tests/pictures", "sample.ts"], true),
         Some(Task::Pictures) => playwright(&["--config", "tests/pictures", "pictures.ts"], true),
+        Some(Task::Screenshots) => playwright(&["--config", "tests/pictures", "screenshots.ts"], true),
     }
 }
 

@@ -8,6 +8,7 @@ import { freePort, test } from "../rig";
 import { TARGET } from "../rig/programs";
 import { Sample } from "../rig/sample";
 import { Worker } from "../rig/worker";
+import { NOTICE_MS, visit } from "./visit";
 
 const FOLDER = process.env.OTTLA_PICTURES ?? `${TARGET}/console/pictures`;
 const LISTS = SCREENS.map(({ id }) => id);
@@ -32,19 +33,6 @@ const TROUBLED = [
   "changes",
   "connectors",
 ];
-
-/** The time in which the controller and the console notice a dead node. */
-const NOTICE_MS = 15_000;
-
-/** A page is taken as it is after this time, so that one that hangs is pictured too. */
-const LOADING_MS_MAX = 15_000;
-
-async function visit(page: Page, url: string) {
-  await page.goto(url);
-  const isShown = () => document.querySelector("h1") && !document.querySelector("[aria-busy=true], [role=progressbar]");
-  await page.waitForFunction(isShown, null, { timeout: LOADING_MS_MAX }).catch(() => {});
-  await page.waitForTimeout(400);
-}
 
 async function take(page: Page, name: string) {
   for (const width of [1440, 390]) {

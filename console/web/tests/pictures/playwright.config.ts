@@ -1,6 +1,8 @@
-// The runs of `cargo xtask console pictures` and `cargo xtask console sample`. They check nothing.
+// The runs of `cargo xtask console pictures`, `screenshots` and `sample`. They check nothing.
 
 import { defineConfig } from "@playwright/test";
 import journeys from "../../playwright.config";
 
-export default defineConfig(journeys, { testDir: ".", testMatch: ["pictures.ts", "sample.ts"], timeout: 0 });
+const testMatch = ["pictures.ts", "screenshots.ts", "sample.ts"];
+
+export default defineConfig(journeys, { testDir: ".", testMatch, timeout: 0 });
