@@ -23,6 +23,7 @@ const SLOW: &[&str] = &[
     "ottla-test-differential",
     "ottla-test-hostile",
     "ottla-test-local",
+    "ottla-test-manual",
     "ottla-test-monitoring",
     "ottla-test-kubernetes",
     "ottla-test-end-to-end",

@@ -13,3 +13,4 @@ mod hibernation_and_recovery;
 mod listeners;
 mod mirror;
 mod scenarios;
+mod tutorial;

@@ -1,0 +1,13 @@
+//! Keeps the manual true to the product. Each reference has a generator, and a test that fails when its page is stale;
+//! `OTTLA_ACCEPT=1` writes the pages first. The commands and the tutorial need the programs to be built.
+
+#![allow(clippy::unwrap_used)] // a failed test may panic anywhere
+
+mod annotations;
+mod commands;
+mod conditions;
+mod markdown;
+mod resources;
+mod sources;
+mod tables;
+mod tutorial;
