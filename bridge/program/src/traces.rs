@@ -5,8 +5,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ottla_bridge_api::route::{Operation, Route};
 use ottla_config::broker::service::ServiceUrl;
-use ottla_external::traces::{Attribute, Collector, Span, read_traceparent};
 use ottla_http::{HeaderValue, Request, Response};
+use ottla_traces::{Attribute, Collector, Span, read_traceparent};
 use tokio::time::Instant;
 
 use crate::replicas::Hop;

@@ -11,13 +11,12 @@ use futures::StreamExt;
 use ottla_authorization::policy::{Action, Caller, PendingRuling, Policy, Ruling};
 use ottla_authorization::{Code, Operation, ResourceType};
 use ottla_config::broker::policy::KeycloakConfig;
+use ottla_http_client::service::{Call, CallError, Connector, Http, bearer, form};
 use ottla_vocabulary::Secret;
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
-
-use crate::http::{Call, CallError, Connector, Http, bearer, form};
 
 /// The number of cached tokens. With a few kilobytes for each, this bounds the cache to about 100 MiB.
 const TOKENS_MAX: usize = 20_000;

@@ -2,18 +2,14 @@
 //!
 //! Given a node's configuration, [`Services`] validates access tokens and provides the [`Policy`] that requests are authorized by.
 //! Everything fails closed, and no thread waits for a service. Deliberately not here: SASL's messages (`sasl`), which rights a
-//! request needs (`api`), and trust stores (`server`).
+//! request needs (`api`), the checks of a token (`oauth`), and the calls themselves (`http-client`).
 //!
-//! Reading order: `http` makes one call, [`oauth`] turns a token into a user, `opa` and `keycloak` are the policies.
-//! [`traces`] sends spans to a collector with the same HTTP client.
+//! The modules `opa`, `rego` and `keycloak` are the policies.
 
-mod http;
 mod keycloak;
-pub mod oauth;
 mod opa;
 #[cfg(feature = "rego")]
 mod rego;
-pub mod traces;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,14 +20,14 @@ use ottla_config::BrokerConfig;
 use ottla_config::broker::oauth::{Method, OAuthConfig};
 use ottla_config::broker::policy::PolicyConfig;
 use ottla_config::broker::service::FAILURES;
+use ottla_http_client::service::{Connector, HealthTable};
+pub use ottla_http_client::service::{Health, Timing, TlsSetup};
+use ottla_oauth::{Identity, Rejection, Validator};
 use ottla_vocabulary::{SaslMechanism, Secret, Timestamp};
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
-use crate::http::Connector;
-pub use crate::http::{Health, Timing, TlsSetup};
 use crate::keycloak::Keycloak;
-use crate::oauth::{Identity, Rejection, Validator};
 use crate::opa::Opa;
 
 /// The services of one node. Dropping this ends their background tasks.
@@ -40,7 +36,7 @@ pub struct Services {
     validators: Mutex<BTreeMap<(String, SaslMechanism), Arc<Prepared>>>,
     policy: Option<Arc<dyn Policy>>,
     keycloak: Option<Arc<Keycloak>>,
-    health: http::HealthTable,
+    health: HealthTable,
     tasks: JoinSet<()>,
 }
 

@@ -10,12 +10,11 @@ use ottla_authorization::Code;
 use ottla_authorization::policy::{Action, Caller, PendingRuling, Policy, Ruling};
 use ottla_config::broker::policy::{OpaConfig, OpaEngine};
 use ottla_config::broker::service::ServiceUrl;
+use ottla_http_client::service::{Call, CallError, Connector, Http};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
-
-use crate::http::{Call, CallError, Connector, Http};
 
 /// The name under which errors of a server's policy are reported. They must not count as an outage of the server, during
 /// which calls that wait for their turn give up.

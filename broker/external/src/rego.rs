@@ -5,12 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use ottla_http_client::service::Connector;
 use parking_lot::Mutex;
 use regorus::{CompiledPolicy, Engine};
 use tokio::sync::Semaphore;
 use tokio::task::{JoinSet, spawn_blocking};
-
-use crate::http::Connector;
 
 const SETTING: &str = "opa.authorizer.url";
 /// The name under which the health of the file is reported. An evaluation that succeeds must not clear its error.

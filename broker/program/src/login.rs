@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow};
 use ottla_api::sasl::{Unvalidated, Validated};
 use ottla_api::{Peer, PendingLogin, Reply, Session, Step};
-use ottla_external::oauth::{Identity, Rejection};
+use ottla_oauth::{Identity, Rejection};
 use rustix::net::RecvFlags;
 
 use crate::connection::{Limits, unsent, why};

@@ -11,7 +11,7 @@ use ottla_api::{Answer, Peer, Summary, trace_parent};
 use ottla_config::log_levels::REQUESTS;
 use ottla_config::ottla::OttlaConfig;
 use ottla_config::traces::TraceConfig;
-use ottla_external::traces::{Attribute, Collector, Span, read_traceparent};
+use ottla_traces::{Attribute, Collector, Span, read_traceparent};
 use ottla_waiting::MaybeReady;
 use parking_lot::RwLock;
 use tokio::sync::watch;

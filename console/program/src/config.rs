@@ -6,8 +6,8 @@ pub(crate) mod cluster;
 mod provider;
 
 use anyhow::{Context, Result, bail, ensure};
-use ottla_external::oauth::code_flow::CodeFlowConfig;
 use ottla_http::{ClientAuth, Keys, Origin, Properties, TlsSettings};
+use ottla_oauth::code_flow::CodeFlowConfig;
 use ottla_search::MaskRule;
 
 use crate::guard::{is_loopback, split_authority};

@@ -27,10 +27,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use ottla_console_kubernetes::Found;
-use ottla_external::oauth::code_flow::CodeFlow;
 use ottla_http::fair::Turns;
 pub use ottla_http::program::Arguments;
 use ottla_http::{Counters, Keys, Limits, Origin, Properties, Server, Stop, Tls, bind, management, program};
+use ottla_oauth::code_flow::CodeFlow;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use ottla_client::Secret;
 use ottla_console_cluster::{Problem, Reply, now};
-use ottla_external::oauth::Rejection;
-use ottla_external::oauth::code_flow::CodeFlow;
 use ottla_http::fair::{Caller, Turn};
 use ottla_http::{Request, Response, StatusCode, header};
+use ottla_oauth::Rejection;
+use ottla_oauth::code_flow::CodeFlow;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use ottla_client::Secret;
-use ottla_external::oauth::code_flow::Tokens;
 use ottla_http::Stop;
+use ottla_oauth::code_flow::Tokens;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 

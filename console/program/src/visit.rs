@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_console_cluster::{Problem, Visitor};
-use ottla_external::oauth::Rejection;
-use ottla_external::oauth::code_flow::Tokens;
 use ottla_http::{Request, StatusCode};
+use ottla_oauth::Rejection;
+use ottla_oauth::code_flow::Tokens;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 

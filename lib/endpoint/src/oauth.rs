@@ -6,7 +6,7 @@ use ottla_client::{AccessToken, PendingToken, Secret, TokenSource};
 use ottla_config::Properties;
 use ottla_config::broker::oauth_client::OAuthClientConfig;
 use ottla_config::jaas::LoginModule;
-use ottla_external::oauth::client::Tokens;
+use ottla_oauth::client::Tokens;
 
 use crate::{PropertyError, invalid};
 

@@ -1,9 +1,10 @@
 //! Outgoing HTTP: the [`Proxies`] that the environment names, and a [`Client`] for services and stores that follows them.
 //!
-//! Deliberately not here: retries, limits on responses, and the choice of trusted CAs, which belong to the callers.
+//! [`service`] calls a JSON service with it. The retries, limits and trusted CAs of other requests belong to their callers.
 
 mod client;
 mod proxy;
+pub mod service;
 
 pub use crate::client::Client;
 pub use crate::proxy::{Proxies, Proxy};

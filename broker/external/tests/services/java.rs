@@ -6,8 +6,8 @@ use std::process::Stdio;
 
 use ottla_config::broker::oauth::ALGORITHMS;
 use ottla_config::claims::ClaimCheck;
-use ottla_external::oauth::jwt::{Jwt, KeySet};
 use ottla_harness::java::{Jars, compiled};
+use ottla_oauth::jwt::{Jwt, KeySet};
 use ottla_test_provider::{Key, Provider, claims, encode, now, with};
 use serde_json::{Value, json};
 

@@ -10,8 +10,8 @@ mod opa;
 mod policies;
 
 use ottla_config::{BrokerConfig, Properties};
-use ottla_external::oauth::Rejection;
 use ottla_external::{Services, TlsSetup};
+use ottla_oauth::Rejection;
 use ottla_test_provider::{ISSUER, now};
 use ottla_vocabulary::{SaslMechanism, Secret, Timestamp};
 use rustls::{ClientConfig, RootCertStore};

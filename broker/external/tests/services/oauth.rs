@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use ottla_config::Properties;
-use ottla_external::oauth::Rejection;
+use ottla_oauth::Rejection;
 use ottla_test_provider::{
     CLIENT_SECRET, Key, PROXIED_HOST, Provider, claims, is_rerun, now, rerun_with, start_proxy, with,
 };

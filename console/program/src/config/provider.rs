@@ -7,9 +7,9 @@ use ottla_client::Secret;
 use ottla_config::broker::oauth::ClaimRules;
 use ottla_config::broker::service::{HttpConfig, ServiceUrl};
 use ottla_config::claims::{ClaimCheck, ClaimPath};
-use ottla_external::oauth::code_flow::CodeFlowConfig;
 use ottla_http::Keys;
 use ottla_keystores::StoreSettings;
+use ottla_oauth::code_flow::CodeFlowConfig;
 
 use super::required;
 use crate::guard::{is_loopback, split_authority};

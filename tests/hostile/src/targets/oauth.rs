@@ -2,7 +2,7 @@
 
 use ottla_config::broker::oauth::ALGORITHMS;
 use ottla_config::claims::ClaimCheck;
-use ottla_external::oauth::jwt::{Jwt, KeySet};
+use ottla_oauth::jwt::{Jwt, KeySet};
 use ottla_sasl::bearer::Bearer;
 use ottla_test_provider::{Key, claims, encode};
 use serde_json::json;

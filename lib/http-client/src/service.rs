@@ -13,12 +13,15 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Request, StatusCode};
 use ottla_config::broker::service::{HttpConfig, SecretSource, ServiceUrl};
-use ottla_http_client::{Client, Proxies};
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
+use crate::{Client, Proxies};
+
+/// The target of log events. Users configure the logger of all services under this name.
+const LOGGER: &str = "ottla_external::http";
 /// The largest response. Permissions on ten thousand resources fit.
 const RESPONSE_BYTES_MAX: usize = 4 << 20;
 /// Concurrent calls to one service. Each needs a descriptor, and clients that have not logged in can cause them.
@@ -29,7 +32,8 @@ const POOL_AGE_MAX: Duration = Duration::from_secs(60);
 /// Builds the TLS settings for a service, reading its trust store.
 pub type TlsSetup = fn(&HttpConfig) -> Result<rustls::ClientConfig>;
 
-pub(crate) type HealthTable = Arc<Mutex<BTreeMap<(Option<String>, String), Health>>>;
+/// The state of each endpoint, by its listener and its setting.
+pub type HealthTable = Arc<Mutex<BTreeMap<(Option<String>, String), Health>>>;
 type Pool = Client<Full<Bytes>>;
 
 /// The state of one endpoint.
@@ -57,7 +61,8 @@ pub struct Timing {
 }
 
 impl Timing {
-    pub(crate) fn since(start: Instant) -> Timing {
+    /// Returns the timing of one event that began at `start`.
+    pub fn since(start: Instant) -> Timing {
         Timing { count: 1, total: start.elapsed() }
     }
 
@@ -68,16 +73,19 @@ impl Timing {
     }
 }
 
-/// Creates the HTTP clients of one listener, or of the authorizer.
+/// Creates HTTP clients that report to one table, such as those of a listener.
 #[derive(Clone)]
-pub(crate) struct Connector {
-    pub(crate) listener: Option<String>,
-    pub(crate) tls: TlsSetup,
-    pub(crate) health: HealthTable,
+pub struct Connector {
+    /// The listener whose logins need the services, if there is one.
+    pub listener: Option<String>,
+    /// The source of the TLS settings.
+    pub tls: TlsSetup,
+    /// The table in which the clients count their calls.
+    pub health: HealthTable,
 }
 
 /// The client for one service.
-pub(crate) struct Http {
+pub struct Http {
     config: HttpConfig,
     connector: Connector,
     proxies: fn() -> Proxies,
@@ -87,18 +95,18 @@ pub(crate) struct Http {
 
 /// A request: POST if it has a body, otherwise GET.
 #[derive(Default)]
-pub(crate) struct Call {
+pub struct Call {
     /// The `Authorization` header.
-    pub(crate) authorization: Option<String>,
+    pub authorization: Option<String>,
     /// The content type and the body.
-    pub(crate) body: Option<(&'static str, Bytes)>,
+    pub body: Option<(&'static str, Bytes)>,
     /// The status codes by which the service rejects a client's credentials or request. They are not failures of the service.
-    pub(crate) refusals: &'static [u16],
+    pub refusals: &'static [u16],
 }
 
 /// Why a call has no result.
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum CallError {
+pub enum CallError {
     /// The service rejected the credentials or the request of a client.
     #[error("the identity provider rejects the credentials with HTTP status {0}")]
     Refused(u16),
@@ -120,11 +128,12 @@ impl Call {
 
 impl Connector {
     /// Creates a client that follows the environment's proxies.
-    pub(crate) fn client(&self, config: &HttpConfig) -> Result<Http> {
+    pub fn client(&self, config: &HttpConfig) -> Result<Http> {
         self.client_with(config, Proxies::from_env)
     }
 
-    pub(crate) fn client_with(&self, config: &HttpConfig, proxies: fn() -> Proxies) -> Result<Http> {
+    /// Creates a client with other proxies.
+    pub fn client_with(&self, config: &HttpConfig, proxies: fn() -> Proxies) -> Result<Http> {
         let pool = Mutex::new((Instant::now(), self.pool(config, proxies())?));
         Ok(Http { config: config.clone(), connector: self.clone(), proxies, pool, calls: Semaphore::new(CALLS_MAX) })
     }
@@ -136,12 +145,12 @@ impl Connector {
     }
 
     /// Counts a call, and logs when an endpoint starts or stops failing.
-    pub(crate) fn record(&self, setting: &str, error: Option<String>) {
+    pub fn record(&self, setting: &str, error: Option<String>) {
         let mut table = self.health.lock();
         let health = table.entry((self.listener.clone(), setting.to_owned())).or_default();
         match (&health.error, &error) {
-            (None, Some(error)) => tracing::warn!(listener = self.listener, "{error}"),
-            (Some(_), None) => tracing::info!(listener = self.listener, "{setting} works again"),
+            (None, Some(error)) => tracing::warn!(target: LOGGER, listener = self.listener, "{error}"),
+            (Some(_), None) => tracing::info!(target: LOGGER, listener = self.listener, "{setting} works again"),
             _ => {}
         }
         health.calls += 1;
@@ -160,7 +169,7 @@ impl Connector {
 
 impl Http {
     /// Calls an endpoint, with the configured retries. `read` returns an error for a response of the wrong shape.
-    pub(crate) async fn call<T>(
+    pub async fn call<T>(
         &self,
         url: &ServiceUrl,
         call: &Call,
@@ -194,7 +203,7 @@ impl Http {
     }
 
     /// Reads a secret with which the node authenticates to an endpoint.
-    pub(crate) async fn secret(&self, url: &ServiceUrl, source: &SecretSource) -> Result<String, CallError> {
+    pub async fn secret(&self, url: &ServiceUrl, source: &SecretSource) -> Result<String, CallError> {
         let text = match source.clone() {
             SecretSource::Text(text) => Ok(text.reveal().to_owned()),
             SecretSource::Variable(name) => std::env::var(&name).map_err(|_| anyhow!("the variable {name} is not set")),
@@ -253,7 +262,8 @@ impl Http {
             match self.connector.pool(&self.config, (self.proxies)()) {
                 Ok(fresh) => *pool = fresh,
                 Err(error) => {
-                    tracing::warn!(listener = self.connector.listener, "keeping the previous trust store: {error:#}");
+                    let listener = &self.connector.listener;
+                    tracing::warn!(target: LOGGER, listener, "keeping the previous trust store: {error:#}");
                 }
             }
         }
@@ -262,13 +272,13 @@ impl Http {
 }
 
 /// Returns the body of a form.
-pub(crate) fn form(pairs: &[(&str, impl AsRef<str>)]) -> Option<(&'static str, Bytes)> {
+pub fn form(pairs: &[(&str, impl AsRef<str>)]) -> Option<(&'static str, Bytes)> {
     let text = form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish();
     Some(("application/x-www-form-urlencoded", text.into()))
 }
 
 /// Returns the `Authorization` header for a token.
-pub(crate) fn bearer(token: &str) -> Option<String> {
+pub fn bearer(token: &str) -> Option<String> {
     Some(format!("Bearer {token}"))
 }
 

@@ -4,14 +4,14 @@ use ottla_config::broker::oauth::ClaimRules;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-use super::Rejection;
+use crate::Rejection;
 
 /// The minimum tolerance for `nbf`. Providers set it to the time of issue, so a clock that is slightly behind would
 /// reject every fresh token.
 const EARLY_MS: i64 = 30_000;
 
 /// Checks the claims, and returns when a session must end. The first of `type_claims` that is present holds the token's type.
-pub(super) fn check(
+pub(crate) fn check(
     rules: &ClaimRules,
     claims: &Value,
     type_claims: &[&str],
@@ -39,7 +39,7 @@ pub(super) fn check(
 }
 
 /// Returns the user name.
-pub(super) fn user(rules: &ClaimRules, claims: &Value) -> Option<String> {
+pub(crate) fn user(rules: &ClaimRules, claims: &Value) -> Option<String> {
     rules.names.iter().find_map(|(claim, prefix)| Some(format!("{prefix}{}", claim.text(claims)?)))
 }
 

@@ -6,13 +6,13 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use ottla_config::broker::oauth_client::{Grant, OAuthClientConfig};
 use ottla_config::broker::service::ServiceUrl;
+use ottla_http_client::service::{Call, CallError, Connector, HealthTable, Http, TlsSetup, form};
 use ottla_vocabulary::Secret;
 use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::basic;
-use crate::http::{Call, CallError, Connector, HealthTable, Http, TlsSetup, form};
+use crate::basic;
 
 /// The part of its lifetime after which a token is replaced, as in Java's clients. Connections re-authenticate later
 /// than that, so they get the new one.

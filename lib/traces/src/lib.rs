@@ -7,11 +7,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 use ottla_config::broker::service::{HttpConfig, ServiceUrl};
+use ottla_http_client::service::{Call, Connector, TlsSetup};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
-
-use crate::TlsSetup;
-use crate::http::{Call, Connector};
 
 /// The spans that may wait for the collector. Each takes less than a kilobyte.
 const QUEUED_MAX: usize = 4096;

@@ -8,19 +8,19 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use ottla_config::broker::oauth::JwksConfig;
+use ottla_http_client::service::{Call, CallError, Http, bearer};
 use serde_json::Value;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::jwt::{Jwt, KeySet};
-use super::{RESPONSE_MAX, Rejection};
-use crate::http::{Call, CallError, Http, bearer};
+use crate::jwt::{Jwt, KeySet};
+use crate::{RESPONSE_MAX, Rejection};
 
 /// The lower bound of the pause between downloads, regardless of the configuration.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 
-pub(super) struct SigningKeys {
+pub(crate) struct SigningKeys {
     config: JwksConfig,
     http: Http,
     state: watch::Sender<State>,
@@ -38,7 +38,7 @@ struct State {
 }
 
 impl SigningKeys {
-    pub(super) async fn start(config: &JwksConfig, http: Http, tasks: &mut JoinSet<()>) -> Result<Arc<SigningKeys>> {
+    pub(crate) async fn start(config: &JwksConfig, http: Http, tasks: &mut JoinSet<()>) -> Result<Arc<SigningKeys>> {
         let state = watch::Sender::default();
         let keys = Arc::new(SigningKeys { config: config.clone(), http, state, is_wanted: Notify::new() });
         let mut downloads = keys.state.subscribe();
@@ -54,7 +54,7 @@ impl SigningKeys {
     }
 
     /// Verifies a token's signature, and returns its claims.
-    pub(super) async fn verify(&self, token: &str) -> Result<Value, Rejection> {
+    pub(crate) async fn verify(&self, token: &str) -> Result<Value, Rejection> {
         let token = Jwt::parse(token, &self.config.algorithms)?;
         if let Some(keys) = self.current().filter(|keys| keys.has_key_of(&token)) {
             return keys.verify(&token);

@@ -1,4 +1,8 @@
-//! Turns an access token into a user: verifies the token by its signature or by introspection, then checks its claims.
+//! OAuth 2 for servers, for clients and for people.
+//!
+//! A [`Validator`] turns an access token into a user: it verifies the token by its signature (`keys`, [`jwt`]) or by
+//! introspection, then checks its `claims`. [`client`] requests the tokens of a Kafka client, and [`code_flow`] logs a person
+//! in. Deliberately not here: SASL's messages (`sasl`) and the settings (`config`).
 
 mod claims;
 pub mod client;
@@ -14,13 +18,13 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use ottla_config::broker::oauth::{ClaimRules, Exchange, IntrospectionConfig, Method, OAuthConfig};
 use ottla_config::broker::service::HttpConfig;
+use ottla_http_client::service::{Call, CallError, Connector, Http, bearer, form};
 use ottla_vocabulary::{Secret, Timestamp};
 use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use self::keys::SigningKeys;
-use crate::http::{Call, CallError, Connector, Http, bearer, form};
+use crate::keys::SigningKeys;
 
 /// Marks a PLAIN password as a token, as in Strimzi.
 const TOKEN_PREFIX: &str = "$accessToken:";
@@ -65,7 +69,7 @@ impl From<CallError> for Rejection {
 }
 
 /// Validates the tokens of one mechanism of a listener.
-pub(crate) struct Validator {
+pub struct Validator {
     source: Source,
     rules: ClaimRules,
     exchange: Option<Exchange>,
@@ -79,11 +83,11 @@ enum Source {
 }
 
 impl Validator {
-    pub(crate) async fn start(
-        config: &OAuthConfig,
-        connector: &Connector,
-        tasks: &mut JoinSet<()>,
-    ) -> Result<Validator> {
+    /// Prepares a validator. The task that downloads its keys is added to `tasks`.
+    ///
+    /// # Errors
+    /// If the trust store cannot be read, or keys that are required at startup cannot be downloaded.
+    pub async fn start(config: &OAuthConfig, connector: &Connector, tasks: &mut JoinSet<()>) -> Result<Validator> {
         let source = match &config.method {
             Method::Jwks(jwks) => {
                 Source::Signature(SigningKeys::start(jwks, connector.client(&config.http)?, tasks).await?)
@@ -96,12 +100,7 @@ impl Validator {
     }
 
     /// Validates a token. If the client names a user, that must be the token's owner.
-    pub(crate) async fn by_token(
-        &self,
-        named: Option<&str>,
-        token: &str,
-        now: Timestamp,
-    ) -> Result<Identity, Rejection> {
+    pub async fn by_token(&self, named: Option<&str>, token: &str, now: Timestamp) -> Result<Identity, Rejection> {
         if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err(Rejection::invalid("the token is empty or not printable ASCII"));
         }
@@ -125,12 +124,7 @@ impl Validator {
     }
 
     /// Validates PLAIN credentials: a user and a token, or a client id and a secret that are exchanged for a token.
-    pub(crate) async fn by_password(
-        &self,
-        user: &str,
-        password: &Secret,
-        now: Timestamp,
-    ) -> Result<Identity, Rejection> {
+    pub async fn by_password(&self, user: &str, password: &Secret, now: Timestamp) -> Result<Identity, Rejection> {
         let password = password.reveal();
         let exchange = match (password.strip_prefix(TOKEN_PREFIX), &self.exchange) {
             (None, Some(exchange)) => exchange,

@@ -13,14 +13,14 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use ottla_config::broker::oauth::{ALGORITHMS, ClaimRules, JwksConfig};
 use ottla_config::broker::service::{HttpConfig, ServiceUrl};
+use ottla_http_client::service::{Call, Connector, Http, TlsSetup, form};
 use ottla_vocabulary::{Secret, Timestamp};
 use serde_json::Value;
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
 
-use super::keys::SigningKeys;
-use super::{Rejection, basic, claims};
-use crate::http::{Call, Connector, Http, TlsSetup, form};
+use crate::keys::SigningKeys;
+use crate::{Rejection, basic, claims};
 
 /// The lifetime that is assumed if the provider does not state that of an access token. It is Keycloak's default.
 const LIFETIME_ASSUMED: Duration = Duration::from_secs(5 * 60);

@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use serde_json::Value;
 
-use super::Rejection;
+use crate::Rejection;
 
 /// A token whose signature has not been verified.
 pub struct Jwt<'a> {
