@@ -55,11 +55,7 @@ impl Tracer {
             ("service.name", Attribute::Text(variable("OTEL_SERVICE_NAME").unwrap_or_else(|| bridge_id.to_owned()))),
             ("service.version", Attribute::Text(VERSION.to_owned())),
         ];
-        let collector = Collector::start(
-            ServiceUrl { url, setting: ENDPOINT.to_owned() },
-            &resource,
-            ottla_keystores::services::for_service,
-        );
+        let collector = Collector::start(ServiceUrl { url, setting: ENDPOINT.to_owned() }, &resource);
         collector.inspect_err(|error| tracing::warn!("requests are not traced: {error:#}")).ok().map(Tracer)
     }
 

@@ -21,7 +21,7 @@ use ottla_config::broker::oauth::{Method, OAuthConfig};
 use ottla_config::broker::policy::PolicyConfig;
 use ottla_config::broker::service::FAILURES;
 use ottla_http_client::service::{Connector, HealthTable};
-pub use ottla_http_client::service::{Health, Timing, TlsSetup};
+pub use ottla_http_client::service::{Health, Timing};
 use ottla_oauth::{Identity, Rejection, Validator};
 use ottla_vocabulary::{SaslMechanism, Secret, Timestamp};
 use parking_lot::Mutex;
@@ -70,10 +70,10 @@ impl Services {
     ///
     /// # Errors
     /// If a trust store or policy cannot be read, or signing keys that are required at startup cannot be downloaded.
-    pub async fn start(config: &BrokerConfig, tls: TlsSetup) -> Result<Services> {
+    pub async fn start(config: &BrokerConfig) -> Result<Services> {
         let mut services = Services::default();
-        services.reconfigure(config, tls).await?;
-        let connector = Connector { listener: None, tls, health: Arc::clone(&services.health) };
+        services.reconfigure(config).await?;
+        let connector = Connector { listener: None, health: Arc::clone(&services.health) };
         match config.authorization.as_ref().and_then(|authorization| authorization.policy.as_ref()) {
             Some(PolicyConfig::Opa(opa)) => services.policy = Some(Opa::start(opa, &connector, &mut services.tasks)?),
             Some(PolicyConfig::Keycloak(keycloak)) => {
@@ -91,7 +91,7 @@ impl Services {
     ///
     /// # Errors
     /// The first reason why a validator could not be prepared. Its listener accepts no tokens until a later call succeeds.
-    pub async fn reconfigure(&self, config: &BrokerConfig, tls: TlsSetup) -> Result<()> {
+    pub async fn reconfigure(&self, config: &BrokerConfig) -> Result<()> {
         let wanted: Vec<_> = config.oauth().collect();
         self.validators.lock().retain(|(listener, mechanism), prepared| {
             wanted.contains(&(listener.as_str(), *mechanism, &prepared.config))
@@ -101,21 +101,15 @@ impl Services {
         let mut result = Ok(());
         for (listener, mechanism, oauth) in wanted {
             if !self.validators.lock().contains_key(&(listener.to_owned(), mechanism)) {
-                let prepared = self.prepare(listener, mechanism, oauth, tls).await;
+                let prepared = self.prepare(listener, mechanism, oauth).await;
                 result = result.and(prepared.with_context(|| format!("prepare {mechanism} on listener {listener}")));
             }
         }
         result
     }
 
-    async fn prepare(
-        &self,
-        listener: &str,
-        mechanism: SaslMechanism,
-        oauth: &OAuthConfig,
-        tls: TlsSetup,
-    ) -> Result<()> {
-        let connector = Connector { listener: Some(listener.to_owned()), tls, health: Arc::clone(&self.health) };
+    async fn prepare(&self, listener: &str, mechanism: SaslMechanism, oauth: &OAuthConfig) -> Result<()> {
+        let connector = Connector { listener: Some(listener.to_owned()), health: Arc::clone(&self.health) };
         let mut tasks = JoinSet::new();
         let validator = Validator::start(oauth, &connector, &mut tasks).await?;
         let prepared = Prepared { config: oauth.clone(), validator, _tasks: tasks, timings: Mutex::default() };

@@ -45,7 +45,7 @@ use crate::security::Security;
 use crate::settings;
 use crate::shell::{Clocks, Reporters, Shell, free_buffers, keep_validators};
 use crate::threads::Threads;
-use crate::tls::{Stores, for_service};
+use crate::tls::Stores;
 
 /// File descriptors reserved for everything but log files and connections: listeners, locks, timers, briefly opened
 /// directories and small files, and metrics scrapers.
@@ -136,7 +136,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let (configs, in_force) = watch::channel(Arc::new(config.clone()));
     beside.spawn(stores.clone().keep_refreshing(in_force.clone()));
     beside.spawn(levels.clone().follow(live.clone(), options.log_format.is_some()));
-    let services = Arc::new(Services::start(&config, for_service).await?);
+    let services = Arc::new(Services::start(&config).await?);
     // 4. Open the log directories, the metadata log and the partitions.
     let threads: Arc<dyn Runtime> = Threads::new(clocks, config.log.dirs.len() + 1)?;
     let network = Arc::new(TcpNetwork::new(in_force.clone(), stores.clone()));

@@ -18,7 +18,6 @@ use tokio::sync::watch;
 
 use crate::random::random_bytes;
 use crate::shell::{OpenFile, Shell};
-use crate::tls::for_service;
 
 /// Chooses the requests that are reported.
 #[derive(Debug, Default)]
@@ -187,7 +186,7 @@ pub(crate) async fn keep_tracing(shell: Arc<Shell>, mut settings: watch::Receive
     loop {
         let wanted = settings.borrow_and_update().traces.clone();
         let tracing = wanted.and_then(|config| {
-            let collector = Collector::start(config.endpoint.clone(), &resource, for_service);
+            let collector = Collector::start(config.endpoint.clone(), &resource);
             let collector = collector.inspect_err(|error| tracing::warn!("requests are not traced: {error:#}")).ok()?;
             Some(Arc::new(Tracing { config, collector, count: AtomicU64::new(0) }))
         });

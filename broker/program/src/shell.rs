@@ -18,7 +18,7 @@ use crate::audit::AuditLog;
 use crate::frames::{BUDGET_BYTES, Pool};
 use crate::metrics::RequestTimes;
 use crate::request_trace::Tracer;
-use crate::tls::{Stores, for_service};
+use crate::tls::Stores;
 
 /// The open file of a span.
 pub(crate) type OpenFile = DescriptorOf<Disk>;
@@ -148,7 +148,7 @@ pub(crate) async fn keep_validators(shell: Arc<Shell>) {
     loop {
         let config = shell.node.config();
         let prepared = tokio::select! {
-            prepared = shell.services.reconfigure(&config, for_service) => prepared,
+            prepared = shell.services.reconfigure(&config) => prepared,
             // A provider that hangs must not delay the next change.
             _ = shell.node.next_config(&config) => continue,
         };

@@ -110,8 +110,7 @@ impl Console {
     /// If a setting is unknown, invalid or unsafe, or the port is taken.
     pub fn open(keys: &Keys, mode: Mode, stop: Stop) -> Result<(Arc<Console>, TcpListener)> {
         let config = Config::read(keys, mode.finds_clusters)?;
-        let provider = config.methods.provider.clone();
-        let provider = provider.map(|provider| CodeFlow::new(provider, ottla_keystores::services::for_service));
+        let provider = config.methods.provider.clone().map(CodeFlow::new);
         let socket = listen(&config.listener)?;
         let console = Console {
             address: socket.local_addr()?,

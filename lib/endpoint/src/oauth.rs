@@ -17,8 +17,7 @@ struct Provider(Arc<Tokens>);
 pub(crate) fn source(properties: &Properties, module: &LoginModule) -> Result<Arc<dyn TokenSource>, PropertyError> {
     let config = OAuthClientConfig::read(properties, module).map_err(|(key, why)| invalid(key, why))?;
     config.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-    let tokens = Tokens::new(config, ottla_keystores::services::for_service);
-    let tokens = tokens.map_err(|error| invalid("sasl.jaas.config", format!("{error:#}")))?;
+    let tokens = Tokens::new(config).map_err(|error| invalid("sasl.jaas.config", format!("{error:#}")))?;
     Ok(Arc::new(Provider(Arc::new(tokens))))
 }
 

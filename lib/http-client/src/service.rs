@@ -13,6 +13,7 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Request, StatusCode};
 use ottla_config::broker::service::{HttpConfig, SecretSource, ServiceUrl};
+use ottla_keystores::services::for_service;
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -28,9 +29,6 @@ const RESPONSE_BYTES_MAX: usize = 4 << 20;
 const CALLS_MAX: usize = 16;
 /// How long connections and the trust store are reused. A renewed trust store takes effect after this time.
 const POOL_AGE_MAX: Duration = Duration::from_secs(60);
-
-/// Builds the TLS settings for a service, reading its trust store.
-pub type TlsSetup = fn(&HttpConfig) -> Result<rustls::ClientConfig>;
 
 /// The state of each endpoint, by its listener and its setting.
 pub type HealthTable = Arc<Mutex<BTreeMap<(Option<String>, String), Health>>>;
@@ -74,12 +72,10 @@ impl Timing {
 }
 
 /// Creates HTTP clients that report to one table, such as those of a listener.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Connector {
     /// The listener whose logins need the services, if there is one.
     pub listener: Option<String>,
-    /// The source of the TLS settings.
-    pub tls: TlsSetup,
     /// The table in which the clients count their calls.
     pub health: HealthTable,
 }
@@ -134,14 +130,8 @@ impl Connector {
 
     /// Creates a client with other proxies.
     pub fn client_with(&self, config: &HttpConfig, proxies: fn() -> Proxies) -> Result<Http> {
-        let pool = Mutex::new((Instant::now(), self.pool(config, proxies())?));
+        let pool = Mutex::new((Instant::now(), new_pool(config, proxies())?));
         Ok(Http { config: config.clone(), connector: self.clone(), proxies, pool, calls: Semaphore::new(CALLS_MAX) })
-    }
-
-    fn pool(&self, config: &HttpConfig, proxies: Proxies) -> Result<Pool> {
-        // Servers commonly close idle connections after five seconds, and a POST that races with the close cannot be
-        // retried.
-        Ok(Client::new((self.tls)(config)?, proxies, config.connect_timeout, Duration::from_secs(4)))
     }
 
     /// Counts a call, and logs when an endpoint starts or stops failing.
@@ -259,7 +249,7 @@ impl Http {
         let (created, pool) = &mut *self.pool.lock();
         if POOL_AGE_MAX <= created.elapsed() {
             *created = Instant::now();
-            match self.connector.pool(&self.config, (self.proxies)()) {
+            match new_pool(&self.config, (self.proxies)()) {
                 Ok(fresh) => *pool = fresh,
                 Err(error) => {
                     let listener = &self.connector.listener;
@@ -269,6 +259,11 @@ impl Http {
         }
         pool.clone()
     }
+}
+
+fn new_pool(config: &HttpConfig, proxies: Proxies) -> Result<Pool> {
+    // Servers commonly close idle connections after five seconds, and a POST that races with the close cannot be retried.
+    Ok(Client::new(for_service(config)?, proxies, config.connect_timeout, Duration::from_secs(4)))
 }
 
 /// Returns the body of a form.
@@ -288,13 +283,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_long_queue_is_an_error_only_while_the_endpoint_fails() {
-        let tls: TlsSetup = |_| {
-            Ok(rustls::ClientConfig::builder()
-                .with_root_certificates(rustls::RootCertStore::empty())
-                .with_no_client_auth())
-        };
-        let http =
-            Connector { listener: None, tls, health: HealthTable::default() }.client(&HttpConfig::default()).unwrap();
+        let http = Connector::default().client(&HttpConfig::default()).unwrap();
         let _flood = http.calls.acquire_many(CALLS_MAX as u32).await.unwrap();
         let (url, call) = (ServiceUrl::default(), Call::default());
         let mut calling = std::pin::pin!(http.call(&url, &call, Ok));

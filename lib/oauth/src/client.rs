@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use ottla_config::broker::oauth_client::{Grant, OAuthClientConfig};
 use ottla_config::broker::service::ServiceUrl;
-use ottla_http_client::service::{Call, CallError, Connector, HealthTable, Http, TlsSetup, form};
+use ottla_http_client::service::{Call, CallError, Connector, Http, form};
 use ottla_vocabulary::Secret;
 use serde_json::Value;
 use tokio::sync::Mutex;
@@ -59,8 +59,8 @@ impl Tokens {
     ///
     /// # Errors
     /// If the trust store cannot be read.
-    pub fn new(config: OAuthClientConfig, tls: TlsSetup) -> Result<Tokens> {
-        let http = Connector { listener: None, tls, health: HealthTable::default() }.client(&config.http)?;
+    pub fn new(config: OAuthClientConfig) -> Result<Tokens> {
+        let http = Connector::default().client(&config.http)?;
         Ok(Tokens { config, http, turn: Mutex::default(), state: parking_lot::Mutex::default() })
     }
 

@@ -13,7 +13,7 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use ottla_config::broker::oauth::{ALGORITHMS, ClaimRules, JwksConfig};
 use ottla_config::broker::service::{HttpConfig, ServiceUrl};
-use ottla_http_client::service::{Call, Connector, Http, TlsSetup, form};
+use ottla_http_client::service::{Call, Connector, Http, form};
 use ottla_vocabulary::{Secret, Timestamp};
 use serde_json::Value;
 use tokio::sync::OnceCell;
@@ -77,8 +77,8 @@ impl CodeFlow {
     ///
     /// # Errors
     /// If the trust store cannot be used.
-    pub fn new(config: CodeFlowConfig, tls: TlsSetup) -> Result<CodeFlow> {
-        let connector = Connector { listener: None, tls, health: Arc::default() };
+    pub fn new(config: CodeFlowConfig) -> Result<CodeFlow> {
+        let connector = Connector::default();
         Ok(CodeFlow { http: connector.client(&config.http)?, config, connector, endpoints: OnceCell::new() })
     }
 

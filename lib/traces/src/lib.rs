@@ -2,12 +2,11 @@
 //!
 //! A collector that is slow or down costs spans, never time of a request: the queue is bounded, and nothing is retried.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
 use ottla_config::broker::service::{HttpConfig, ServiceUrl};
-use ottla_http_client::service::{Call, Connector, TlsSetup};
+use ottla_http_client::service::{Call, Connector};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
@@ -57,9 +56,9 @@ impl Collector {
     ///
     /// # Errors
     /// If TLS cannot be set up.
-    pub fn start(endpoint: ServiceUrl, resource: &[(&'static str, Attribute)], tls: TlsSetup) -> Result<Collector> {
+    pub fn start(endpoint: ServiceUrl, resource: &[(&'static str, Attribute)]) -> Result<Collector> {
         // Its own table of health: a collector that is down is no reason for a condition on the cluster.
-        let http = Connector { listener: None, tls, health: Arc::default() }.client(&HttpConfig::default())?;
+        let http = Connector::default().client(&HttpConfig::default())?;
         let (sender, mut queue) = mpsc::channel(QUEUED_MAX);
         let resource = json!({ "attributes": attributes(resource) });
         tokio::spawn(async move {

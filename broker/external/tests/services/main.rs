@@ -10,11 +10,10 @@ mod opa;
 mod policies;
 
 use ottla_config::{BrokerConfig, Properties};
-use ottla_external::{Services, TlsSetup};
+use ottla_external::Services;
 use ottla_oauth::Rejection;
 use ottla_test_provider::{ISSUER, now};
 use ottla_vocabulary::{SaslMechanism, Secret, Timestamp};
-use rustls::{ClientConfig, RootCertStore};
 
 const NODE: &str =
     "process.roles=broker\nnode.id=1\nlisteners=NODES://a:1,CLIENTS://a:2\ninter.broker.listener.name=NODES
@@ -26,11 +25,8 @@ fn config(more: &str) -> Result<BrokerConfig, String> {
     loaded.map(|(config, _)| config).map_err(|errors| errors.to_string())
 }
 
-const TLS: TlsSetup =
-    |_| Ok(ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth());
-
 async fn start(more: &str) -> Result<Services, String> {
-    Services::start(&config(more)?, TLS).await.map_err(|error| format!("{error:#}"))
+    Services::start(&config(more)?).await.map_err(|error| format!("{error:#}"))
 }
 
 /// Returns the properties of OAUTHBEARER with Strimzi's options.

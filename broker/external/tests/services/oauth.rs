@@ -10,7 +10,7 @@ use ottla_test_provider::{
 use ottla_vocabulary::{SaslMechanism, Secret, Timestamp};
 use serde_json::json;
 
-use crate::{TLS, config, eventually, kafka, log_in, start, strimzi};
+use crate::{config, eventually, kafka, log_in, start, strimzi};
 
 fn by_keys(provider: &Provider, more: &str) -> String {
     strimzi(&format!(
@@ -175,12 +175,12 @@ async fn an_added_listener_may_use_a_provider_of_the_file_with_its_own_rules() {
     assert!(refusal.contains("must name the provider exactly as"), "{refusal}");
     let (token, now) = (Secret::new(provider.token("alice")), Timestamp(now() * 1000));
     let at_added = || services.authenticate("ADDED", SaslMechanism::OAuthBearer, (None, &token), now);
-    services.reconfigure(&add(by_keys(&provider, "")).unwrap().0, TLS).await.unwrap();
+    services.reconfigure(&add(by_keys(&provider, "")).unwrap().0).await.unwrap();
     assert_eq!(at_added().await.unwrap().user, "alice");
     let stricter = add(by_keys(&provider, "oauth.check.audience=true oauth.client.id=another")).unwrap().0;
-    services.reconfigure(&stricter, TLS).await.unwrap();
+    services.reconfigure(&stricter).await.unwrap();
     assert!(matches!(at_added().await, Err(Rejection::Invalid(_))));
-    services.reconfigure(&running, TLS).await.unwrap();
+    services.reconfigure(&running).await.unwrap();
     assert!(matches!(at_added().await, Err(Rejection::Unavailable(_))));
     assert_eq!(log_in(&services, token.reveal()).await.unwrap(), "alice");
 }

@@ -35,7 +35,6 @@ pub(crate) use explain::{explain, is_departure};
 pub(crate) use listener::{ActiveTls, Tls};
 pub(crate) use node_ids::node_ids;
 pub use ottla_keystores::distinguished_name;
-pub(crate) use ottla_keystores::services::for_service;
 
 /// Interval between checks for changed stores. Kubernetes itself takes up to a minute to update a mounted Secret.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
