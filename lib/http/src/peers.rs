@@ -14,6 +14,7 @@ use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::{StatusCode, Uri};
 use hyper_util::rt::TokioIo;
+use ottla_keystores::TrustRule;
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use rustls::pki_types::pem::PemObject;
@@ -25,7 +26,7 @@ use tokio_rustls::TlsConnector;
 use crate::fair::FORWARDED_FOR;
 use crate::message::{Body, Request, Response, upgrade};
 use crate::stream::Socket;
-use crate::tls::{Tls, peer_config};
+use crate::tls::Tls;
 
 /// The time limit for a connection with its handshake. Replicas are close to each other.
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(3);
@@ -87,7 +88,8 @@ impl Peers {
     /// If the text has no certificate.
     pub fn pinned(pem: &[u8]) -> anyhow::Result<Peers> {
         let certificate = CertificateDer::from_pem_slice(pem).ok().context("there is no certificate in PEM form")?;
-        let config = peer_config(vec![certificate], None)?.with_no_client_auth();
+        let rule = TrustRule::Pinned { certificates: vec![certificate], others: None };
+        let config = rule.apply(ClientConfig::builder()).with_no_client_auth();
         Ok(Peers { trust: Trust::Fixed(Arc::new(config)), kept: Mutex::default() })
     }
 

@@ -9,14 +9,13 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, ensure};
 use ottla_config::Properties;
 use ottla_config::broker::tls::{CIPHER_SUITES, ClientAuth};
-use ottla_keystores::{STORE_KEYS, StoreSettings, store};
+use ottla_keystores::{STORE_KEYS, StoreSettings, TrustRule, store};
 use parking_lot::Mutex;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{Resumption, WebPkiServerVerifier};
-use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, aws_lc_rs};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::crypto::{CryptoProvider, aws_lc_rs};
+use rustls::pki_types::CertificateDer;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
-use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, ServerConfig, SignatureScheme};
+use rustls::{ClientConfig, ServerConfig};
 use tokio_rustls::TlsAcceptor;
 
 /// The time between two checks for changed files. Kubernetes itself takes up to a minute to update a mounted Secret.
@@ -45,14 +44,6 @@ struct Loaded {
     certificate: CertificateDer<'static>,
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
-}
-
-/// Accepts the pinned certificates under any name, and others if the authorities vouch for them.
-#[derive(Debug)]
-struct PeerVerifier {
-    pinned: Vec<CertificateDer<'static>>,
-    authorities: Option<Arc<WebPkiServerVerifier>>,
-    algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl TlsSettings {
@@ -120,10 +111,9 @@ impl TlsSettings {
         }
 
         let certificate = identity.chain[0].clone();
-        let authorities =
-            authorities.map(|roots| WebPkiServerVerifier::builder_with_provider(roots, provider()).build());
-        let builder =
-            peer_config([certificate.clone()].into_iter().chain(previous).collect(), authorities.transpose()?)?;
+        let others = authorities.map(|roots| WebPkiServerVerifier::builder_with_provider(roots, provider()).build());
+        let certificates = [certificate.clone()].into_iter().chain(previous).collect();
+        let builder = TrustRule::Pinned { certificates, others: others.transpose()? }.apply(ClientConfig::builder());
         let mut client = match self.client_auth {
             ClientAuth::Required => builder.with_client_auth_cert(identity.chain, identity.key).map_err(unusable)?,
             ClientAuth::None | ClientAuth::Requested => builder.with_no_client_auth(),
@@ -184,56 +174,6 @@ impl Tls {
 
     fn current(&self) -> Arc<Loaded> {
         Arc::clone(&self.loaded.lock())
-    }
-}
-
-/// Starts the configuration of a client that trusts the pinned certificates and the authorities.
-pub(crate) fn peer_config(
-    pinned: Vec<CertificateDer<'static>>,
-    authorities: Option<Arc<WebPkiServerVerifier>>,
-) -> Result<rustls::ConfigBuilder<ClientConfig, rustls::client::WantsClientCert>> {
-    let provider = aws_lc_rs::default_provider();
-    let verifier = PeerVerifier { pinned, authorities, algorithms: provider.signature_verification_algorithms };
-    let builder = ClientConfig::builder_with_provider(Arc::new(provider)).with_safe_default_protocol_versions()?;
-    Ok(builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)))
-}
-
-impl ServerCertVerifier for PeerVerifier {
-    fn verify_server_cert(
-        &self,
-        certificate: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
-        ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        if self.pinned.iter().any(|pinned| pinned[..] == certificate[..]) {
-            return Ok(ServerCertVerified::assertion());
-        }
-        let authorities = self.authorities.as_ref().ok_or(CertificateError::UnknownIssuer)?;
-        authorities.verify_server_cert(certificate, intermediates, name, ocsp, now)
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        rustls::crypto::verify_tls12_signature(message, certificate, signature, &self.algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        rustls::crypto::verify_tls13_signature(message, certificate, signature, &self.algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
     }
 }
 

@@ -5,7 +5,8 @@
 //!
 //! Reading order: `properties` finds a store in a client's settings. [`store`] reads it in the format of `pem`, `pkcs12`
 //! or `jks`, using `der` and `encryption`. `name` formats a distinguished name as Kafka does. [`services`]
-//! turns a trust store into the TLS settings for calling a service.
+//! turns a trust store into the TLS settings for calling a service. `trust` has the exceptions to the usual check of a
+//! server's certificate.
 
 mod der;
 mod encryption;
@@ -16,6 +17,8 @@ mod pkcs12;
 mod properties;
 pub mod services;
 pub mod store;
+mod trust;
 
 pub use name::{distinguished_name, subject};
 pub use properties::{STORE_KEYS, StoreSettings};
+pub use trust::TrustRule;

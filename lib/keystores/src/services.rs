@@ -5,14 +5,11 @@ use std::sync::{Arc, LazyLock};
 use anyhow::{Context, Result};
 use ottla_config::broker::service::HttpConfig;
 use ottla_config::broker::tls::Store;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{WebPkiServerVerifier, verify_server_cert_signed_by_trust_anchor};
-use rustls::crypto::aws_lc_rs;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::client::WebPkiServerVerifier;
+use rustls::pki_types::CertificateDer;
+use rustls::{ClientConfig, RootCertStore};
 
-use crate::store;
+use crate::{TrustRule, store};
 
 static PUBLIC: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
     let mut authorities = RootCertStore::empty();
@@ -62,12 +59,11 @@ fn set_variables() -> Option<String> {
 pub fn for_service(config: &HttpConfig) -> Result<ClientConfig> {
     let authorities = config.truststore.as_ref().map_or_else(|| Ok(Arc::clone(&PUBLIC)), read);
     let authorities = authorities.with_context(|| store::name("truststore", &config.truststore))?;
-    let signatures = WebPkiServerVerifier::builder(Arc::clone(&authorities)).build()?;
+    // This also rejects an empty trust store.
+    let verifier = WebPkiServerVerifier::builder(Arc::clone(&authorities)).build()?;
     let builder = match config.verifies_host {
-        true => ClientConfig::builder().with_webpki_verifier(signatures),
-        false => ClientConfig::builder()
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(AnyHost { authorities, signatures })),
+        true => ClientConfig::builder().with_webpki_verifier(verifier),
+        false => TrustRule::AnyHost(authorities).apply(ClientConfig::builder()),
     };
     Ok(builder.with_no_client_auth())
 }
@@ -79,53 +75,6 @@ fn read(truststore: &Store) -> Result<Arc<RootCertStore>> {
         authorities.add(certificate)?;
     }
     Ok(Arc::new(authorities))
-}
-
-/// Verifies certificates but not host names, for an empty `ssl.endpoint.identification.algorithm`.
-#[derive(Debug)]
-pub struct AnyHost {
-    /// The trusted authorities.
-    pub authorities: Arc<RootCertStore>,
-    /// The verifier of the handshake's signatures.
-    pub signatures: Arc<WebPkiServerVerifier>,
-}
-
-impl ServerCertVerifier for AnyHost {
-    fn verify_server_cert(
-        &self,
-        own: &CertificateDer<'_>,
-        issuers: &[CertificateDer<'_>],
-        _host: &ServerName<'_>,
-        _ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        let own = ParsedCertificate::try_from(own)?;
-        let algorithms = aws_lc_rs::default_provider().signature_verification_algorithms.all;
-        verify_server_cert_signed_by_trust_anchor(&own, &self.authorities, issuers, now, algorithms)?;
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.signatures.verify_tls12_signature(message, certificate, signature)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.signatures.verify_tls13_signature(message, certificate, signature)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.signatures.supported_verify_schemes()
-    }
 }
 
 #[cfg(test)]

@@ -11,7 +11,6 @@ use ottla_config::broker::tls::{
     ClientAuth, KEYSTORE_FINGERPRINT, Store, TRUSTSTORE_FINGERPRINTS, TlsConfig, TlsVersion,
 };
 use ottla_keystores::distinguished_name;
-use ottla_keystores::services::AnyHost;
 use ottla_keystores::store::{self, Identity};
 use parking_lot::Mutex;
 use rustls::client::{Resumption, WebPkiServerVerifier, verify_server_cert_signed_by_trust_anchor};
@@ -336,8 +335,7 @@ fn client(
     let builder = if tls.host_verification {
         builder.with_webpki_verifier(verifier)
     } else {
-        let any_host = AnyHost { authorities: Arc::clone(authorities), signatures: verifier };
-        builder.dangerous().with_custom_certificate_verifier(Arc::new(any_host))
+        ottla_keystores::TrustRule::AnyHost(Arc::clone(authorities)).apply(builder)
     };
     let mut config = match identity {
         Some(identity) => builder.with_client_cert_resolver(resolver(tls, provider, identity)?),
