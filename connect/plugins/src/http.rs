@@ -19,15 +19,10 @@ use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::body::{Frame, Incoming};
 use hyper::header::{AUTHORIZATION, CONTENT_LENGTH, HOST, HeaderName, LOCATION, PROXY_AUTHORIZATION, USER_AGENT};
 use hyper::{Method, Request, StatusCode};
-use hyper_util::rt::TokioIo;
-use ottla_http_client::{Proxies, Proxy};
+use ottla_http_client::{ConnectError, Proxies, Proxy, Route};
 use rustls::ClientConfig;
-use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 
 pub(crate) use self::tls::authorities;
 pub(crate) use self::url::Url;
@@ -126,22 +121,12 @@ impl Http {
         let url = &call.url;
         let proxy = self.proxies.for_host(url.is_tls, &url.host, url.port)?;
         let request = render_request(call, proxy.filter(|_| !url.is_tls))?;
-        let peer = proxy.map_or((url.host.as_str(), url.port), |proxy| (proxy.host.as_str(), proxy.port));
+        let tls = url.is_tls.then(|| if call.is_insecure { tls::unverified() } else { Arc::clone(&self.verified) });
+        let route = Route { host: &url.host, port: url.port, tls, proxy, step_time_max: Some(SILENCE_MAX) };
         let exchange = async {
-            let connected = timeout(SILENCE_MAX, TcpStream::connect(peer)).await;
-            let mut stream = connected.unwrap_or_else(|elapsed| Err(elapsed.into())).map_err(|error| {
-                let peer = proxy.map_or_else(|| url.authority.clone(), ToString::to_string);
-                Transient(format!("cannot connect to {peer}: {error}. Check the address and the network"))
-            })?;
-            if !url.is_tls {
-                return send_on(stream, request, url).await;
-            }
-            if let Some(proxy) = proxy {
-                proxy.tunnel(&mut stream, &url.host, url.port).await.with_context(|| proxy.route_to(&url.host))?;
-            }
-            let config = if call.is_insecure { tls::unverified() } else { Arc::clone(&self.verified) };
-            let stream = TlsConnector::from(config).connect(ServerName::try_from(url.host.clone())?, stream).await;
-            send_on(stream.map_err(|error| handshake_error(url, &error))?, request, url).await
+            let mut sender = route.open().await.map_err(|error| connect_error(url, proxy, error))?;
+            let broken = |error| anyhow!(Transient(format!("the connection to {} failed: {error}", url.authority)));
+            sender.send_request(request).await.map_err(broken)
         };
         let limit = if matches!(call.payload, Payload::File(_)) { TRANSFER_MAX } else { SILENCE_MAX * 2 };
         let late = |_| Transient(format!("{} did not respond within {} s", url.authority, limit.as_secs()));
@@ -235,15 +220,15 @@ fn render_request(call: &Call<'_>, forwarding: Option<&Proxy>) -> Result<Request
     Ok(request.body(body)?)
 }
 
-async fn send_on(
-    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
-    request: Request<Body>,
-    url: &Url,
-) -> Result<hyper::Response<Incoming>> {
-    let broken = |error| Transient(format!("the connection to {} failed: {error}", url.authority));
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(broken)?;
-    tokio::spawn(connection);
-    Ok(sender.send_request(request).await.map_err(broken)?)
+fn connect_error(url: &Url, proxy: Option<&Proxy>, error: ConnectError) -> anyhow::Error {
+    match (error, proxy) {
+        (ConnectError::Tls(error), _) => handshake_error(url, &error),
+        (ConnectError::Tunnel(error), Some(proxy)) => error.context(proxy.route_to(&url.host)),
+        (ConnectError::Unreachable(error) | ConnectError::Tunnel(error), _) => {
+            let (peer, why) = (proxy.map_or_else(|| url.authority.clone(), ToString::to_string), error.root_cause());
+            anyhow!(Transient(format!("cannot connect to {peer}: {why}. Check the address and the network")))
+        }
+    }
 }
 
 fn handshake_error(url: &Url, error: &io::Error) -> anyhow::Error {

@@ -1,5 +1,4 @@
-//! A client with a pool of connections. Through a proxy, HTTPS uses a tunnel. Plain HTTP is forwarded instead, because
-//! proxies commonly allow tunnels only to port 443.
+//! A client with a pool of connections, which chooses the route of each by the environment's proxies.
 
 use std::error::Error;
 use std::io::{self, IoSlice};
@@ -8,20 +7,19 @@ use std::sync::Arc;
 use std::task::{self, Poll};
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use hyper::body::{Body, Incoming};
 use hyper::header::{HeaderValue, PROXY_AUTHORIZATION, USER_AGENT};
 use hyper::{Request, Response, Uri};
-use hyper_rustls::HttpsConnector;
 use hyper_util::client::legacy;
-use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
+use hyper_util::client::legacy::connect::{Connected, Connection};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use rustls::ClientConfig;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 use tower_service::Service;
 
 use crate::proxy::{Proxies, destination};
+use crate::route::{Route, Socket};
 
 /// The statuses by which a proxy says that it has not reached the server.
 const PROXY_FAILURES: [u16; 4] = [407, 502, 503, 504];
@@ -29,7 +27,7 @@ const PROXY_FAILURES: [u16; 4] = [407, 502, 503, 504];
 /// An HTTP/1.1 client for requests with bodies of type `B`. Clones share their connections.
 #[derive(Debug)]
 pub struct Client<B> {
-    pool: legacy::Client<HttpsConnector<Connector>, B>,
+    pool: legacy::Client<Router, B>,
     proxies: Arc<Proxies>,
 }
 
@@ -45,14 +43,10 @@ where
 {
     /// Creates a client that closes connections that were idle for `idle_max`.
     pub fn new(tls: ClientConfig, proxies: Proxies, connect_max: Duration, idle_max: Duration) -> Client<B> {
-        let mut tcp = HttpConnector::new();
-        tcp.enforce_http(false);
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(connect_max));
         let proxies = Arc::new(proxies);
-        let connector = HttpsConnector::from((Connector { tcp, proxies: Arc::clone(&proxies), connect_max }, tls));
+        let router = Router { tls: Arc::new(tls), proxies: Arc::clone(&proxies), connect_max };
         let mut builder = legacy::Client::builder(TokioExecutor::new());
-        Client { pool: builder.pool_timer(TokioTimer::new()).pool_idle_timeout(idle_max).build(connector), proxies }
+        Client { pool: builder.pool_timer(TokioTimer::new()).pool_idle_timeout(idle_max).build(router), proxies }
     }
 
     /// Sends a request with an absolute URL, and waits for the headers of the response.
@@ -77,31 +71,25 @@ where
     }
 }
 
-/// Opens the connection below TLS.
+/// Opens the connections of the pool.
 #[derive(Clone)]
-struct Connector {
-    tcp: HttpConnector,
+struct Router {
+    tls: Arc<ClientConfig>,
     proxies: Arc<Proxies>,
     connect_max: Duration,
 }
 
-impl Connector {
-    async fn connect(mut self, url: Uri) -> Result<Stream> {
-        let Some(proxy) = self.proxies.for_service(&url)? else {
-            return Ok(Stream { tcp: self.tcp.call(url).await?.into_inner(), is_forwarded: false });
-        };
-        let (is_tls, host, port) = destination(&url);
-        let address: Uri = format!("http://{proxy}").parse()?;
-        let mut tcp = self.tcp.call(address).await?.into_inner();
-        if is_tls {
-            let opened = tokio::time::timeout(self.connect_max, proxy.tunnel(&mut tcp, host, port)).await;
-            opened.map_err(|_| anyhow!("it opened no tunnel within {:?}", self.connect_max))??;
-        }
-        Ok(Stream { tcp, is_forwarded: !is_tls })
+impl Router {
+    async fn connect(self, url: Uri) -> Result<Stream> {
+        let scheme = url.scheme_str().unwrap_or_default();
+        ensure!(matches!(scheme, "http" | "https"), "unsupported scheme {scheme}");
+        let ((is_tls, host, port), proxy) = (destination(&url), self.proxies.for_service(&url)?);
+        let route = Route { host, port, tls: is_tls.then_some(self.tls), proxy, step_time_max: Some(self.connect_max) };
+        Ok(Stream { socket: route.connect().await?, is_forwarded: proxy.is_some() && !is_tls })
     }
 }
 
-impl Service<Uri> for Connector {
+impl Service<Uri> for Router {
     type Response = TokioIo<Stream>;
     type Error = anyhow::Error;
     type Future = Pin<Box<dyn Future<Output = Result<TokioIo<Stream>>> + Send>>;
@@ -111,14 +99,14 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, url: Uri) -> Self::Future {
-        let connector = self.clone();
-        Box::pin(async move { connector.connect(url).await.map(TokioIo::new) })
+        let router = self.clone();
+        Box::pin(async move { router.connect(url).await.map(TokioIo::new) })
     }
 }
 
 /// A connection that tells hyper whether its requests need the whole URL as their target.
 struct Stream {
-    tcp: TcpStream,
+    socket: Box<dyn Socket>,
     is_forwarded: bool,
 }
 
@@ -130,13 +118,13 @@ impl Connection for Stream {
 
 impl AsyncRead for Stream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.tcp).poll_read(cx, into)
+        Pin::new(&mut self.socket).poll_read(cx, into)
     }
 }
 
 impl AsyncWrite for Stream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.tcp).poll_write(cx, bytes)
+        Pin::new(&mut self.socket).poll_write(cx, bytes)
     }
 
     fn poll_write_vectored(
@@ -144,19 +132,19 @@ impl AsyncWrite for Stream {
         cx: &mut task::Context<'_>,
         parts: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.tcp).poll_write_vectored(cx, parts)
+        Pin::new(&mut self.socket).poll_write_vectored(cx, parts)
     }
 
-    /// Returns true for TCP. Otherwise hyper would copy every body into its own buffer.
+    /// Returns true for TCP and TLS. Otherwise hyper would copy every body into its own buffer.
     fn is_write_vectored(&self) -> bool {
-        self.tcp.is_write_vectored()
+        self.socket.is_write_vectored()
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.tcp).poll_flush(cx)
+        Pin::new(&mut self.socket).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.tcp).poll_shutdown(cx)
+        Pin::new(&mut self.socket).poll_shutdown(cx)
     }
 }

@@ -111,7 +111,7 @@ impl Proxy {
     ///
     /// # Errors
     /// If the proxy refuses, or the connection breaks.
-    pub async fn tunnel(&self, stream: &mut TcpStream, host: &str, port: u16) -> Result<()> {
+    pub(crate) async fn tunnel(&self, stream: &mut TcpStream, host: &str, port: u16) -> Result<()> {
         let (target, agent) = (authority(host, port), crate::USER_AGENT);
         let login = self.authorization().map(|value| format!("Proxy-Authorization: {value}\r\n")).unwrap_or_default();
         let request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\nUser-Agent: {agent}\r\n{login}\r\n");
@@ -164,7 +164,8 @@ pub(crate) fn destination(url: &Uri) -> (bool, &str, u16) {
     (is_tls, url.host().unwrap_or_default().trim_matches(['[', ']']), port)
 }
 
-fn authority(host: &str, port: u16) -> String {
+/// Returns `host:port`, with brackets around an IPv6 address.
+pub fn authority(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 

@@ -6,26 +6,24 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, bail};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
 use http_body_util::{BodyExt, Full};
-use hyper::client::conn::http1::{self, SendRequest};
+use hyper::client::conn::http1::SendRequest;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::{StatusCode, Uri};
 use hyper_util::rt::TokioIo;
+use ottla_http_client::Route;
 use ottla_keystores::TrustRule;
 use parking_lot::Mutex;
 use rustls::ClientConfig;
+use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName};
-use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
-use tokio_rustls::TlsConnector;
 
 use crate::fair::FORWARDED_FOR;
 use crate::message::{Body, Request, Response, upgrade};
-use crate::stream::Socket;
 use crate::tls::Tls;
 
 /// The time limit for a connection with its handshake. Replicas are close to each other.
@@ -139,7 +137,8 @@ impl Peers {
             Some(sender) => sender,
             None => {
                 let connected = timeout(CONNECT_TIME_MAX, Box::pin(self.connect(to))).await;
-                connected.unwrap_or_else(|late| Err(late.into())).map_err(|error| unreachable(error.to_string()))?
+                let connected = connected.unwrap_or_else(|late| Err(late.into()));
+                connected.map_err(|error| unreachable(error.root_cause().to_string()))?
             }
         };
         let mut response = match timeout(wait_max, sender.try_send_request(request.map(Full::new))).await {
@@ -176,34 +175,21 @@ impl Peers {
         kept.remove(place).map(|(_, _, sender)| sender)
     }
 
-    async fn connect(&self, to: &Origin) -> io::Result<Sender> {
-        let config = match &self.trust {
+    async fn connect(&self, to: &Origin) -> anyhow::Result<Sender> {
+        let tls = match &self.trust {
             _ if !to.is_tls => None,
-            Trust::Nobody => return Err(io::Error::other("it uses TLS, and this server has no certificates")),
+            Trust::Nobody => bail!("it uses TLS, and this server has no certificates"),
             Trust::Listener(tls) => Some(tls.for_peers()),
             Trust::Fixed(config) => Some(Arc::clone(config)),
         };
-        let socket = TcpStream::connect((to.host.as_str(), to.port)).await?;
-        socket.set_nodelay(true)?;
-        let socket: Box<dyn Socket> = match config {
-            Some(config) => {
-                let name = ServerName::try_from(to.host.clone()).map_err(io::Error::other)?;
-                Box::new(TlsConnector::from(config).connect(name, socket).await?)
-            }
-            None => Box::new(socket),
-        };
-        let (sender, connection) = http1::handshake(TokioIo::new(socket)).await.map_err(io::Error::other)?;
-        // The task ends when the sender and the last response are dropped. Its errors also fail the request.
-        tokio::spawn(connection.with_upgrades());
-        Ok(sender)
+        Ok(Route { host: &to.host, port: to.port, tls, proxy: None, step_time_max: None }.open().await?)
     }
 }
 
 impl Origin {
     /// Returns `host:port`.
     pub fn authority(&self) -> String {
-        let Origin { host, port, .. } = self;
-        if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+        ottla_http_client::authority(&self.host, self.port)
     }
 
     /// Parses `http://host:port` or `https://host:port`. The host may be empty.
