@@ -5,32 +5,20 @@
 //! That thread never blocks: because the node holds its locks during writes, it is queried on other threads with a
 //! timeout, after which probes get the last known state.
 
-use std::collections::VecDeque;
-use std::convert::Infallible;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use bytes::Bytes;
-use http_body_util::Full;
-use hyper::header::{ALLOW, CONTENT_TYPE, HeaderValue};
-use hyper::service::service_fn;
-use hyper::{Method, Request, Response, StatusCode};
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper::header::{ALLOW, HeaderValue};
+use hyper::{Method, StatusCode, Uri};
+use ottla_probes::{Failure, OneAtATime, Response, Server, line};
 use parking_lot::Mutex;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
-use tokio::sync::{Notify, Semaphore, oneshot};
+use tokio::sync::oneshot;
 
-/// There are few scrapers. At this limit a new connection replaces the oldest: if it had to wait, a few idle
-/// connections could make the liveness probe time out, and Kubernetes would kill the broker.
-const CONNECTIONS_MAX: usize = 16;
-/// The time limit for receiving the headers of a request.
-const HEAD_TIME_MAX: Duration = Duration::from_secs(10);
-/// The time limit from a request until its response is sent. A page stays in memory meanwhile, and can be large.
-const EXCHANGE_TIME_MAX: Duration = Duration::from_secs(30);
+/// There are few scrapers, and each connection takes a file descriptor from the node's reserve.
+const SERVER: Server = Server { connections_max: 16, idle_time_max: Duration::from_secs(10), log };
 /// How long a probe waits for the node; Kubernetes waits a second by default.
 const PROBE_WAIT_MAX: Duration = Duration::from_millis(300);
 /// A node that has not responded for this long is reported as not ready. It stays alive, because a restart would not
@@ -94,7 +82,7 @@ impl Health {
             runtime.block_on(async {
                 match TcpListener::from_std(socket) {
                     Ok(listener) => tokio::select! {
-                        () = serve(listener, cache) => {}
+                        () = SERVER.serve(listener, move |method, uri| respond(method, uri, Arc::clone(&cache))) => {}
                         // Stopped, or dropped because startup failed.
                         _ = ended => {}
                     },
@@ -122,115 +110,66 @@ impl Health {
 struct QueryCache {
     answers: Arc<dyn Answers>,
     last: Mutex<(Instant, ProcessState)>,
-    looking: Arc<Semaphore>,
-    measuring: Arc<Semaphore>,
+    looking: OneAtATime,
+    measuring: OneAtATime,
 }
 
 impl QueryCache {
     fn new(answers: Arc<dyn Answers>) -> QueryCache {
         let last = Mutex::new((Instant::now(), ProcessState::Busy("starting")));
-        let one = || Arc::new(Semaphore::new(1));
-        QueryCache { answers, last, looking: one(), measuring: one() }
+        QueryCache { answers, last, looking: OneAtATime::default(), measuring: OneAtATime::default() }
     }
 
     /// Returns the node's last known state and its age.
     async fn process_state(self: &Arc<Self>) -> (ProcessState, Duration) {
         let cache = Arc::clone(self);
-        let look = async {
-            let Ok(place) = Arc::clone(&self.looking).acquire_owned().await else { return };
-            let looked = tokio::task::spawn_blocking(move || {
-                let process_state = cache.answers.process_state();
-                *cache.last.lock() = (Instant::now(), process_state);
-                drop(place);
-            });
-            if let Err(error) = looked.await {
-                tracing::error!("query the state of the node: {error}");
-            }
-        };
+        let look = self.looking.run(move || {
+            let process_state = cache.answers.process_state();
+            *cache.last.lock() = (Instant::now(), process_state);
+        });
         // After a timeout, respond with the cached state.
-        let _ = tokio::time::timeout(PROBE_WAIT_MAX, look).await;
+        if let Ok(Err(error)) = tokio::time::timeout(PROBE_WAIT_MAX, look).await {
+            tracing::error!("query the state of the node: {error}");
+        }
         let (at, process_state) = self.last.lock().clone();
         (process_state, at.elapsed())
     }
 
     async fn metrics(self: &Arc<Self>, names: Names) -> Option<String> {
         let answers = Arc::clone(&self.answers);
-        let measure = async {
-            let place = Arc::clone(&self.measuring).acquire_owned().await.ok()?;
-            let measured = tokio::task::spawn_blocking(move || {
-                let text = answers.metrics(names);
-                drop(place);
-                text
-            });
-            measured.await.inspect_err(|error| tracing::error!("measure the node: {error}")).ok()
-        };
-        tokio::time::timeout(METRICS_MAX, measure).await.ok().flatten()
+        let measured = tokio::time::timeout(METRICS_MAX, self.measuring.run(move || answers.metrics(names))).await;
+        measured.ok()?.inspect_err(|error| tracing::error!("measure the node: {error}")).ok()
     }
 }
 
-/// Serves until the task is dropped.
-async fn serve(listener: TcpListener, cache: Arc<QueryCache>) {
-    let mut open = VecDeque::<tokio::task::JoinHandle<()>>::new();
-    loop {
-        let (stream, peer) = match listener.accept().await {
-            Ok(accepted) => accepted,
-            Err(error) => {
-                tracing::warn!("accept a connection for metrics: {error}");
-                tokio::time::sleep(Duration::from_millis(100)).await;
-                continue;
-            }
-        };
-        open.retain(|task| !task.is_finished());
-        if CONNECTIONS_MAX <= open.len()
-            && let Some(oldest) = open.pop_front()
-        {
-            oldest.abort();
-            // Wait for its socket to be closed, so that a flood cannot use up the file descriptors.
-            let _ = oldest.await;
+fn log(failure: Failure) {
+    match failure {
+        Failure::Accept(error) => tracing::warn!("accept a connection for metrics: {error}"),
+        Failure::Broken(peer, error) => tracing::debug!(%peer, "a connection for metrics ended: {error}"),
+        Failure::Stalled(peer) => {
+            tracing::debug!(%peer, "closed a connection for metrics that did not read its response");
         }
-        open.push_back(tokio::spawn(connection(stream, peer, Arc::clone(&cache))));
     }
 }
 
-async fn connection(stream: impl AsyncRead + AsyncWrite + Unpin, peer: SocketAddr, cache: Arc<QueryCache>) {
-    let requested = &Notify::new();
-    let service = service_fn(move |request| {
-        requested.notify_one();
-        let cache = Arc::clone(&cache);
-        async move { Ok::<_, Infallible>(respond(&request, &cache).await) }
-    });
-    let connection = hyper::server::conn::http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(HEAD_TIME_MAX)
-        .max_buf_size(16 * 1024)
-        .serve_connection(TokioIo::new(stream), service);
-    let stalled = async { while tokio::time::timeout(EXCHANGE_TIME_MAX, requested.notified()).await.is_ok() {} };
-    tokio::select! {
-        ended = connection => if let Err(error) = ended {
-            tracing::debug!(%peer, "a connection for metrics ended: {error}");
-        },
-        () = stalled => tracing::debug!(%peer, "closed a connection for metrics that did not read its response"),
-    }
-}
-
-async fn respond<B>(request: &Request<B>, cache: &Arc<QueryCache>) -> Response<Full<Bytes>> {
-    if !matches!(*request.method(), Method::GET | Method::HEAD) {
-        let mut response = plain(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD");
+async fn respond(method: Method, uri: Uri, cache: Arc<QueryCache>) -> Response {
+    if !matches!(method, Method::GET | Method::HEAD) {
+        let mut response = line(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD");
         response.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
         return response;
     }
-    let names = if request.uri().query() == Some("names=default") { Names::Default } else { Names::Configured };
-    match request.uri().path() {
+    let names = if uri.query() == Some("names=default") { Names::Default } else { Names::Configured };
+    match uri.path() {
         "/healthz" => answer(health(cache.process_state().await.0)),
         "/readyz" => {
             let (process_state, age) = cache.process_state().await;
             answer(readiness(process_state, age))
         }
         "/metrics" => match cache.metrics(names).await {
-            Some(page) => reply(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", Bytes::from(page)),
+            Some(page) => ottla_probes::metrics(page),
             None => answer(Err("the node did not report its metrics in time; it may be waiting for a disk".to_owned())),
         },
-        _ => plain(StatusCode::NOT_FOUND, "not found; try /healthz, /readyz or /metrics"),
+        _ => line(StatusCode::NOT_FOUND, "not found; try /healthz, /readyz or /metrics"),
     }
 }
 
@@ -252,27 +191,17 @@ fn readiness(process_state: ProcessState, age: Duration) -> Result<(), String> {
     }
 }
 
-fn answer(state: Result<(), String>) -> Response<Full<Bytes>> {
+fn answer(state: Result<(), String>) -> Response {
     match state {
-        Ok(()) => plain(StatusCode::OK, "ok"),
-        Err(why) => plain(StatusCode::SERVICE_UNAVAILABLE, &why),
+        Ok(()) => line(StatusCode::OK, "ok"),
+        Err(why) => line(StatusCode::SERVICE_UNAVAILABLE, &why),
     }
-}
-
-fn plain(status: StatusCode, text: &str) -> Response<Full<Bytes>> {
-    reply(status, "text/plain; charset=utf-8", Bytes::from(format!("{text}\n")))
-}
-
-fn reply(status: StatusCode, content_type: &'static str, body: Bytes) -> Response<Full<Bytes>> {
-    let mut response = Response::new(Full::new(body));
-    *response.status_mut() = status;
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
-    response
 }
 
 #[cfg(test)]
 mod tests {
     use std::io::{Read, Write};
+    use std::net::SocketAddr;
     use std::sync::mpsc::{Receiver, Sender, channel};
 
     use super::*;
@@ -383,23 +312,12 @@ mod tests {
         health.stop();
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_client_that_does_not_read_its_page_is_disconnected() {
-        let (mut client, server) = tokio::io::duplex(64);
-        let request = b"GET /metrics HTTP/1.1\r\nConnection: close\r\n\r\n";
-        tokio::io::AsyncWriteExt::write_all(&mut client, request).await.unwrap();
-        let answers = Told(Mutex::new(channel::<ProcessState>().1), "ottla_up 1\n");
-        let start = tokio::time::Instant::now();
-        let serving = connection(server, ([127, 0, 0, 1], 1).into(), Arc::new(QueryCache::new(Arc::new(answers))));
-        tokio::time::timeout(2 * EXCHANGE_TIME_MAX, serving).await.expect("the connection is closed");
-        assert!(EXCHANGE_TIME_MAX <= start.elapsed(), "the client had time to read");
-    }
-
     #[test]
     fn idle_connections_keep_no_probe_waiting() {
         let (health, address, _tell) = health::<String>();
         // If each held its place until its timeout, the probe would wait for longer than `ask` does.
-        let idle: Vec<_> = (0..5 * CONNECTIONS_MAX).map(|_| std::net::TcpStream::connect(address).unwrap()).collect();
+        let idle: Vec<_> =
+            (0..5 * SERVER.connections_max).map(|_| std::net::TcpStream::connect(address).unwrap()).collect();
         check(address, "GET /healthz", OK, "ok\n");
         drop(idle);
         health.stop();

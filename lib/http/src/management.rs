@@ -5,19 +5,15 @@
 
 use std::sync::Arc;
 
-use hyper::{Method, StatusCode};
+use hyper::{Method, StatusCode, Uri};
+use ottla_probes::{Failure, OneAtATime, Response, Server, line};
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
 
 use crate::limits::Limits;
-use crate::message::{Request, Response, empty, response};
-use crate::server::{Server, Stop};
+use crate::server::Stop;
 
 /// There are few probes and scrapers.
 const CONNECTIONS_MAX: usize = 32;
-const TEXT: &str = "text/plain; charset=utf-8";
-/// The media type of a page of metrics.
-pub const METRICS_TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// The source of the responses. A process that responds at all is healthy: a restart would not bring its brokers back.
 pub trait Probes: Send + Sync + 'static {
@@ -33,28 +29,47 @@ pub trait Probes: Send + Sync + 'static {
 
 /// Serves the management port until the future is dropped. Once `stop` is requested, the process is reported as not ready.
 pub async fn serve(socket: TcpListener, stop: Stop, probes: Arc<impl Probes>) {
-    let limits = Limits { connections_max: CONNECTIONS_MAX, body_bytes_max: 0, ..Limits::default() };
-    let scrapes = Arc::new(Semaphore::new(1));
-    let handler = move |request| respond(Arc::clone(&probes), stop.is_requested(), Arc::clone(&scrapes), request);
-    Server { limits, ..Server::default() }.serve(socket, Stop::default(), handler).await;
+    let server = Server { connections_max: CONNECTIONS_MAX, idle_time_max: Limits::default().idle_time_max, log };
+    let scrapes = OneAtATime::default();
+    let handler = move |method, uri| respond(Arc::clone(&probes), stop.is_requested(), scrapes.clone(), method, uri);
+    server.serve(socket, handler).await;
 }
 
-async fn respond(probes: Arc<impl Probes>, is_stopping: bool, scrapes: Arc<Semaphore>, request: Request) -> Response {
-    let unwell = |why: &str| response(StatusCode::INTERNAL_SERVER_ERROR, TEXT, format!("{why}\n"));
-    match request.uri.path() {
-        _ if request.method != Method::GET && request.method != Method::HEAD => empty(StatusCode::METHOD_NOT_ALLOWED),
+async fn respond(
+    probes: Arc<impl Probes>,
+    is_stopping: bool,
+    scrapes: OneAtATime,
+    method: Method,
+    uri: Uri,
+) -> Response {
+    let unwell = |why: &str| line(StatusCode::INTERNAL_SERVER_ERROR, why);
+    match uri.path() {
+        _ if method != Method::GET && method != Method::HEAD => empty(StatusCode::METHOD_NOT_ALLOWED),
         "/healthy" => empty(StatusCode::OK),
         "/ready" if is_stopping => unwell("stopping"),
         "/ready" => probes.readiness().map_or_else(|why| unwell(&why), |()| empty(StatusCode::OK)),
-        "/metrics" => {
-            // One scrape at a time, so that scrapers cannot occupy all blocking threads.
-            let permit = scrapes.acquire_owned().await;
-            match tokio::task::spawn_blocking(move || (probes.metrics(), permit).0).await {
-                Ok(Some(page)) => response(StatusCode::OK, METRICS_TEXT, page),
-                Ok(None) => response(StatusCode::NOT_FOUND, TEXT, "metrics are off\n"),
-                Err(error) => unwell(&error.to_string()),
-            }
+        "/metrics" => match scrapes.run(move || probes.metrics()).await {
+            Ok(Some(page)) => ottla_probes::metrics(page),
+            Ok(None) => line(StatusCode::NOT_FOUND, "metrics are off"),
+            Err(error) => unwell(&error.to_string()),
+        },
+        _ => line(StatusCode::NOT_FOUND, "not found; try /healthy, /ready or /metrics"),
+    }
+}
+
+fn empty(status: StatusCode) -> Response {
+    crate::empty(status).map(|_| Default::default())
+}
+
+/// Logs under the targets that the same failures have on the API port.
+fn log(failure: Failure) {
+    match failure {
+        Failure::Accept(error) => {
+            tracing::warn!(target: "ottla_http::server", "cannot accept an HTTP connection: {error}");
         }
-        _ => response(StatusCode::NOT_FOUND, TEXT, "not found; try /healthy, /ready or /metrics\n"),
+        Failure::Broken(_, error) => {
+            tracing::debug!(target: "ottla_http::exchange", %error, "an HTTP connection failed");
+        }
+        Failure::Stalled(_) => {}
     }
 }
