@@ -6,6 +6,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use ottla_harness::certificates::Certificates;
 use ottla_plugins::{FetchOptions, fetch};
+use ottla_test_provider::{PROXIED_HOST, is_rerun, rerun_with, start_proxy};
 use serde_json::json;
 use tar::EntryType::{self, Char, Link, Regular, Symlink};
 use tempfile::tempdir;
@@ -163,6 +164,25 @@ fn a_private_certificate_needs_its_ca_or_insecure() {
     options.ca_files.push(certificates.authority);
     fetch(&jar("b", false), &options).unwrap();
     assert_fails(fetch(&jar("downgrade", false), &options), &["not encrypted"]);
+}
+
+#[test]
+fn downloads_follow_the_proxies_of_the_environment() {
+    if !is_rerun() {
+        let (test, proxy) = ("fetch::downloads_follow_the_proxies_of_the_environment", start_proxy());
+        rerun_with(test, &[("HTTP_PROXY", &proxy), ("HTTPS_PROXY", &proxy)]);
+        return;
+    }
+    let directory = tempdir().unwrap();
+    let certificates = Certificates::create(directory.path()).unwrap();
+    let options = FetchOptions::new(directory.path().join("plugins"));
+    let jar = |url: &str| plugin(&[json!({"type": "jar", "url": url, "insecure": true, "sha512sum": SUM_OF_ABC})]);
+    for tls in [None, Some(&certificates)] {
+        let server = Server::start(tls, |_| ok("abc"));
+        fetch(&jar(&server.url.replace("127.0.0.1", PROXIED_HOST)), &options).unwrap();
+        assert_eq!(server.requests().len(), 1);
+    }
+    assert_fails(fetch(&jar("https://other.invalid/a"), &options), &["add the host to NO_PROXY", "502"]);
 }
 
 #[test]
