@@ -174,8 +174,17 @@ impl Drop for Traced {
     }
 }
 
-/// Keeps the tracer in line with the settings, until the task is dropped.
-pub(crate) async fn keep_tracing(shell: Arc<Shell>, mut settings: watch::Receiver<OttlaConfig>) {
+/// Applies the settings at once, so that the first request is traced too. The returned task applies their changes.
+pub(crate) fn keep_tracing(shell: Arc<Shell>, mut settings: watch::Receiver<OttlaConfig>) -> impl Future<Output = ()> {
+    configure(&shell, &mut settings);
+    async move {
+        while settings.changed().await.is_ok() {
+            configure(&shell, &mut settings);
+        }
+    }
+}
+
+fn configure(shell: &Shell, settings: &mut watch::Receiver<OttlaConfig>) {
     let identity = shell.node.identity();
     let resource = [
         ("service.name", Attribute::Text("ottla-broker".to_owned())),
@@ -183,19 +192,14 @@ pub(crate) async fn keep_tracing(shell: Arc<Shell>, mut settings: watch::Receive
         ("service.instance.id", Attribute::Text(identity.node_id.to_string())),
         ("kafka.cluster.id", Attribute::Text(identity.cluster_id.to_string())),
     ];
-    loop {
-        let wanted = settings.borrow_and_update().traces.clone();
-        let tracing = wanted.and_then(|config| {
-            let collector = Collector::start(config.endpoint.clone(), &resource);
-            let collector = collector.inspect_err(|error| tracing::warn!("requests are not traced: {error:#}")).ok()?;
-            Some(Arc::new(Tracing { config, collector, count: AtomicU64::new(0) }))
-        });
-        shell.tracer.is_on.store(tracing.is_some(), Ordering::Relaxed);
-        *shell.tracer.tracing.write() = tracing;
-        if settings.changed().await.is_err() {
-            return;
-        }
-    }
+    let wanted = settings.borrow_and_update().traces.clone();
+    let tracing = wanted.and_then(|config| {
+        let collector = Collector::start(config.endpoint.clone(), &resource);
+        let collector = collector.inspect_err(|error| tracing::warn!("requests are not traced: {error:#}")).ok()?;
+        Some(Arc::new(Tracing { config, collector, count: AtomicU64::new(0) }))
+    });
+    shell.tracer.is_on.store(tracing.is_some(), Ordering::Relaxed);
+    *shell.tracer.tracing.write() = tracing;
 }
 
 #[cfg(test)]
