@@ -27,10 +27,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use ottla_console_kubernetes::Found;
-use ottla_external::oauth::code_flow::CodeFlow;
 use ottla_http::fair::Turns;
 pub use ottla_http::program::Arguments;
 use ottla_http::{Counters, Keys, Limits, Origin, Properties, Server, Stop, Tls, bind, management, program};
+use ottla_oauth::code_flow::CodeFlow;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
@@ -110,8 +110,7 @@ impl Console {
     /// If a setting is unknown, invalid or unsafe, or the port is taken.
     pub fn open(keys: &Keys, mode: Mode, stop: Stop) -> Result<(Arc<Console>, TcpListener)> {
         let config = Config::read(keys, mode.finds_clusters)?;
-        let provider = config.methods.provider.clone();
-        let provider = provider.map(|provider| CodeFlow::new(provider, ottla_keystores::services::for_service));
+        let provider = config.methods.provider.clone().map(CodeFlow::new);
         let socket = listen(&config.listener)?;
         let console = Console {
             address: socket.local_addr()?,
