@@ -1,6 +1,6 @@
-//! The log of a broker, an operator or a native worker: text or JSON, with levels and a format that change at run time.
+//! A program's log: text or JSON, with levels and a format that change at run time.
 //!
-//! All three write the same JSON fields, which docs/observe/logs.md lists. Deliberately not here: where the levels come from,
+//! All programs write the same JSON fields, which docs/observe/logs.md lists. Deliberately not here: where the levels come from,
 //! and Log4j's files (`ottla_config::log4j`).
 //!
 //! Reading order: [`Log`], `filter` (which events are written), [`FollowedFile`].
