@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_api::peer::Proof;
+use ottla_api::Proof;
 use ottla_api::{Close, Listener, ListenerRole, PendingLogin, Session};
 use ottla_sasl::TokenKey;
 use ottla_vocabulary::{Principal, Secret, Timestamp};

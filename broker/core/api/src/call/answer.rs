@@ -1,0 +1,196 @@
+//! The answer to a request, in the form in which the shell sends it.
+//!
+//! A reply consists of bytes with file spans spliced in, so fetched records bypass the broker's memory wherever the
+//! shell can send directly from a file. A request that cannot be answered closes its connection. Inside this crate that
+//! is a [`Failure`], which becomes a [`Close`] once the API and version are known.
+
+use ottla_commit_log::{Files, LogFile, SpanOf};
+use ottla_waiting::{Disk, MaybeReady};
+use ottla_wire::{ErrorCode, WireError};
+
+use crate::call::response::{Encoded, Head};
+
+/// The open file that a span refers to.
+pub type DescriptorOf<F> = <<F as Files>::File as LogFile>::Descriptor;
+
+/// A complete response, including its four-byte length prefix.
+#[derive(Debug)]
+pub struct Reply<D> {
+    /// All bytes except the spliced spans.
+    pub bytes: Vec<u8>,
+    /// The file spans, ordered by their position in the response.
+    pub splices: Vec<Splice<D>>,
+    /// How long the shell must stop reading from the connection after sending the reply, to enforce a quota (KIP-219).
+    pub mute_ms: u32,
+}
+
+/// A file span that is part of a reply.
+#[derive(Debug)]
+pub struct Splice<D> {
+    /// The index in `bytes` at which the span is inserted.
+    pub at: usize,
+    /// The file.
+    pub descriptor: D,
+    /// The span's position in the file.
+    pub position: u64,
+    /// The span's length in bytes.
+    pub length: u32,
+    /// The disk that holds the file. Sending the span may block on it.
+    pub disk: Disk,
+}
+
+impl<D> Reply<D> {
+    /// Returns the total length of the reply.
+    pub fn length(&self) -> u64 {
+        self.bytes.len() as u64 + self.splices.iter().map(|splice| u64::from(splice.length)).sum::<u64>()
+    }
+}
+
+impl<D> From<Encoded> for Reply<D> {
+    fn from(encoded: Encoded) -> Reply<D> {
+        debug_assert!(encoded.splices.is_empty(), "records in files need their spans");
+        Reply { bytes: encoded.bytes, splices: Vec::new(), mute_ms: encoded.mute_ms }
+    }
+}
+
+impl Encoded {
+    /// Builds the reply by resolving each splice's tag, which is an index into `spans`.
+    pub(crate) fn with_spans<F: Files>(self, spans: Vec<(Disk, SpanOf<F>)>) -> Reply<DescriptorOf<F>> {
+        let mut spans: Vec<Option<(Disk, SpanOf<F>)>> = spans.into_iter().map(Some).collect();
+        let splices = self.splices.iter().map(|splice| {
+            let (disk, span) = spans[splice.tag as usize].take().expect("an answer names each span once");
+            Splice { at: splice.at, descriptor: span.file, position: span.position, length: span.length, disk }
+        });
+        let splices = splices.collect();
+        Reply { bytes: self.bytes, splices, mute_ms: self.mute_ms }
+    }
+}
+
+/// The outcome of a request.
+#[derive(Debug)]
+pub enum Answer<D> {
+    /// Send this reply.
+    Reply(Reply<D>),
+    /// Send nothing: a produce with acks=0 succeeded.
+    Silent {
+        /// How long the shell must stop reading from the connection. Quotas also apply to these clients.
+        mute_ms: u32,
+    },
+    /// Close the connection without a reply, for this reason.
+    Close(Close),
+}
+
+impl<D> From<Encoded> for Answer<D> {
+    fn from(encoded: Encoded) -> Answer<D> {
+        Answer::Reply(encoded.into())
+    }
+}
+
+/// A request that has been handled as far as possible without waiting.
+pub struct Handled<D> {
+    /// The answer. Dropping it cancels the request.
+    pub answer: MaybeReady<Answer<D>>,
+    /// True if the connection may start its next produce before this answer is sent. That requires a produce with all
+    /// batches appended, from a client that is not throttled.
+    pub may_overlap: bool,
+}
+
+impl<D> From<MaybeReady<Answer<D>>> for Handled<D> {
+    /// Wraps an answer that must be sent before the next request is handled.
+    fn from(answer: MaybeReady<Answer<D>>) -> Handled<D> {
+        Handled { answer, may_overlap: false }
+    }
+}
+
+/// The return type of handlers that call the node: an answer that is available now or later.
+pub(crate) type Answered<F> = Result<MaybeReady<Answer<DescriptorOf<F>>>, Failure>;
+
+/// Wraps a response that is available immediately.
+pub(crate) fn now<F: Files>(encoded: Encoded) -> MaybeReady<Answer<DescriptorOf<F>>> {
+    MaybeReady::Now(encoded.into())
+}
+
+/// Why a request cannot be answered.
+#[derive(Debug)]
+pub(crate) enum Failure {
+    /// The request is malformed, or exceeds the memory budget for its size.
+    Unreadable(WireError),
+    /// The response contains a value that its version cannot represent.
+    Unwritable(WireError),
+    /// Only the active controller can answer, and this node is not active.
+    NoController,
+    /// The policy has not ruled on a right yet. The request is handled again once it has.
+    Undecided,
+}
+
+impl From<WireError> for Failure {
+    fn from(error: WireError) -> Failure {
+        Failure::Unreadable(error)
+    }
+}
+
+impl Failure {
+    /// Converts the failure to the reason that is reported to the shell.
+    pub(crate) fn close(self, head: Head) -> Close {
+        let (api, version) = (head.api.name(), head.version);
+        match self {
+            Failure::Unreadable(error) => Close::Body { api, version, reason: error.to_string() },
+            Failure::Unwritable(error) => {
+                tracing::error!(target: "ottla_api::answer", api, version, "cannot encode the response: {error}");
+                Close::Unwritable(error.to_string())
+            }
+            Failure::NoController => Close::NoController,
+            Failure::Undecided => Close::Undecided,
+        }
+    }
+}
+
+/// Why a connection is closed without an answer.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Close {
+    /// The header is malformed, so the correlation id is unknown.
+    #[error("malformed request header: {0}")]
+    Header(String),
+    /// This listener does not serve the API key or version. Only ApiVersions replies to an unknown version.
+    #[error("API key {key} version {version} is not served on this listener")]
+    Unserved {
+        /// The key.
+        key: i16,
+        /// The version.
+        version: i16,
+    },
+    /// The body is malformed.
+    #[error("cannot decode {api} request version {version}: {reason}")]
+    Body {
+        /// The API.
+        api: &'static str,
+        /// The version.
+        version: i16,
+        /// The decoding error.
+        reason: String,
+    },
+    /// This node is not the active controller and cannot reach one. The client has to try another node.
+    #[error("no controller can be reached")]
+    NoController,
+    /// The client's principal is too long to be forwarded or stored.
+    #[error("the principal has {0} bytes, which is too long")]
+    LongPrincipal(usize),
+    /// A request would occupy the controller for too long. The client has to split it.
+    #[error("a request for the controller may have {max} bytes (got {0})", max = crate::dispatch::decided::CLIENT_BYTES_MAX)]
+    TooLargeForController(usize),
+    /// The controller's backlog is full. The client has to retry.
+    #[error("too many requests are waiting for the controller")]
+    Crowded,
+    /// The request cannot wait for the policy any longer. The client has to retry.
+    #[error("too many requests are waiting for the authorization service")]
+    Undecided,
+    /// The controller rejected the envelope in which the request was forwarded.
+    #[error("the controller rejected the forwarded request: {}", .0.name())]
+    Refused(ErrorCode),
+    /// The response contains a value that its version cannot represent, such as a string that is too long.
+    #[error("cannot encode the response: {0}")]
+    Unwritable(String),
+    /// A produce with acks=0 failed. Closing the connection is the only way to report that.
+    #[error("a produce with acks=0 failed")]
+    UnacknowledgedProduce,
+}

@@ -1,0 +1,110 @@
+//! The hook that reports authorization verdicts for logging and metrics. Log lines use Kafka's format, so tools that
+//! parse Kafka's audit log keep working.
+
+use core::fmt;
+
+use ottla_authorization::Code;
+
+use crate::call::authorizer::{Operation, Requester, Resource, Verdict};
+
+/// The purpose of an authorization check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// Guards an operation. A denial fails the operation.
+    Access,
+    /// Selects between alternatives. After a denial, another right may suffice, or an entry is omitted from a list.
+    Choice,
+    /// Reports the client's authorized operations.
+    Description,
+}
+
+/// An authorization check and its verdict.
+#[derive(Clone, Copy, Debug)]
+pub struct AuditEvent<'a> {
+    /// The sender of the request.
+    pub requester: Requester<'a>,
+    /// The operation that was checked.
+    pub operation: Operation,
+    /// The resource that was checked.
+    pub resource: Resource<'a>,
+    /// The verdict.
+    pub verdict: Verdict<'a>,
+    /// The purpose of the check.
+    pub purpose: Purpose,
+}
+
+impl fmt::Display for AuditEvent<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let AuditEvent { requester, operation, resource, verdict, .. } = self;
+        write!(
+            f,
+            "Principal = {} is {} operation = {} from host = {} on resource = {:?}:LITERAL:{} for request = {} with \
+             resourceRefCount = 1 based on rule {verdict}",
+            requester.principal,
+            if verdict.is_allowed() { "Allowed" } else { "Denied" },
+            operation.constant(),
+            requester.host,
+            resource.kind(),
+            resource.name(),
+            requester.request,
+        )
+    }
+}
+
+/// Receives every verdict.
+pub trait Audit: Send + Sync {
+    /// Records a verdict.
+    fn note(&self, judged: &AuditEvent<'_>);
+}
+
+/// Discards all verdicts.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct NoAudit;
+
+impl Audit for NoAudit {
+    fn note(&self, _: &AuditEvent<'_>) {}
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::IpAddr;
+
+    use ottla_authorization::{Pattern, PatternType, Permission, ResourceType, Rule};
+    use ottla_vocabulary::Principal;
+
+    use super::*;
+
+    #[test]
+    fn a_line_reads_as_in_kafkas_audit_log() {
+        let rule = Rule {
+            pattern: Pattern {
+                resource_type: ResourceType::Topic,
+                pattern_type: PatternType::Prefixed,
+                name: "pay".to_owned(),
+            },
+            principal: "User:*".to_owned(),
+            host: "10.0.0.0/8".to_owned(),
+            operation: Operation::All,
+            permission: Permission::Deny,
+        };
+        let principal = Principal::new("User", "CN=shop,O=Acme");
+        let requester =
+            Requester { principal: &principal, host: IpAddr::from([10, 1, 2, 3]), listener: "TLS", request: "Produce" };
+        let judged = |operation, resource, verdict| {
+            AuditEvent { requester, operation, resource, verdict, purpose: Purpose::Access }.to_string()
+        };
+        let denied = judged(Operation::Write, Resource::Topic("payments"), Verdict::Denied(&rule));
+        assert_eq!(
+            denied,
+            "Principal = User:CN=shop,O=Acme is Denied operation = WRITE from host = 10.1.2.3 on resource = \
+             Topic:LITERAL:payments for request = Produce with resourceRefCount = 1 based on rule \
+             MatchingAcl(acl=StandardAcl[resourceType=TOPIC, resourceName=pay, patternType=PREFIXED, principal=User:*, \
+             host=10.0.0.0/8, operation=ALL, permissionType=DENY])"
+        );
+        let allowed = judged(Operation::ClusterAction, Resource::Cluster, Verdict::SuperUser);
+        assert!(allowed.contains(
+            " is Allowed operation = CLUSTER_ACTION from host = 10.1.2.3 on resource = Cluster:LITERAL:kafka-cluster "
+        ));
+        assert!(allowed.ends_with(" based on rule SuperUser"));
+    }
+}

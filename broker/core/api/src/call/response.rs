@@ -1,0 +1,66 @@
+//! Encodes a response frame: length, header with the correlation id, and message.
+
+use std::borrow::Cow;
+
+use ottla_metadata::decide::Refusal;
+use ottla_wire::frame::response_frame;
+use ottla_wire::{ApiKey, ErrorCode, Message, Splice};
+
+use crate::call::answer::Failure;
+
+/// The fields of a request header that the response needs. It does not borrow the frame, so the response can be built
+/// later.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Head {
+    /// The API.
+    pub(crate) api: ApiKey,
+    /// The API version.
+    pub(crate) version: i16,
+    /// The correlation id.
+    pub(crate) correlation_id: i32,
+    /// The throttle time. It is sent in the response, and enforced by muting the connection for that long.
+    pub(crate) throttle_ms: u32,
+}
+
+/// A complete response, including its four-byte length prefix.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Encoded {
+    /// All bytes except records that are sent from files.
+    pub(crate) bytes: Vec<u8>,
+    /// The positions at which those records are inserted.
+    pub(crate) splices: Vec<Splice>,
+    /// How long the connection is muted afterwards.
+    pub(crate) mute_ms: u32,
+}
+
+impl Head {
+    /// Returns the value of the response's `throttle_time_ms` field.
+    pub(crate) fn throttle(&self) -> i32 {
+        i32::try_from(self.throttle_ms).unwrap_or(i32::MAX)
+    }
+
+    /// Returns the head with at least this throttle time. If several quotas are exceeded, the longest time applies.
+    pub(crate) fn throttled(self, throttle_ms: u32) -> Head {
+        Head { throttle_ms: self.throttle_ms.max(throttle_ms), ..self }
+    }
+
+    /// Encodes the response.
+    ///
+    /// # Errors
+    /// Fails if the response contains a value that this version cannot represent, which is a bug in the handler.
+    pub(crate) fn encode<'m, M: Message<'m>>(&self, answer: &M) -> Result<Encoded, Failure> {
+        self.encode_in(answer, self.version)
+    }
+
+    /// Encodes the response in a version other than the request's. ApiVersions answers unknown versions in version 0.
+    pub(crate) fn encode_in<'m, M: Message<'m>>(&self, answer: &M, version: i16) -> Result<Encoded, Failure> {
+        let frame = response_frame(answer, version, self.correlation_id).map_err(Failure::Unwritable)?;
+        let (bytes, splices) = frame.into_parts();
+        Ok(Encoded { bytes, splices, mute_ms: self.throttle_ms })
+    }
+}
+
+/// Returns the `error_code` and `error_message` fields for a refusal, or for success if there is none.
+pub(crate) fn error_fields(refusal: Option<&Refusal>) -> (i16, Option<Cow<'static, str>>) {
+    refusal.map_or((ErrorCode::None.code(), None), |refusal| (refusal.code.code(), refusal.message.clone()))
+}

@@ -1,0 +1,67 @@
+//! CreateAcls: adds access rules. Needs Alter on the cluster.
+
+use ottla_authorization::{Code, Operation, Pattern, PatternType, Permission, ResourceType, Rule};
+use ottla_commit_log::Files;
+use ottla_controller::Controller;
+use ottla_metadata::decide::Refusal;
+use ottla_metadata::decide::create_acls::decide_create_acls;
+use ottla_wire::create_acls_request::AclCreation;
+use ottla_wire::create_acls_response::AclCreationResult;
+use ottla_wire::{Budget, CreateAclsRequest, CreateAclsResponse};
+
+use super::refusal;
+use crate::call::answer::Failure;
+use crate::call::context::Context;
+use crate::call::response::{Encoded, Head};
+use crate::dispatch::decided::Decided;
+
+pub(crate) fn handle<F: Files>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    request: &CreateAclsRequest<'_>,
+    budget: &mut Budget,
+) -> Result<Decided<F>, Failure> {
+    let (head, count) = (context.head, request.creations.len());
+    budget.charge::<(Rule, AclCreationResult<'_>)>(count)?;
+    if let Some(refusal) = refusal(context, Operation::Alter) {
+        return encode(head, count, &Err(refusal)).map(Decided::from);
+    }
+    let rules: Vec<Rule> = request.creations.iter().map(rule).collect();
+    let decision =
+        controller.decide(context.view.config, |cluster, random| decide_create_acls(cluster, &rules, random));
+    let decision = decision.ok_or(Failure::NoController)?;
+
+    let reply = encode(head, count, &decision.reply)?;
+    let commit_point = controller.append(&decision.records, context.now);
+    let timeout = context.view.config.network.request_timeout;
+    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, count, &Err(Refusal::of(code)))))
+}
+
+fn rule(creation: AclCreation<'_>) -> Rule {
+    Rule {
+        pattern: Pattern {
+            resource_type: ResourceType::of_code(creation.resource_type),
+            pattern_type: PatternType::of_code(creation.resource_pattern_type),
+            name: creation.resource_name.into_owned(),
+        },
+        principal: creation.principal.into_owned(),
+        host: creation.host.into_owned(),
+        operation: Operation::of_code(creation.operation),
+        permission: Permission::of_code(creation.permission_type),
+    }
+}
+
+/// Encodes the response. `decided` holds the result for each rule, or the refusal of the whole request.
+fn encode(head: Head, count: usize, decided: &Result<Vec<Result<(), Refusal>>, Refusal>) -> Result<Encoded, Failure> {
+    let results = (0..count).map(|place| {
+        let refusal = match decided {
+            Ok(results) => results.get(place).and_then(|result| result.as_ref().err()),
+            Err(refusal) => Some(refusal),
+        };
+        refusal.map_or_else(AclCreationResult::default, |refusal| AclCreationResult {
+            error_code: refusal.code.code(),
+            error_message: refusal.message.clone(),
+        })
+    });
+    head.encode(&CreateAclsResponse { throttle_time_ms: head.throttle(), results: results.collect() })
+}

@@ -1,0 +1,59 @@
+//! AlterReplicaLogDirs (KIP-113): moves replicas of this broker to other log directories. Needs Alter on the cluster.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_vocabulary::{PartitionIndex, TopicName, TopicPartition};
+use ottla_wire::alter_replica_log_dirs_response::{AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult};
+use ottla_wire::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, Budget, ErrorCode};
+
+use crate::call::answer::{Answered, now};
+use crate::call::apis::Apis;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::Context;
+use crate::call::topics::charge_name;
+
+pub(crate) fn handle<'a, F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'a>,
+    request: &AlterReplicaLogDirsRequest<'a>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    let is_allowed = context.allows(Operation::Alter, Resource::Cluster);
+    // If a partition is listed under two directories, the last one wins, as in Kafka.
+    let mut wanted: BTreeMap<(Cow<'a, str>, i32), Cow<'a, str>> = BTreeMap::new();
+    for directory in &request.dirs {
+        for topic in &directory.topics {
+            budget.charge::<[((Cow<'a, str>, i32), Cow<'a, str>); 2]>(topic.partitions.len())?;
+            budget.charge::<AlterReplicaLogDirPartitionResult>(topic.partitions.len())?;
+            charge_name(&topic.name, topic.partitions.len(), budget)?;
+            for index in &topic.partitions {
+                wanted.insert((topic.name.clone(), index), directory.path.clone());
+            }
+        }
+    }
+    let mut results: Vec<(Cow<'a, str>, Vec<AlterReplicaLogDirPartitionResult>)> = Vec::new();
+    for ((topic, index), path) in wanted {
+        let moved = match TopicName::new(&topic) {
+            _ if !is_allowed => Err(ErrorCode::ClusterAuthorizationFailed),
+            Ok(name) if 0 <= index => {
+                apis.node.replicas.relocate(&TopicPartition::new(name, PartitionIndex(index)), &path)
+            }
+            Err(_) if TopicName::LENGTH_MAX < topic.len() => Err(ErrorCode::InvalidTopicException),
+            _ => Err(ErrorCode::UnknownTopicOrPartition),
+        };
+        let error_code = moved.err().unwrap_or_default().code();
+        let result = AlterReplicaLogDirPartitionResult { partition_index: index, error_code };
+        match results.last_mut() {
+            Some((last, partitions)) if *last == topic => partitions.push(result),
+            _ => results.push((topic, vec![result])),
+        }
+    }
+    let results = results
+        .into_iter()
+        .map(|(topic, partitions)| AlterReplicaLogDirTopicResult { topic_name: topic, partitions: partitions.into() });
+    let throttle_time_ms = context.head.throttle();
+    context.head.encode(&AlterReplicaLogDirsResponse { throttle_time_ms, results: results.collect() }).map(now::<F>)
+}

@@ -1,0 +1,225 @@
+//! DescribeConfigs: the settings of topics, brokers, loggers, groups and metrics subscriptions, with their sources and
+//! synonyms from the `config` crate. Needs DescribeConfigs on the topic, the group or the cluster.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use ottla_config::describe;
+use ottla_config::explain::Source;
+use ottla_config::key::Kind;
+use ottla_metadata::image::{Resource, ResourceType};
+use ottla_vocabulary::{TopicId, TopicName};
+use ottla_wire::describe_configs_request::DescribeConfigsResource;
+use ottla_wire::describe_configs_response::{
+    DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
+};
+use ottla_wire::{Budget, DescribeConfigsRequest, DescribeConfigsResponse, ErrorCode, WireError};
+
+use super::{check_right, is_own_id};
+use crate::call::answer::Failure;
+use crate::call::authorizer::Operation;
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+
+/// Kafka's type code for an unknown key.
+const KIND_UNKNOWN: i8 = 0;
+/// The memory limit for a response, not counting the first description of each existing topic, since the cluster's size
+/// bounds those. Any other resource, such as a group (which need not exist) or a repeated topic, takes a few bytes to
+/// request and thousands to describe. The limit is enough for 1,000 groups with documentation. Exceeding it closes the
+/// connection.
+const ANSWER_BYTES_MAX: usize = 8 << 20;
+
+type Described<'a> = DescribeConfigsResourceResult<'a>;
+type Undescribed = (ErrorCode, String);
+
+pub(crate) fn handle<'a>(
+    context: &Context<'a>,
+    request: &DescribeConfigsRequest<'a>,
+    budget: &mut Budget,
+) -> Result<Encoded, Failure> {
+    budget.charge::<[u8; 100]>(request.resources.len())?;
+    let mut results = Vec::new();
+    let mut room = Budget::of(ANSWER_BYTES_MAX);
+    let mut seen_topics = BTreeSet::new();
+    for resource in &request.resources {
+        let described = describe_selected(context, request, &resource, budget)?;
+        if !is_new_topic(context, &resource, &mut seen_topics) {
+            charge(&mut room, &described)?;
+        }
+        let (code, message, configs) = match described {
+            // Kafka sends an empty message here, not null.
+            Ok(configs) => (ErrorCode::None, Some("".into()), configs),
+            Err((code, message)) => (code, Some(message.into()), Vec::new()),
+        };
+        results.push(DescribeConfigsResult {
+            error_code: code.code(),
+            error_message: message,
+            resource_type: resource.resource_type,
+            resource_name: resource.resource_name,
+            configs: configs.into(),
+        });
+    }
+    let throttle_time_ms = context.head.throttle();
+    let answer = DescribeConfigsResponse { throttle_time_ms, results: results.into() };
+    context.head.encode(&answer)
+}
+
+/// The requested keys of a resource, and which details to include.
+struct Selection<'r> {
+    names: Option<Vec<Cow<'r, str>>>,
+    synonyms: bool,
+    documentation: bool,
+}
+
+impl Selection<'_> {
+    fn includes(&self, name: &str) -> bool {
+        self.names.as_ref().is_none_or(|names| names.iter().any(|wanted| wanted == name))
+    }
+}
+
+fn describe_selected<'a>(
+    context: &Context<'a>,
+    request: &DescribeConfigsRequest<'a>,
+    resource: &DescribeConfigsResource<'a>,
+    budget: &mut Budget,
+) -> Result<Result<Vec<Described<'a>>, Undescribed>, WireError> {
+    // An empty list means all keys, like null, because some clients cannot send null.
+    let keys = resource.configuration_keys.as_ref().filter(|keys| !keys.is_empty());
+    let selection = Selection {
+        names: keys.map(|keys| keys.collect(budget)).transpose()?,
+        synonyms: request.include_synonyms,
+        documentation: request.include_documentation && 3 <= context.version(),
+    };
+    let kind = ResourceType(resource.resource_type);
+    Ok(describe_one(context, &selection, kind, &resource.resource_name))
+}
+
+/// Returns whether the resource is an existing topic that the request has not listed before.
+fn is_new_topic(context: &Context<'_>, resource: &DescribeConfigsResource<'_>, seen: &mut BTreeSet<TopicId>) -> bool {
+    ResourceType(resource.resource_type) == ResourceType::TOPIC
+        && context.view.image.topics.by_text(&resource.resource_name).is_some_and(|topic| seen.insert(topic.id))
+}
+
+/// Charges the description of a resource: its structs and their strings.
+fn charge(room: &mut Budget, entries: &Result<Vec<Described<'_>>, Undescribed>) -> Result<(), WireError> {
+    // Allocating a shorter string costs about this much.
+    const TEXT_BYTES_MIN: usize = 32;
+    let text = |text: Option<&str>| text.map_or(0, |text| text.len().max(TEXT_BYTES_MIN));
+    let of_entry = |entry: &Described<'_>| {
+        let synonyms = entry
+            .synonyms
+            .iter()
+            .map(|link| size_of::<DescribeConfigsSynonym<'_>>() + text(Some(&link.name)) + text(link.value.as_deref()));
+        let texts = text(Some(&entry.name)) + text(entry.value.as_deref()) + text(entry.documentation.as_deref());
+        size_of::<Described<'_>>() + synonyms.sum::<usize>() + texts
+    };
+    room.charge::<u8>(match entries {
+        Ok(entries) => entries.iter().map(of_entry).sum(),
+        Err((_, message)) => message.len(),
+    })
+}
+
+fn describe_one<'a>(
+    context: &Context<'a>,
+    selection: &Selection<'_>,
+    kind: ResourceType,
+    name: &str,
+) -> Result<Vec<Described<'a>>, Undescribed> {
+    check_right(context, Operation::DescribeConfigs, kind, name).map_err(|code| (code, code.message().to_owned()))?;
+    let (image, config) = (context.view.image, context.view.config);
+    let set = image.configs.properties(&Resource::new(kind, name));
+    match kind {
+        ResourceType::TOPIC => {
+            TopicName::new(name)
+                .map_err(|error| (ErrorCode::InvalidTopicException, format!("Topic name is invalid: {error}")))?;
+            if image.topics.by_text(name).is_none() {
+                return Err((ErrorCode::UnknownTopicOrPartition, String::new()));
+            }
+            Ok(to_wire(selection, describe::describe_topic(config, &set)))
+        }
+        ResourceType::GROUP if name.is_empty() => {
+            Err((ErrorCode::InvalidRequest, "Group name must not be empty".into()))
+        }
+        ResourceType::GROUP => Ok(to_wire(selection, describe::describe_group(config, &set))),
+        ResourceType::CLIENT_METRICS if name.is_empty() => {
+            Err((ErrorCode::InvalidRequest, "Client metrics subscription name must not be empty".into()))
+        }
+        ResourceType::CLIENT_METRICS => Ok(to_wire(selection, describe::describe_client_metrics(&set))),
+        ResourceType::BROKER if name.is_empty() => Ok(to_wire(selection, describe::describe_cluster_default(config))),
+        ResourceType::BROKER if is_own_id(context, name) => {
+            let mut described = describe::describe_broker(config);
+            // Included only when requested by name, so that tools that list or copy a broker's configuration see only
+            // Kafka's keys.
+            if selection.names.is_some() {
+                described.extend(of_reports(context));
+            }
+            Ok(to_wire(selection, described))
+        }
+        ResourceType::BROKER => Err((
+            ErrorCode::InvalidRequest,
+            format!("Unexpected broker id, expected {} or empty string, but received {name}", context.view.node_id),
+        )),
+        ResourceType::BROKER_LOGGER if is_own_id(context, name) => Ok(of_loggers(context, selection)),
+        ResourceType::BROKER_LOGGER => Err((
+            ErrorCode::InvalidRequest,
+            format!("Unexpected broker id, expected {} but received {name}", context.view.node_id),
+        )),
+        _ => Err((ErrorCode::InvalidRequest, ErrorCode::InvalidRequest.message().to_owned())),
+    }
+}
+
+/// Converts the selected entries to their wire form.
+fn to_wire<'a>(selection: &Selection<'_>, described: Vec<describe::Described>) -> Vec<Described<'a>> {
+    let wanted = described.into_iter().filter(|entry| selection.includes(&entry.name));
+    let entries = wanted.map(|entry| {
+        let synonyms = entry.synonyms.into_iter().filter(|_| selection.synonyms);
+        let synonyms = synonyms.map(|link| DescribeConfigsSynonym {
+            name: link.name.into(),
+            value: link.value.map(Cow::Owned),
+            source: link.source.code(),
+        });
+        Described {
+            name: entry.name.into(),
+            value: entry.value.map(Cow::Owned),
+            read_only: entry.read_only,
+            config_source: entry.source.code(),
+            is_sensitive: entry.sensitive,
+            synonyms: synonyms.collect::<Vec<_>>().into(),
+            config_type: entry.kind.map_or(KIND_UNKNOWN, Kind::code),
+            documentation: entry.documentation.filter(|_| selection.documentation).map(Cow::Borrowed),
+        }
+    });
+    entries.collect()
+}
+
+/// Returns the state that the shell reports, as read-only entries.
+fn of_reports(context: &Context<'_>) -> impl Iterator<Item = describe::Described> {
+    let entries = context.view.reports.map(|reports| reports.entries()).unwrap_or_default();
+    entries.into_iter().map(|(name, value)| describe::Described {
+        name,
+        value: Some(value),
+        read_only: true,
+        source: Source::StaticBroker,
+        sensitive: false,
+        synonyms: Vec::new(),
+        kind: Some(Kind::String),
+        documentation: Some(
+            "State of the running node: fingerprints of loaded certificates, or the error of an external service.",
+        ),
+    })
+}
+
+fn of_loggers<'a>(context: &Context<'a>, selection: &Selection<'_>) -> Vec<Described<'a>> {
+    let levels = context.view.loggers.levels().into_iter().filter(|(name, _)| selection.includes(name));
+    let entries = levels.map(|(name, level)| Described {
+        name: Cow::Owned(name),
+        value: Some(Cow::Borrowed(level)),
+        read_only: false,
+        config_source: Source::DynamicBrokerLogger.code(),
+        is_sensitive: false,
+        synonyms: Vec::new().into(),
+        config_type: Kind::String.code(),
+        documentation: None,
+    });
+    entries.collect()
+}

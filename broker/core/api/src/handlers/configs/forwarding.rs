@@ -1,0 +1,113 @@
+//! IncrementalAlterConfigs and AlterConfigs on a broker that is not the active controller.
+//!
+//! Only the broker knows its configuration file and log levels. It therefore validates its own settings, answers for
+//! the refused resources, and forwards the rest to the controller.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_metadata::decide::Refusal;
+use ottla_metadata::image::{Resource, ResourceType};
+use ottla_waiting::MaybeReady;
+use ottla_wire::frame::request_frame;
+use ottla_wire::{
+    AlterConfigsRequest, AlterConfigsResponse, ApiKey, Budget, ErrorCode, IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse, Message, Reader, RequestHeader, ResponseHeader, alter_configs_request,
+    incremental_alter_configs_request,
+};
+
+use super::alter::{encode, sort, sort_incremental};
+use crate::call::answer::{Answer, Answered, Failure, now};
+use crate::call::apis::Apis;
+use crate::call::context::Context;
+use crate::call::response::{Encoded, Head};
+use crate::handlers::envelope;
+
+pub(crate) fn handle_incremental<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    request: &IncrementalAlterConfigsRequest<'_>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    let (left, answered) = sort_incremental(context, request, budget)?;
+    let left: BTreeSet<Resource> = left.into_iter().map(|(resource, _)| resource).collect();
+    budget.charge::<incremental_alter_configs_request::AlterConfigsResource<'_>>(left.len())?;
+    let resources = request.resources.iter().filter(|one| left.contains(&named(one.resource_type, &one.resource_name)));
+    let request =
+        IncrementalAlterConfigsRequest { resources: resources.collect(), validate_only: request.validate_only };
+    forward(apis, context, &request, left.is_empty(), answered)
+}
+
+pub(crate) fn handle<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    request: &AlterConfigsRequest<'_>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    let (left, answered) = sort(context, request, budget)?;
+    let left: BTreeSet<Resource> = left.into_iter().map(|(resource, _)| resource).collect();
+    budget.charge::<alter_configs_request::AlterConfigsResource<'_>>(left.len())?;
+    let resources = request.resources.iter().filter(|one| left.contains(&named(one.resource_type, &one.resource_name)));
+    let request = AlterConfigsRequest { resources: resources.collect(), validate_only: request.validate_only };
+    forward(apis, context, &request, left.is_empty(), answered)
+}
+
+fn named(kind: i8, name: &str) -> Resource {
+    Resource::new(ResourceType(kind), name)
+}
+
+/// Forwards the remaining resources. The response also includes those that this broker has already `answered`.
+fn forward<'m, F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    request: &impl Message<'m>,
+    is_empty: bool,
+    answered: Vec<(Resource, Refusal)>,
+) -> Answered<F> {
+    let head = context.head;
+    if is_empty {
+        return encode(head, &[], &answered).map(now::<F>);
+    }
+    let frame = request_frame(request, head.version, head.correlation_id, context.client_id);
+    let frame = frame.map_err(Failure::Unwritable)?.into_bytes().split_off(4); // without its length
+    let mut reader = Reader::new(&frame);
+    RequestHeader::read_frame(&mut reader)?;
+    let begin = reader.position();
+    let forwarded = envelope::forward(apis, context, &frame, begin);
+    Ok(MaybeReady::Later(Box::pin(async move {
+        match forwarded.get().await {
+            Answer::Reply(reply) => together(head.throttled(reply.mute_ms), &reply.bytes[4..], answered)
+                .map_or_else(|failure| Answer::Close(failure.close(head)), Answer::from),
+            other => other,
+        }
+    })))
+}
+
+/// Merges this broker's results into the controller's response.
+fn together(head: Head, frame: &[u8], mut answered: Vec<(Resource, Refusal)>) -> Result<Encoded, Failure> {
+    let mut reader = Reader::new(frame);
+    ResponseHeader::read_frame(&mut reader, head.api, head.version)?;
+    let result = |kind: i8, name: &str, code: i16, message: Option<&str>| {
+        let message = message.map(|message| message.to_owned().into());
+        (named(kind, name), Refusal { code: ErrorCode::from_code(code), message })
+    };
+    if head.api == ApiKey::AlterConfigs {
+        let response = AlterConfigsResponse::read(&mut reader, head.version)?;
+        answered.extend(
+            response
+                .responses
+                .iter()
+                .map(|one| result(one.resource_type, &one.resource_name, one.error_code, one.error_message.as_deref())),
+        );
+    } else {
+        let response = IncrementalAlterConfigsResponse::read(&mut reader, head.version)?;
+        answered.extend(
+            response
+                .responses
+                .iter()
+                .map(|one| result(one.resource_type, &one.resource_name, one.error_code, one.error_message.as_deref())),
+        );
+    }
+    encode(head, &[], &answered)
+}

@@ -1,0 +1,65 @@
+//! The first step of AlterConfigs and IncrementalAlterConfigs: the shell tests the settings that a request makes for
+//! this node.
+//!
+//! The test reads files and binds sockets, so it must finish before the request reaches the controller thread. Its
+//! result is passed on as the `veto` of the request's context, and `alter` then refuses the change.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_config::dynamic::Scope;
+use ottla_metadata::image::Resource;
+use ottla_waiting::MaybeReady;
+use ottla_wire::{AlterConfigsRequest, ApiKey, Budget, IncrementalAlterConfigsRequest, Message};
+
+use super::alter::{changed, changes_of, check_broker, properties, settings_of};
+use crate::call::answer::{Answer, Answered, Close, Failure};
+use crate::call::apis::Apis;
+use crate::call::authorizer::{self, Operation};
+use crate::call::context::{Context, OwnedContext};
+use crate::dispatch::request::Body;
+
+pub(crate) fn handle<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Answered<F> {
+    let Some(preflight) = &apis.hooks.preflight else { return apis.hand_over(context, body) };
+    let begin = body.begin();
+    let Some(proposed) = proposed(context, Body::new(body.frame, begin))? else { return apis.hand_over(context, body) };
+    let Some(frame) = apis.node.controller.backlog.hold_request(body.frame) else {
+        return Ok(MaybeReady::Now(Answer::Close(Close::Crowded)));
+    };
+    let (this, late, checking) =
+        (Arc::clone(apis), OwnedContext::of(context), preflight.check(apis.node.config(), proposed));
+    Ok(MaybeReady::Later(Box::pin(async move {
+        let veto = checking.await.err();
+        let answered = {
+            let known = this.known();
+            let context = late.context(this.node.runtime().now(), known.view(&this));
+            let answered = this.hand_over(&Context { veto: veto.as_deref(), ..context }, Body::new(&frame, begin));
+            answered.unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(late.head))))
+        };
+        drop(frame);
+        answered.get().await
+    })))
+}
+
+/// Returns the configuration that a request would give this node; `None` if it sets nothing for it, or will be refused
+/// anyway.
+fn proposed(context: &Context<'_>, mut body: Body<'_>) -> Result<Option<BrokerConfig>, Failure> {
+    let (own, mut budget) = (Resource::broker(context.view.node_id), Budget::for_frame(body.frame.len()));
+    let is_own = |kind: i8, name: &str| kind == own.kind.0 && name == own.name;
+    let after = if context.head.api == ApiKey::AlterConfigs {
+        let request = AlterConfigsRequest::read(body.reader(), context.version())?;
+        let found = request.resources.iter().find(|one| is_own(one.resource_type, &one.resource_name));
+        let Some(resource) = found else { return Ok(None) };
+        settings_of(&resource.configs.collect(&mut budget)?).map(|settings| properties(&settings))
+    } else {
+        let request = IncrementalAlterConfigsRequest::read(body.reader(), context.version())?;
+        let found = request.resources.iter().find(|one| is_own(one.resource_type, &one.resource_name));
+        let Some(resource) = found else { return Ok(None) };
+        changes_of(&resource.configs.collect(&mut budget)?).and_then(|changes| changed(context, &own, &changes))
+    };
+    if !context.allows_quietly(Operation::AlterConfigs, authorizer::Resource::Cluster) {
+        return Ok(None);
+    }
+    Ok(after.and_then(|after| check_broker(context, &own, Scope::Broker, after)).ok())
+}

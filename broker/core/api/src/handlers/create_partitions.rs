@@ -1,0 +1,85 @@
+//! CreatePartitions: adds partitions to topics. Needs Alter on each topic.
+
+use std::borrow::Cow;
+
+use ottla_commit_log::Files;
+use ottla_controller::Controller;
+use ottla_metadata::decide::Refusal;
+use ottla_metadata::decide::create_partitions::decide_create_partitions;
+use ottla_wire::create_partitions_response::CreatePartitionsTopicResult;
+use ottla_wire::{Budget, CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode};
+
+use crate::call::answer::Failure;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::{Context, millis};
+use crate::call::response::{Encoded, Head, error_fields};
+use crate::call::topics::{self, Occurrence};
+use crate::dispatch::decided::Decided;
+use crate::dispatch::throttle::Mutations;
+
+/// The first version in which a client over its mutation quota is refused.
+const STRICT_QUOTA: i16 = 3;
+
+pub(crate) fn handle<F: Files>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    request: &CreatePartitionsRequest<'_>,
+    budget: &mut Budget,
+) -> Result<Decided<F>, Failure> {
+    let all = request.topics.collect(budget)?;
+    let occurrences = topics::occurrences(&all, |topic| &topic.name, budget)?;
+    let mut refused: Vec<(String, Refusal)> = Vec::new();
+    let mut topics = Vec::new();
+    for (topic, occurrence) in all.into_iter().zip(occurrences) {
+        if occurrence != Occurrence::Only {
+            if occurrence == Occurrence::FirstOfMany {
+                budget.charge::<(String, Refusal)>(1)?;
+                let refusal = Refusal::new(ErrorCode::InvalidRequest, "Duplicate topic name.");
+                refused.push((topic.name.into_owned(), refusal));
+            }
+            continue;
+        }
+        if context.allows(Operation::Alter, Resource::Topic(&topic.name)) {
+            topics.push(topic);
+        } else {
+            refused.push((topic.name.into_owned(), Refusal::silent(ErrorCode::TopicAuthorizationFailed)));
+        }
+    }
+
+    context.ensure_decided()?;
+    let mut mutations = Mutations::of(context, STRICT_QUOTA);
+    let decision = controller.decide(context.view.config, |cluster, random| {
+        decide_create_partitions(cluster, &topics, request.validate_only, random, &mut |count| mutations.admit(count))
+    });
+    let decision = decision.ok_or(Failure::NoController)?;
+
+    let head = mutations.head();
+    let names: Vec<String> = topics.into_iter().map(|topic| topic.name.into_owned()).collect();
+    let reply = encode(head, &names, &refused, &decision.reply)?;
+    let commit_point = controller.append(&decision.records, context.now);
+    let timeout = millis(request.timeout_ms);
+    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, &names, &refused, &Err(Refusal::of(code)))))
+}
+
+/// Encodes the response. `decided` holds the result for each of `names`, or one refusal for all of them.
+fn encode(
+    head: Head,
+    names: &[String],
+    refused: &[(String, Refusal)],
+    decided: &Result<Vec<Result<(), Refusal>>, Refusal>,
+) -> Result<Encoded, Failure> {
+    let result = |name: &str, refusal: Option<&Refusal>| {
+        let (error_code, error_message) = error_fields(refusal);
+        CreatePartitionsTopicResult { name: Cow::Owned(name.to_owned()), error_code, error_message }
+    };
+    let tried = names.iter().enumerate().map(|(place, name)| {
+        let refusal = match decided {
+            Ok(each) => each.get(place).and_then(|result| result.as_ref().err()),
+            Err(refusal) => Some(refusal),
+        };
+        result(name, refusal)
+    });
+    let untried = refused.iter().map(|(name, refusal)| result(name, Some(refusal)));
+    let results = tried.chain(untried).collect();
+    head.encode(&CreatePartitionsResponse { throttle_time_ms: head.throttle(), results })
+}

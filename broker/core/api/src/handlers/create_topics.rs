@@ -1,0 +1,105 @@
+//! CreateTopics. Needs Create on the cluster or on each topic. The response includes a new topic's configuration if the
+//! client has DescribeConfigs on it.
+
+use std::borrow::Cow;
+use std::cell::Cell;
+use std::collections::BTreeSet;
+
+use ottla_commit_log::Files;
+use ottla_controller::{Controller, METADATA_TOPIC};
+use ottla_metadata::decide::Refusal;
+use ottla_metadata::decide::create_topics::{decide_create_topics, refused};
+use ottla_wire::create_topics_response::CreatableTopicResult;
+use ottla_wire::{Budget, CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
+
+use crate::call::answer::Failure;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::{Context, millis};
+use crate::call::response::{Encoded, Head};
+use crate::call::topics::{self, Occurrence};
+use crate::dispatch::decided::Decided;
+use crate::dispatch::throttle::Mutations;
+
+/// The first version in which a client over its mutation quota is refused.
+const STRICT_QUOTA: i16 = 6;
+
+/// The maximum number of topic configurations in one response, which amounts to a few MiB. A topic takes a few bytes to
+/// request and thousands to describe. Further topics are still created.
+const DESCRIBED_MAX: usize = 1000;
+
+pub(crate) fn handle<F: Files>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    request: &CreateTopicsRequest<'_>,
+    budget: &mut Budget,
+) -> Result<Decided<F>, Failure> {
+    let all = request.topics.collect(budget)?;
+    let occurrences = topics::occurrences(&all, |topic| &topic.name, budget)?;
+    let may_create_all = context.allows_quietly(Operation::Create, Resource::Cluster);
+    let (mut topics, mut results, mut hidden) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for (topic, occurrence) in all.into_iter().zip(occurrences) {
+        if occurrence != Occurrence::Only {
+            if occurrence == Occurrence::FirstOfMany {
+                budget.charge::<CreatableTopicResult<'_>>(1)?;
+                let message = "Duplicate topic name.";
+                results.push(refused(&topic.name, Refusal::new(ErrorCode::InvalidRequest, message)));
+            }
+            continue;
+        }
+        let resource = Resource::Topic(&topic.name);
+        // The decision refuses the metadata topic, whoever asks for it.
+        if topic.name != METADATA_TOPIC && !may_create_all && !context.allows(Operation::Create, resource) {
+            let refusal = Refusal::new(ErrorCode::TopicAuthorizationFailed, "Authorization failed.");
+            results.push(refused(&topic.name, refusal));
+            continue;
+        }
+        if !context.allows_quietly(Operation::DescribeConfigs, resource) {
+            budget.charge::<[String; 2]>(1)?;
+            hidden.insert(topic.name.clone().into_owned());
+        }
+        topics.push(topic);
+    }
+
+    let described = Cell::new(0);
+    let may_describe = |name: &str| {
+        let is_seen = !hidden.contains(name);
+        described.set(described.get() + usize::from(is_seen));
+        is_seen && described.get() <= DESCRIBED_MAX
+    };
+    context.ensure_decided()?;
+    let mut mutations = Mutations::of(context, STRICT_QUOTA);
+    let decision = controller.decide(context.view.config, |cluster, random| {
+        decide_create_topics(cluster, &topics, request.validate_only, &may_describe, random, &mut |count| {
+            mutations.admit(count)
+        })
+    });
+    let decision = decision.ok_or(Failure::NoController)?;
+    let mut decided = decision
+        .reply
+        .unwrap_or_else(|refusal| topics.iter().map(|topic| refused(&topic.name, refusal.clone())).collect());
+    mark_omitted_configs(&mut decided, &hidden);
+
+    let head = mutations.head();
+    let names: Vec<Cow<'static, str>> = decided.iter().map(|topic| topic.name.clone()).collect();
+    let reply = encode(head, results.iter().cloned().chain(decided).collect())?;
+    let commit_point = controller.append(&decision.records, context.now);
+    let timeout = millis(request.timeout_ms);
+    Ok(Decided::once(commit_point, timeout, reply, move |code| {
+        let late = names.iter().map(|name| refused(name, Refusal::of(code)));
+        encode(head, results.into_iter().chain(late).collect())
+    }))
+}
+
+/// Corrects the error of topics whose configuration was omitted because of [`DESCRIBED_MAX`] rather than a missing
+/// right.
+fn mark_omitted_configs(decided: &mut [CreatableTopicResult<'static>], hidden: &BTreeSet<String>) {
+    let unseen = ErrorCode::TopicAuthorizationFailed.code();
+    let undescribed = decided.iter_mut().filter(|topic| topic.topic_config_error_code == unseen);
+    for topic in undescribed.filter(|topic| !hidden.contains(topic.name.as_ref())) {
+        topic.topic_config_error_code = ErrorCode::PolicyViolation.code();
+    }
+}
+
+fn encode(head: Head, topics: Vec<CreatableTopicResult<'static>>) -> Result<Encoded, Failure> {
+    head.encode(&CreateTopicsResponse { throttle_time_ms: head.throttle(), topics: topics.into() })
+}

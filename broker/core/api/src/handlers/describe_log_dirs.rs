@@ -1,0 +1,99 @@
+//! DescribeLogDirs: lists the replicas in this broker's log directories, with their sizes. Our tagged field
+//! `IncludeLoad` adds their load, and the rate that the broker allows for moves.
+//!
+//! Needs Describe on the cluster. Without it the client gets an empty list.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_replicas::load::{Load, WINDOWS};
+use ottla_replicas::metrics::DirectoryMetrics;
+use ottla_vocabulary::{Duration, PartitionIndex, TopicName};
+use ottla_wire::describe_log_dirs_response::{
+    DescribeLogDirsLoad, DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+};
+use ottla_wire::{Array, Budget, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
+
+use crate::call::answer::{Answered, Failure, now};
+use crate::call::apis::Apis;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+
+pub(crate) fn handle<'a, F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'a>,
+    request: &DescribeLogDirsRequest<'a>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    if !context.allows(Operation::Describe, Resource::Cluster) {
+        let refused = DescribeLogDirsResponse {
+            throttle_time_ms: context.head.throttle(),
+            // The top-level error code was added in version 3.
+            error_code: if context.version() < 3 { 0 } else { ErrorCode::ClusterAuthorizationFailed.code() },
+            ..DescribeLogDirsResponse::default()
+        };
+        return context.head.encode(&refused).map(now::<F>);
+    }
+    // A null list means all partitions.
+    let mut asked = request.topics.as_ref().map(|_| BTreeSet::new());
+    for topic in request.topics.iter().flatten() {
+        budget.charge::<[(TopicName, PartitionIndex); 2]>(topic.partitions.len())?;
+        if let (Some(asked), Ok(name)) = (&mut asked, TopicName::new(&topic.topic)) {
+            asked.extend(topic.partitions.iter().map(|index| (name.clone(), PartitionIndex(index))));
+        }
+    }
+    let node = Arc::clone(&apis.node);
+    let move_rate = request.include_load.then(|| node.replicas.move_metrics().rate);
+    let measured = async move { (node.replicas.describe_directories(asked.as_ref()).await, move_rate) };
+    Ok(apis.answer_later(context, measured, answer))
+}
+
+/// Encodes the response. `move_rate` is given if the request asked for the load.
+fn answer(
+    context: &Context<'_>,
+    (directories, move_rate): (Vec<DirectoryMetrics>, Option<u64>),
+) -> Result<Encoded, Failure> {
+    let signed = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
+    let results = directories.into_iter().map(|directory| {
+        let topics = directory.logs.into_iter().map(|(name, logs)| {
+            let partitions = logs.into_iter().map(|log| DescribeLogDirsPartition {
+                partition_index: log.index.0,
+                partition_size: signed(log.bytes),
+                offset_lag: log.copy_lag.unwrap_or(0),
+                is_future_key: log.copy_lag.is_some(),
+                loads: log.loads.filter(|_| move_rate.is_some()).map(encode_loads).unwrap_or_default(),
+            });
+            DescribeLogDirsTopic { name: name.as_str().to_owned().into(), partitions: partitions.collect() }
+        });
+        DescribeLogDirsResult {
+            error_code: directory.code.code(),
+            log_dir: directory.path.into(),
+            topics: topics.collect(),
+            total_bytes: directory.volume.map_or(-1, |(total, _)| signed(total)),
+            usable_bytes: directory.volume.map_or(-1, |(_, usable)| signed(usable)),
+            is_cordoned: directory.is_cordoned,
+        }
+    });
+    let throttle_time_ms = context.head.throttle();
+    let error_code = ErrorCode::None.code();
+    context.head.encode(&DescribeLogDirsResponse {
+        throttle_time_ms,
+        error_code,
+        results: results.collect(),
+        move_rate: move_rate.map_or(-1, signed),
+    })
+}
+
+fn encode_loads(loads: [Load; 2]) -> Array<'static, DescribeLogDirsLoad> {
+    let encode = |(load, window): (Load, Duration)| DescribeLogDirsLoad {
+        window_seconds: i32::try_from(window.as_secs()).unwrap_or(i32::MAX),
+        bytes_in: load.bytes_in,
+        bytes_out: load.bytes_out,
+        requests: load.requests,
+        covered_ms: (load.seconds * 1e3) as i32,
+        role_covered_ms: (load.role_seconds * 1e3) as i32,
+    };
+    loads.into_iter().zip(WINDOWS).map(encode).collect()
+}

@@ -1,0 +1,78 @@
+//! DescribeProducers: lists the idempotent and transactional producers of partitions. Needs Read on each topic.
+//!
+//! A repeated partition is described once. Otherwise a few request bytes would return all of its producers each time.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_commit_log::producer_state::ProducerEntry;
+use ottla_vocabulary::{ProducerId, TopicName};
+use ottla_wire::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
+use ottla_wire::{Budget, DescribeProducersRequest, DescribeProducersResponse, ErrorCode};
+
+use crate::call::answer::{Answered, Failure};
+use crate::call::apis::Apis;
+use crate::call::authorizer::Operation;
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+use crate::call::topics::{self, Asked};
+use crate::call::work::{Job, PartitionWork, TopicWork};
+
+pub(crate) fn handle<'a, F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'a>,
+    request: &DescribeProducersRequest<'a>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    budget.charge::<Cow<'_, str>>(request.topics.len())?;
+    let names: Vec<Cow<'a, str>> = request.topics.iter().map(|topic| topic.name).collect();
+    let count = request.topics.iter().map(|topic| topic.partition_indexes.len()).sum();
+    let mut asked = Asked::with_capacity(count, budget)?;
+    request.topics.iter().enumerate().for_each(|(place, topic)| asked.add(place, &topic.partition_indexes));
+    let mut partitions = asked.once(|one, other| names[one].cmp(&names[other]), budget)?;
+    let mut topics = Vec::new();
+    budget.charge::<PartitionWork<Job<()>>>(count)?;
+    for (place, name) in names.into_iter().enumerate() {
+        budget.charge::<TopicWork<'_, ()>>(1)?;
+        let known = match TopicName::new(&name) {
+            Ok(_) => topics::of_name(context, Operation::Read, &name),
+            Err(_) => Err(ErrorCode::InvalidTopicException),
+        };
+        let works = partitions.of_topic(place).map(|index| {
+            let work = known.and_then(|found| topics::has_partition(found, index));
+            PartitionWork { index, work }
+        });
+        let works = works.collect();
+        topics.push(TopicWork { name, id: known.map(|found| found.id).unwrap_or_default(), partitions: works });
+    }
+    apis.run_on_partitions(context, topics, |partition, ()| partition.producers(describe), answer)
+}
+
+fn describe(id: ProducerId, entry: &ProducerEntry) -> ProducerState {
+    ProducerState {
+        producer_id: id.0,
+        producer_epoch: i32::from(entry.epoch.0),
+        last_sequence: entry.last_sequence().0,
+        last_timestamp: entry.last_timestamp.0,
+        coordinator_epoch: entry.coordinator_epoch,
+        current_txn_start_offset: entry.transaction_start.map_or(-1, |start| start.0),
+    }
+}
+
+fn answer(context: &Context<'_>, topics: Vec<TopicWork<'_, Job<Vec<ProducerState>>>>) -> Result<Encoded, Failure> {
+    let topics = topics.into_iter().map(|topic| {
+        let partitions = topic.partitions.into_iter().map(|partition| {
+            let code = partition.work.as_ref().err().copied().unwrap_or(ErrorCode::None);
+            PartitionResponse {
+                partition_index: partition.index.0,
+                error_code: code.code(),
+                error_message: (code != ErrorCode::None).then(|| Cow::Borrowed(code.message())),
+                active_producers: partition.work.unwrap_or_default().into(),
+            }
+        });
+        TopicResponse { name: topic.name, partitions: partitions.collect() }
+    });
+    let throttle_time_ms = context.head.throttle();
+    context.head.encode(&DescribeProducersResponse { throttle_time_ms, topics: topics.collect() })
+}

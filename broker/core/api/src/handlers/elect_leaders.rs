@@ -1,0 +1,95 @@
+//! ElectLeaders: elects the preferred leaders of partitions, or any live replica of partitions without a leader. Needs
+//! Alter on the cluster.
+
+use ottla_commit_log::Files;
+use ottla_controller::Controller;
+use ottla_metadata::decide::Refusal;
+use ottla_metadata::decide::elect::{Elections, decide_elect_leaders};
+use ottla_metadata::decide::leadership::Election;
+use ottla_vocabulary::PartitionIndex;
+use ottla_wire::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
+use ottla_wire::{Budget, ElectLeadersRequest, ElectLeadersResponse, ErrorCode};
+
+use crate::call::answer::Failure;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::{Context, millis};
+use crate::call::response::{Encoded, Head, error_fields};
+use crate::call::topics::charge_name;
+use crate::dispatch::decided::Decided;
+
+/// The maximum number of partitions in one request. Their results must fit into the minimum memory budget of a request.
+const PARTITIONS_MAX: usize = 20_000;
+
+/// The partitions that a request names, by topic.
+type Named = Vec<(String, Vec<PartitionIndex>)>;
+
+pub(crate) fn handle<F: Files>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    request: &ElectLeadersRequest<'_>,
+    budget: &mut Budget,
+) -> Result<Decided<F>, Failure> {
+    let head = context.head;
+    let named = request.topic_partitions.as_ref().map(|topics| {
+        let mut named = Named::new();
+        for topic in topics {
+            budget.charge::<(String, Vec<PartitionIndex>)>(1)?;
+            charge_name(&topic.topic, topic.partitions.len(), budget)?;
+            budget.charge::<(PartitionIndex, Result<(), Refusal>)>(topic.partitions.len())?;
+            named.push((topic.topic.into_owned(), topic.partitions.iter().map(PartitionIndex).collect()));
+        }
+        Ok::<_, Failure>(named)
+    });
+    let named = named.transpose()?;
+    let refuse_all = |refusal| refuse(head, &refusal, named.as_deref().unwrap_or_default()).map(Decided::from);
+    if !context.allows(Operation::Alter, Resource::Cluster) {
+        return refuse_all(Refusal::of(ErrorCode::ClusterAuthorizationFailed));
+    }
+    if PARTITIONS_MAX < named.iter().flatten().map(|(_, partitions)| partitions.len()).sum() {
+        let message = format!("A request can name at most {PARTITIONS_MAX} partitions.");
+        return refuse_all(Refusal::new(ErrorCode::PolicyViolation, message));
+    }
+    let election = match request.election_type {
+        0 => Election::Preferred,
+        1 => Election::Unclean,
+        unknown => {
+            return refuse_all(Refusal::new(ErrorCode::InvalidRequest, format!("Unknown election type {unknown}")));
+        }
+    };
+
+    let decision =
+        controller.decide(context.view.config, |cluster, _| decide_elect_leaders(cluster, named.as_deref(), election));
+    let decision = decision.ok_or(Failure::NoController)?;
+
+    let reply = encode(head, ErrorCode::None, decision.reply)?;
+    let commit_point = controller.append_independent(&decision.records, context.now);
+    let timeout = millis(request.timeout_ms);
+    Ok(Decided::once(commit_point, timeout, reply, move |code| {
+        refuse(head, &Refusal::of(code), &named.unwrap_or_default())
+    }))
+}
+
+/// Builds the response to a request that is refused as a whole. The error is repeated for each partition.
+fn refuse(head: Head, refusal: &Refusal, named: &[(String, Vec<PartitionIndex>)]) -> Result<Encoded, Failure> {
+    let elections = named.iter().map(|(topic, partitions)| {
+        (topic.clone(), partitions.iter().map(|index| (*index, Err(refusal.clone()))).collect())
+    });
+    encode(head, refusal.code, elections.collect())
+}
+
+fn encode(head: Head, code: ErrorCode, elections: Elections) -> Result<Encoded, Failure> {
+    let result = |(index, result): (PartitionIndex, Result<(), Refusal>)| {
+        let (error_code, error_message) = error_fields(result.as_ref().err());
+        PartitionResult { partition_id: index.0, error_code, error_message }
+    };
+    let results = elections.into_iter().map(|(topic, results)| ReplicaElectionResult {
+        topic: topic.into(),
+        partition_result: results.into_iter().map(result).collect(),
+    });
+    head.encode(&ElectLeadersResponse {
+        throttle_time_ms: head.throttle(),
+        // Version 0 has no top-level error code.
+        error_code: if 1 <= head.version { code.code() } else { 0 },
+        replica_election_results: results.collect(),
+    })
+}

@@ -1,0 +1,277 @@
+//! Envelope: a broker forwards a client's request to the active controller, together with the client's principal.
+//!
+//! [`forward`] is the broker's side, [`handle`] the controller's. The broker needs ClusterAction on the cluster; the
+//! client needs the rights for its own request.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_controller::ActiveController;
+use ottla_vocabulary::{Duration, Principal, Secret};
+use ottla_waiting::{MaybeReady, before};
+use ottla_wire::{
+    ApiKey, DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse, ErrorCode, Message, Reader, RequestHeader,
+    ResponseHeader, WireError,
+};
+
+use crate::call::answer::{Answer, Answered, Close, DescriptorOf, Failure, Reply, now};
+use crate::call::apis::Apis;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::{Context, OwnedContext};
+use crate::call::peer::{Peer, Proof};
+use crate::call::response::Head;
+
+/// How long a broker waits before it retries.
+const BACKOFF: Duration = Duration::from_millis(50);
+
+/// How long a broker still waits for a controller that has lost its leadership. One that is alive answers well within
+/// this time, so its request is not repeated; one that is frozen or cut off never does.
+const DEPOSED_GRACE: Duration = Duration::from_secs(1);
+
+/// The version of `DefaultPrincipalData`.
+const PRINCIPAL_VERSION: i16 = 0;
+
+/// Returns whether the API is forwarded: clients send it to brokers, but only the active controller can answer it.
+pub(crate) fn is_forwarded(api: ApiKey) -> bool {
+    matches!(
+        api,
+        ApiKey::CreateTopics
+            | ApiKey::DeleteTopics
+            | ApiKey::CreateAcls
+            | ApiKey::DeleteAcls
+            | ApiKey::CreatePartitions
+            | ApiKey::AlterConfigs
+            | ApiKey::IncrementalAlterConfigs
+            | ApiKey::AlterClientQuotas
+            | ApiKey::UpdateFeatures
+            | ApiKey::AlterUserScramCredentials
+            | ApiKey::CreateDelegationToken
+            | ApiKey::RenewDelegationToken
+            | ApiKey::ExpireDelegationToken
+            | ApiKey::DescribeQuorum
+            | ApiKey::AddRaftVoter
+            | ApiKey::RemoveRaftVoter
+            | ApiKey::ElectLeaders
+            | ApiKey::AlterPartitionReassignments
+            | ApiKey::ListPartitionReassignments
+            | ApiKey::UnregisterBroker
+            | ApiKey::UnregisterController
+    )
+}
+
+/// Forwards the request in `frame`, whose body starts at `begin`, and returns its response. Retries until
+/// `request.timeout.ms`. If an earlier attempt took effect, the client gets the result of the repeated one, such as
+/// TOPIC_ALREADY_EXISTS.
+pub(crate) fn forward<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    frame: &[u8],
+    begin: usize,
+) -> MaybeReady<Answer<DescriptorOf<F>>> {
+    let Some(frame) = apis.node.controller.backlog.hold_request(frame) else {
+        return MaybeReady::Now(Answer::Close(Close::Crowded));
+    };
+    let (this, late) = (Arc::clone(apis), OwnedContext::of(context));
+    let timeout = context.view.config.network.request_timeout;
+    MaybeReady::Later(Box::pin(async move {
+        let node = Arc::clone(&this.node);
+        let deadline = node.runtime().now().instant + timeout;
+        let asking = async {
+            loop {
+                match node.controller.active() {
+                    ActiveController::Here => return this.decide_here(late.clone(), frame, begin).await,
+                    ActiveController::Nobody => node.controller.is_led().await,
+                    ActiveController::At(address) => {
+                        let deposed = async {
+                            node.controller.moves_from(ActiveController::At(Arc::clone(&address))).await;
+                            node.runtime().sleep_until(node.runtime().now().instant + DEPOSED_GRACE).await;
+                        };
+                        let envelope = wrap(&late.peer, &frame);
+                        let asked = before(deposed, node.controller.forward(&address, &envelope, timeout)).await;
+                        let Some(answer) = asked else { continue };
+                        match answer.and_then(|answer| Ok(unwrap_response(&answer.read()?, late.head))) {
+                            Ok(Some(answer)) => return answer,
+                            Ok(None) => {}
+                            Err(error) => {
+                                tracing::debug!(target: "ottla_api::envelope", controller = %address, "cannot forward a request: {error}")
+                            }
+                        }
+                        node.runtime().sleep_until(node.runtime().now().instant + BACKOFF).await;
+                    }
+                }
+            }
+        };
+        let answered = before(node.runtime().sleep_until(deadline), asking).await;
+        answered.unwrap_or(Answer::Close(Close::NoController))
+    }))
+}
+
+/// Wraps a client's request.
+fn wrap<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
+    let principal = DefaultPrincipalData {
+        r#type: client.principal.kind().into(),
+        name: client.principal.name().into(),
+        token_authenticated: matches!(client.proof, Proof::DelegationToken),
+    };
+    let mut request_principal = PRINCIPAL_VERSION.to_be_bytes().to_vec();
+    request_principal.extend(principal.to_bytes(PRINCIPAL_VERSION).expect("its version has all of its fields"));
+    // The controller queries Keycloak with the client's token. Kafka leaves the format of a principal to plug-ins.
+    if let Proof::AccessToken(token) = &client.proof {
+        request_principal.extend(token.reveal().as_bytes());
+    }
+    let client_host_address = match client.address.ip() {
+        IpAddr::V4(address) => address.octets().to_vec(),
+        IpAddr::V6(address) => address.octets().to_vec(),
+    };
+    EnvelopeRequest {
+        request_data: frame.into(),
+        request_principal: Some(request_principal.into()),
+        client_host_address: client_host_address.into(),
+    }
+}
+
+/// Unwraps the response. Returns `None` if the other node is no longer the active controller.
+fn unwrap_response<D>(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer<D>> {
+    match (ErrorCode::from_code(response.error_code), &response.response_data) {
+        (ErrorCode::NotController, _) => None,
+        (ErrorCode::None, Some(data)) => {
+            let mut bytes = (data.len() as u32).to_be_bytes().to_vec();
+            bytes.extend_from_slice(data);
+            let mute_ms = merge_throttle(head, &mut bytes[4..]);
+            Some(Answer::Reply(Reply { bytes, splices: Vec::new(), mute_ms }))
+        }
+        (code, _) => {
+            tracing::warn!(target: "ottla_api::envelope", "the controller rejected a forwarded request: {}", code.name());
+            Some(Answer::Close(Close::Refused(code)))
+        }
+    }
+}
+
+/// Puts the larger of the controller's and this broker's throttle times into a response, and returns it. The controller
+/// cannot mute the client, so the broker does.
+fn merge_throttle(head: Head, response: &mut [u8]) -> u32 {
+    let field = throttle_position(head, response).and_then(|at| response.get_mut(at..)?.first_chunk_mut());
+    let Some(field) = field else { return head.throttle_ms };
+    let head = head.throttled(u32::try_from(i32::from_be_bytes(*field)).unwrap_or(0));
+    *field = head.throttle().to_be_bytes();
+    head.throttle_ms
+}
+
+/// Returns the position of the throttle time in the response of a forwarded API.
+fn throttle_position(head: Head, response: &[u8]) -> Option<usize> {
+    let mut reader = Reader::new(response);
+    ResponseHeader::read_frame(&mut reader, head.api, head.version).ok()?;
+    match head.api {
+        ApiKey::DescribeQuorum => None,
+        // In these responses it is the last field. From version 2 on, an empty list of tagged fields follows.
+        ApiKey::CreateDelegationToken | ApiKey::RenewDelegationToken | ApiKey::ExpireDelegationToken => {
+            response.len().checked_sub(size_of::<i32>() + usize::from(2 <= head.version))
+        }
+        _ => Some(reader.position()),
+    }
+}
+
+pub(crate) fn handle<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    request: &EnvelopeRequest<'_>,
+) -> Answered<F> {
+    let refuse = |code: ErrorCode| {
+        context.head.encode(&EnvelopeResponse { response_data: None, error_code: code.code() }).map(now::<F>)
+    };
+    if !context.allows(Operation::ClusterAction, Resource::Cluster) {
+        return refuse(ErrorCode::ClusterAuthorizationFailed);
+    }
+    if apis.node.controller.active() != ActiveController::Here {
+        return refuse(ErrorCode::NotController);
+    }
+    let Ok((api, _)) = RequestHeader::read_frame(&mut Reader::new(&request.request_data)) else {
+        return refuse(ErrorCode::UnsupportedVersion);
+    };
+    if !is_forwarded(api) || !matches!(request.client_host_address.len(), 4 | 16) {
+        return refuse(ErrorCode::InvalidRequest);
+    }
+    let Ok(client) = client_of(context.peer, request) else {
+        return refuse(ErrorCode::PrincipalDeserializationFailure);
+    };
+    let answered = apis.handle(context.now, &client, &request.request_data);
+    let head = context.head;
+    Ok(MaybeReady::Later(Box::pin(async move {
+        let answer = answered.get().await;
+        let (response_data, code) = match &answer {
+            Answer::Reply(reply) if reply.splices.is_empty() => (Some(reply.bytes[4..].into()), ErrorCode::None),
+            Answer::Close(Close::NoController) => (None, ErrorCode::NotController),
+            Answer::Close(Close::Unserved { .. }) => (None, ErrorCode::UnsupportedVersion),
+            Answer::Reply(_) | Answer::Silent { .. } | Answer::Close(_) => (None, ErrorCode::InvalidRequest),
+        };
+        let encoded = head.encode(&EnvelopeResponse { response_data, error_code: code.code() });
+        encoded.map_or_else(|failure: Failure| Answer::Close(failure.close(head)), Answer::from)
+    })))
+}
+
+/// Returns the client whose request was forwarded.
+fn client_of(broker: &Peer, request: &EnvelopeRequest<'_>) -> Result<Peer, WireError> {
+    let bytes = request.request_principal.as_deref().unwrap_or_default();
+    let mut reader = Reader::new(bytes);
+    let version = reader.int16()?;
+    let principal = DefaultPrincipalData::read(&mut reader, version)?;
+    let address = match *request.client_host_address {
+        [a, b, c, d] => IpAddr::from([a, b, c, d]),
+        _ => match <[u8; 16]>::try_from(&*request.client_host_address) {
+            Ok(octets) => IpAddr::from(octets),
+            Err(_) => return Err(WireError::UnknownKey { what: "length of an address", key: 0 }),
+        },
+    };
+    let proof = match &bytes[reader.position()..] {
+        _ if principal.token_authenticated => Proof::DelegationToken,
+        [] => Proof::Principal,
+        token => Proof::AccessToken(Arc::new(Secret::new(String::from_utf8_lossy(token)))),
+    };
+    let principal = Principal::new(&principal.r#type, &principal.name);
+    Ok(Peer {
+        proof,
+        is_forwarded: true,
+        ..Peer::new(principal, SocketAddr::new(address, 0), Arc::clone(&broker.listener))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_wire::frame::response_frame;
+
+    use super::*;
+    use crate::call::served::SERVED;
+
+    #[test]
+    fn every_forwarded_response_gets_the_larger_throttle_time() {
+        let mut checked = vec![ApiKey::DescribeQuorum];
+        macro_rules! check {
+            ($($response:ident)*) => {$({
+                use ottla_wire::$response as Response;
+                let api = ApiKey::from_key(Response::KEY).unwrap();
+                checked.push(api);
+                for version in Response::VERSION_MIN..=Response::VERSION_MAX {
+                    let with = |throttle_time_ms| {
+                        let mut response = Response::default();
+                        response.throttle_time_ms = throttle_time_ms;
+                        response_frame(&response, version, 5).unwrap().into_bytes()
+                    };
+                    for (controller, broker) in [(900, 30), (30, 900)] {
+                        let (mut bytes, head) = (with(controller), Head { api, version, correlation_id: 5, throttle_ms: broker });
+                        assert_eq!((merge_throttle(head, &mut bytes[4..]), bytes), (900, with(900)), "{head:?}");
+                    }
+                }
+            })*};
+        }
+        check!(
+            CreateTopicsResponse DeleteTopicsResponse CreateAclsResponse DeleteAclsResponse CreatePartitionsResponse
+            AlterConfigsResponse IncrementalAlterConfigsResponse AlterClientQuotasResponse UpdateFeaturesResponse
+            AlterUserScramCredentialsResponse CreateDelegationTokenResponse RenewDelegationTokenResponse
+            ExpireDelegationTokenResponse AddRaftVoterResponse RemoveRaftVoterResponse ElectLeadersResponse
+            AlterPartitionReassignmentsResponse ListPartitionReassignmentsResponse UnregisterBrokerResponse
+            UnregisterControllerResponse
+        );
+        assert!(SERVED.iter().all(|api| is_forwarded(*api) == checked.contains(api)));
+    }
+}

@@ -1,0 +1,48 @@
+//! DeleteGroups: deletes groups that have no members. Needs Delete on each group.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_groups::{Reply, Request};
+use ottla_wire::delete_groups_response::DeletableGroupResult;
+use ottla_wire::{Budget, DeleteGroupsRequest, DeleteGroupsResponse, ErrorCode};
+
+use super::{GroupReply, Groups, named, partitions};
+use crate::call::answer::{Answered, Failure, now};
+use crate::call::apis::Apis;
+use crate::call::authorizer::Operation;
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+
+pub(crate) fn handle<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    request: &DeleteGroupsRequest<'_>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    let (groups, asked) = named(context, Operation::Delete, &request.groups_names, budget)?;
+    context.ensure_decided()?;
+    if asked.is_empty() {
+        return answer(context, groups, Vec::new()).map(now::<F>);
+    }
+    let (node, partition_of) = (Arc::clone(&apis.node), partitions(context.view.image));
+    let questions = asked.clone().into_iter().map(move |group| (partition_of(&group), Request::Delete { group }));
+    let replies = async move {
+        let replies = node.groups.handle_each(questions).await;
+        Arc::clone(&node.share_groups).complete_deletions(asked, replies).await
+    };
+    Ok(apis.answer_later(context, replies, |context, replies| answer(context, groups, replies)))
+}
+
+fn answer(context: &Context<'_>, groups: Groups, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {
+    let mut replies = replies.into_iter();
+    let results = groups.into_iter().map(|(id, refusal)| {
+        let code = refusal.unwrap_or_else(|| match replies.next() {
+            Some(Ok(Reply::Delete(code)) | Err(code)) => code,
+            _ => ErrorCode::UnknownServerError,
+        });
+        DeletableGroupResult { group_id: id.into(), error_code: code.code(), error_message: None }
+    });
+    let results = results.collect();
+    context.head.encode(&DeleteGroupsResponse { throttle_time_ms: context.head.throttle(), results })
+}

@@ -1,0 +1,96 @@
+//! DescribeGroups: describes classic groups and their members. Needs Describe on each group.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_groups::describe::Description;
+use ottla_groups::{Reply, Request};
+use ottla_wire::describe_groups_response::{DescribedGroup, DescribedGroupMember};
+use ottla_wire::{Budget, DescribeGroupsRequest, DescribeGroupsResponse, ErrorCode};
+
+use super::{GroupReply, Groups, named};
+use crate::call::answer::{Answered, Failure, now};
+use crate::call::apis::Apis;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::{Context, OPERATIONS_OMITTED};
+use crate::call::response::Encoded;
+
+/// The first version in which a missing group is an error. Earlier versions report it as Dead.
+const GROUP_NOT_FOUND: i16 = 6;
+
+pub(crate) fn handle<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    request: &DescribeGroupsRequest<'_>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    let (groups, asked) = named(context, Operation::Describe, &request.groups, budget)?;
+    let operations = request.include_authorized_operations;
+    if asked.is_empty() {
+        return answer(context, groups, operations, Vec::new()).map(now::<F>);
+    }
+    let questions = asked.into_iter().map(|group| (group.clone(), Request::Describe { group }));
+    apis.call_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))
+}
+
+fn answer(
+    context: &Context<'_>,
+    groups: Groups,
+    operations: bool,
+    replies: Vec<GroupReply>,
+) -> Result<Encoded, Failure> {
+    let mut replies = replies.into_iter();
+    let mut described = Vec::with_capacity(groups.len());
+    for (id, refusal) in groups {
+        let reply = match refusal {
+            Some(code) => Err(code),
+            None => match replies.next() {
+                Some(Ok(Reply::Describe(description))) => Ok(description),
+                Some(Err(code)) => Err(code),
+                _ => Err(ErrorCode::UnknownServerError),
+            },
+        };
+        described.push(describe(context, id, operations, reply));
+    }
+    let groups = described.into();
+    context.head.encode(&DescribeGroupsResponse { throttle_time_ms: context.head.throttle(), groups })
+}
+
+fn describe<'a>(
+    context: &Context<'_>,
+    id: String,
+    operations: bool,
+    reply: Result<Description, ErrorCode>,
+) -> DescribedGroup<'a> {
+    let found = match reply {
+        Ok(found) => found,
+        Err(code) => {
+            let (group_id, authorized_operations) = (id.into(), OPERATIONS_OMITTED);
+            return DescribedGroup { error_code: code.code(), group_id, authorized_operations, ..Default::default() };
+        }
+    };
+    let is_missing = found.error == ErrorCode::GroupIdNotFound;
+    let reports_missing = is_missing && GROUP_NOT_FOUND <= context.version();
+    let reason = if found.is_other_type { "is not a classic group" } else { "not found" };
+    let error = if is_missing && !reports_missing { ErrorCode::None } else { found.error };
+    let members = found.members.into_iter().map(|member| DescribedGroupMember {
+        member_id: member.member.to_string().into(),
+        group_instance_id: member.instance.map(Into::into),
+        client_id: member.client_id.into(),
+        client_host: member.client_host.into(),
+        member_metadata: member.metadata.into(),
+        member_assignment: member.assignment.into(),
+    });
+    let authorized_operations =
+        if operations && !reports_missing { context.operations_on(Resource::Group(&id)) } else { OPERATIONS_OMITTED };
+    DescribedGroup {
+        error_code: error.code(),
+        error_message: reports_missing.then(|| format!("Group {id} {reason}.").into()),
+        group_state: found.state.into(),
+        protocol_type: found.protocol_type.into(),
+        protocol_data: found.protocol.into(),
+        members: members.collect(),
+        authorized_operations,
+        group_id: id.into(),
+    }
+}

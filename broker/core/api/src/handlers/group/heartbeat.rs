@@ -1,0 +1,49 @@
+//! Heartbeat: keeps a member of a classic group alive. Needs Read on the group.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_groups::request::Identity;
+use ottla_groups::{Reply, Request};
+use ottla_vocabulary::{GroupId, MemberId};
+use ottla_wire::{ErrorCode, HeartbeatRequest, HeartbeatResponse};
+
+use super::{GroupReply, may};
+use crate::call::answer::{Answered, Failure, now};
+use crate::call::apis::Apis;
+use crate::call::authorizer::Operation;
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+
+pub(crate) fn handle<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    request: &HeartbeatRequest<'_>,
+) -> Answered<F> {
+    if let Err(code) = may(context, Operation::Read, &request.group_id) {
+        return answer(context, Err(code)).map(now::<F>);
+    }
+    let group = GroupId::new(&request.group_id);
+    let who = Identity {
+        group: group.clone(),
+        member: MemberId::new(&request.member_id),
+        instance: request.group_instance_id.as_deref().map(str::to_owned),
+        generation: request.generation_id,
+    };
+    apis.call_group(context, &group, Request::Heartbeat(who), answer)
+}
+
+fn answer(context: &Context<'_>, reply: GroupReply) -> Result<Encoded, Failure> {
+    let code = reply.map_or_else(
+        |code| match code {
+            // As in Kafka, members are assumed to be alive while the coordinator is loading.
+            ErrorCode::CoordinatorLoadInProgress => ErrorCode::None,
+            code => code,
+        },
+        |reply| match reply {
+            Reply::Heartbeat(code) => code,
+            _ => ErrorCode::UnknownServerError,
+        },
+    );
+    context.head.encode(&HeartbeatResponse { throttle_time_ms: context.head.throttle(), error_code: code.code() })
+}

@@ -1,0 +1,71 @@
+//! ListGroups. A client with Describe on the cluster sees all groups; others see the groups that they may Describe.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_groups::{Reply, Request};
+use ottla_wire::list_groups_response::ListedGroup;
+use ottla_wire::{Budget, ErrorCode, ListGroupsRequest, ListGroupsResponse};
+
+use super::GroupReply;
+use crate::call::answer::{Answered, Failure};
+use crate::call::apis::Apis;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+
+/// The requested states and types, in lower case. An empty set matches everything.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Filter {
+    states: BTreeSet<String>,
+    types: BTreeSet<String>,
+}
+
+pub(crate) fn handle<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    request: &ListGroupsRequest<'_>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    budget.charge::<String>(request.states_filter.len() + request.types_filter.len())?;
+    let filter = Filter {
+        // Kafka lists one state of streams groups as "NotReady", but filters for it as "not_ready".
+        states: request
+            .states_filter
+            .iter()
+            .map(|state| state.trim().to_lowercase().replace("not_ready", "notready"))
+            .collect(),
+        types: request.types_filter.iter().map(|kind| kind.to_lowercase()).collect(),
+    };
+    let groups = Arc::clone(&apis.node.groups);
+    let listed = async move { groups.handle_all(Request::List).await };
+    Ok(apis.answer_later(context, listed, move |context, replies| answer(context, &filter, replies)))
+}
+
+pub(super) fn answer(context: &Context<'_>, filter: &Filter, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {
+    let sees_all = context.allows_quietly(Operation::Describe, Resource::Cluster);
+    let mut error = ErrorCode::None;
+    let mut groups = Vec::new();
+    for reply in replies {
+        match reply {
+            Ok(Reply::List(listed)) => groups.extend(listed),
+            // The shard has moved to another broker, which lists its groups.
+            Err(ErrorCode::NotCoordinator) => {}
+            Ok(_) => error = ErrorCode::UnknownServerError,
+            Err(code) => error = code,
+        }
+    }
+    let passes = |words: &BTreeSet<String>, value: &str| words.is_empty() || words.contains(&value.to_lowercase());
+    groups.retain(|one| passes(&filter.states, one.state) && passes(&filter.types, one.group_type));
+    let may_see = |group: &str| context.allows_quietly(Operation::Describe, Resource::Group(group));
+    groups.retain(|one| sees_all || may_see(one.group.as_str()));
+    let groups = groups.into_iter().filter(|_| error == ErrorCode::None).map(|one| ListedGroup {
+        group_id: one.group.to_string().into(),
+        protocol_type: one.protocol_type.into(),
+        group_state: one.state.into(),
+        group_type: one.group_type.into(),
+    });
+    let (throttle_time_ms, error_code) = (context.head.throttle(), error.code());
+    context.head.encode(&ListGroupsResponse { throttle_time_ms, error_code, groups: groups.collect() })
+}

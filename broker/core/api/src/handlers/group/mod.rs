@@ -1,0 +1,138 @@
+//! The group APIs. Each handler authorizes its request, calls the group's coordinator, and builds the response from the
+//! reply.
+//!
+//! OffsetFetch and the administrative requests can name many groups with different coordinators. A coordinator may
+//! reply minutes later (a join waits for the other members), so handlers own the data that the response needs.
+
+pub(crate) mod consumer_describe;
+pub(crate) mod consumer_heartbeat;
+pub(crate) mod delete;
+pub(crate) mod describe;
+pub(crate) mod heartbeat;
+pub(crate) mod join;
+pub(crate) mod leave;
+pub(crate) mod list;
+pub(crate) mod offset_commit;
+pub(crate) mod offset_delete;
+pub(crate) mod offset_fetch;
+pub(crate) mod share;
+pub(crate) mod streams;
+pub(crate) mod sync;
+pub(crate) mod txn_offset_commit;
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_coordinators::OFFSETS_TOPIC;
+use ottla_groups::{Reply, Request};
+use ottla_metadata::Image;
+use ottla_metadata::image::features::GROUP_VERSION;
+use ottla_vocabulary::group::coordinator_partition;
+use ottla_vocabulary::{GroupId, PartitionIndex};
+use ottla_wire::{Array, Budget, ErrorCode, WireError};
+
+use crate::call::answer::{Answered, Failure};
+use crate::call::apis::Apis;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+use crate::call::topics;
+
+/// A coordinator's reply, or why there is none: `NotCoordinator`, `CoordinatorLoadInProgress`, …
+type GroupReply = Result<Reply, ErrorCode>;
+
+impl<F: Files> Apis<F> {
+    /// Sends a request to a group's coordinator, and answers with its reply.
+    fn call_group(
+        self: &Arc<Self>,
+        context: &Context<'_>,
+        group: &GroupId,
+        request: Request,
+        answer: impl FnOnce(&Context<'_>, GroupReply) -> Result<Encoded, Failure> + Send + 'static,
+    ) -> Answered<F> {
+        let (groups, partition) = (Arc::clone(&self.node.groups), partitions(context.view.image)(group));
+        Ok(self.answer_later(context, async move { groups.handle(partition, request).await }, answer))
+    }
+
+    /// Sends requests to the coordinators of several groups, and answers with their replies in the same order. The
+    /// requests are built lazily, because there may be very many.
+    fn call_groups(
+        self: &Arc<Self>,
+        context: &Context<'_>,
+        questions: impl Iterator<Item = (GroupId, Request)> + Send + 'static,
+        answer: impl FnOnce(&Context<'_>, Vec<GroupReply>) -> Result<Encoded, Failure> + Send + 'static,
+    ) -> Answered<F> {
+        let (groups, partition_of) = (Arc::clone(&self.node.groups), partitions(context.view.image));
+        let questions = questions.map(move |(group, request)| (partition_of(&group), request));
+        Ok(self.answer_later(context, async move { groups.handle_each(questions).await }, answer))
+    }
+}
+
+/// Returns a function that maps a group to its partition of `__consumer_offsets`, or to `None` while that topic does
+/// not exist.
+fn partitions(image: &Image) -> impl Fn(&GroupId) -> Option<PartitionIndex> + Send + use<> {
+    let count = image.topics.by_text(OFFSETS_TOPIC).and_then(|topic| i32::try_from(topic.partitions.len()).ok());
+    let count = count.filter(|count| 0 < *count);
+    move |group| count.map(|count| coordinator_partition(group.as_str(), count))
+}
+
+/// The groups of a request, each with its error if it was refused before reaching the coordinator.
+type Groups = Vec<(String, Option<ErrorCode>)>;
+
+/// Returns all groups of a request, and separately the authorized ones. As in Kafka, a repeated group counts once; its
+/// description can be large.
+fn named(
+    context: &Context<'_>,
+    operation: Operation,
+    ids: &Array<'_, Cow<'_, str>>,
+    budget: &mut Budget,
+) -> Result<(Groups, Vec<GroupId>), WireError> {
+    let (mut groups, mut asked) = (Groups::new(), Vec::new());
+    budget.charge::<(String, Option<ErrorCode>, GroupId)>(ids.len())?;
+    for id in topics::once(ids.collect(budget)?, Ord::cmp, budget)? {
+        let refusal = may(context, operation, &id).err();
+        if refusal.is_none() {
+            asked.push(GroupId::new(&id));
+        }
+        groups.push((id.into_owned(), refusal));
+    }
+    Ok((groups, asked))
+}
+
+/// Like [`named`], for describing consumer, share or streams groups. Also refuses an empty id, and all groups if their
+/// protocol is not `served`.
+fn describable(
+    context: &Context<'_>,
+    served: Result<(), ErrorCode>,
+    ids: &Array<'_, Cow<'_, str>>,
+    budget: &mut Budget,
+) -> Result<(Groups, Vec<GroupId>), WireError> {
+    let (mut groups, mut asked) = named(context, Operation::Describe, ids, budget)?;
+    for (id, refusal) in &mut groups {
+        *refusal = served.err().or(*refusal).or(id.is_empty().then_some(ErrorCode::InvalidGroupId));
+    }
+    asked.retain(|id| served.is_ok() && !id.as_str().is_empty());
+    Ok((groups, asked))
+}
+
+/// Checks that the peer may perform the operation on a group.
+pub(crate) fn may(context: &Context<'_>, operation: Operation, group: &str) -> Result<(), ErrorCode> {
+    if context.allows(operation, Resource::Group(group)) { Ok(()) } else { Err(ErrorCode::GroupAuthorizationFailed) }
+}
+
+/// Checks that `group.version` and `group.coordinator.rebalance.protocols` enable consumer groups.
+fn check_consumer_groups(context: &Context<'_>) -> Result<(), ErrorCode> {
+    let is_enabled =
+        context.view.config.consumer_groups.is_enabled && 1 <= context.view.image.features.level(GROUP_VERSION);
+    if is_enabled { Ok(()) } else { Err(ErrorCode::UnsupportedVersion) }
+}
+
+/// Truncates an error message that quotes the request to the maximum string length of Kafka's protocol.
+fn shortened<'a>(mut message: String) -> Cow<'a, str> {
+    message.truncate(message.floor_char_boundary(i16::MAX as usize));
+    message.into()
+}
+
+#[cfg(test)]
+mod tests;

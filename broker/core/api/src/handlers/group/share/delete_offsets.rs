@@ -1,0 +1,73 @@
+//! DeleteShareGroupOffsets: deletes the state that a share group without members has for some topics. Needs Delete on
+//! the group, and Read on each topic.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_groups::consumer::request::Refusal;
+use ottla_groups::share::request::{Outcome, Request};
+use ottla_vocabulary::{TopicId, Uuid};
+use ottla_wire::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic as ResponseTopic;
+use ottla_wire::{Array, Budget, DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, ErrorCode};
+
+use super::{check_change, error_fields, outcome};
+use crate::call::answer::{Answered, Failure, now};
+use crate::call::apis::Apis;
+use crate::call::authorizer::Operation;
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+use crate::call::topics;
+
+/// The name of a requested topic, and its id or why it was refused.
+type Topic = (String, Result<TopicId, ErrorCode>);
+
+pub(crate) fn handle<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    request: &DeleteShareGroupOffsetsRequest<'_>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    if let Err(code) = check_change(context, Operation::Delete, &request.group_id) {
+        return answer(context, Vec::new(), Err(code.into())).map(now::<F>);
+    }
+    budget.charge::<(Topic, ResponseTopic<'_>)>(request.topics.len())?;
+    let find = |name: &str| (name.to_owned(), topics::of_name(context, Operation::Read, name).map(|found| found.id));
+    let asked: Vec<Topic> = request.topics.iter().map(|topic| find(&topic.topic_name)).collect();
+    context.ensure_decided()?;
+    let ids = asked.iter().filter_map(|(_, id)| id.ok()).collect();
+    let reply = apis.call_share_group(context, &request.group_id, Request::DeleteOffsets(ids));
+    Ok(apis.answer_later(context, reply, |context, reply| answer(context, asked, outcome(reply))))
+}
+
+fn answer(context: &Context<'_>, asked: Vec<Topic>, outcome: Result<Outcome, Refusal>) -> Result<Encoded, Failure> {
+    let mut response =
+        DeleteShareGroupOffsetsResponse { throttle_time_ms: context.head.throttle(), ..Default::default() };
+    match outcome {
+        Ok(outcome) => response.responses = report(asked, outcome),
+        Err(refusal) => (response.error_code, response.error_message) = error_fields(refusal),
+    }
+    context.head.encode(&response)
+}
+
+/// Reports for each topic the first error of its partitions.
+fn report(asked: Vec<Topic>, outcome: Outcome) -> Array<'static, ResponseTopic<'static>> {
+    let mut codes = BTreeMap::new();
+    for ((topic, _), code) in outcome {
+        if codes.get(&topic).is_none_or(|first| *first == ErrorCode::None) {
+            codes.insert(topic, code);
+        }
+    }
+    let topics = asked.into_iter().map(|(name, id)| {
+        let (topic_id, (error_code, error_message)) = match id.map(|id| codes.get_key_value(&id)) {
+            Ok(Some((id, code))) => (id.0, error_fields(*code)),
+            Ok(None) => {
+                let message = "There is no offset information to delete.";
+                (Uuid::ZERO, error_fields(Refusal::new(ErrorCode::UnknownTopicOrPartition, message)))
+            }
+            Err(code) => (Uuid::ZERO, error_fields(code)),
+        };
+        ResponseTopic { topic_name: name.into(), topic_id, error_code, error_message }
+    });
+    topics.collect()
+}

@@ -1,0 +1,97 @@
+//! ShareGroupDescribe: the members and assignments of share groups. Needs Describe on each group, and on all topics in
+//! its assignments.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_groups::consumer::change::by_topic;
+use ottla_groups::consumer::request::Refusal;
+use ottla_groups::share::request::{Answer, Description};
+use ottla_groups::{Reply, Request, share};
+use ottla_wire::share_group_describe_response::{Assignment, DescribedGroup, Member, TopicPartitions};
+use ottla_wire::{Budget, ErrorCode, ShareGroupDescribeRequest, ShareGroupDescribeResponse};
+
+use super::check_enabled;
+use crate::call::answer::{Answered, Failure};
+use crate::call::apis::Apis;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+use crate::handlers::group::{GroupReply, Groups, describable, shortened};
+
+pub(crate) fn handle<F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'_>,
+    request: &ShareGroupDescribeRequest<'_>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    let (groups, asked) = describable(context, check_enabled(context), &request.group_ids, budget)?;
+    let describe = |group| Request::Share { group, request: Box::new(share::request::Request::Describe) };
+    let questions = asked.into_iter().map(move |group| (group.clone(), describe(group)));
+    let operations = request.include_authorized_operations;
+    apis.call_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))
+}
+
+fn answer(
+    context: &Context<'_>,
+    groups: Groups,
+    operations: bool,
+    replies: Vec<GroupReply>,
+) -> Result<Encoded, Failure> {
+    let mut replies = replies.into_iter();
+    let groups = groups.into_iter().map(|(id, refusal)| {
+        let found = match refusal.map(Err).or_else(|| replies.next()) {
+            Some(Ok(Reply::Share(Ok(Answer::Description(group))))) => describe(context, &group),
+            Some(Ok(Reply::Share(Err(refusal)))) => Err(refusal),
+            Some(Err(code)) => Err(code.into()),
+            _ => Err(ErrorCode::UnknownServerError.into()),
+        };
+        let group = match found {
+            Ok(group) if operations => {
+                DescribedGroup { authorized_operations: context.operations_on(Resource::Group(&id)), ..group }
+            }
+            Ok(group) => group,
+            Err(Refusal { code, message }) => {
+                DescribedGroup { error_code: code.code(), error_message: message.map(shortened), ..Default::default() }
+            }
+        };
+        DescribedGroup { group_id: id.into(), ..group }
+    });
+    let groups = groups.collect();
+    context.head.encode(&ShareGroupDescribeResponse { throttle_time_ms: context.head.throttle(), groups })
+}
+
+fn describe<'a>(context: &Context<'a>, group: &Description) -> Result<DescribedGroup<'a>, Refusal> {
+    let mut names = BTreeSet::new();
+    let members = group.members.iter().map(|(id, profile, current)| {
+        // Deleted topics are left out, because they have no name.
+        let topics = by_topic(current.assigned.iter().copied()).into_iter().filter_map(|(id, indexes)| {
+            let name = context.view.image.topics.get(id)?.name.as_str();
+            names.insert(name);
+            Some(TopicPartitions { topic_id: id.0, topic_name: name.into(), partitions: indexes.into() })
+        });
+        Member {
+            member_id: id.to_string().into(),
+            rack_id: profile.rack.clone().map(Into::into),
+            member_epoch: current.epoch,
+            client_id: profile.client_id.clone().into(),
+            client_host: profile.client_host.clone().into(),
+            subscribed_topic_names: profile.topics.iter().cloned().map(Into::into).collect(),
+            assignment: Assignment { topic_partitions: topics.collect() },
+        }
+    });
+    let members = members.collect();
+    if 0 < names.into_iter().filter(|name| !context.allows(Operation::Describe, Resource::Topic(name))).count() {
+        let message = "The group has described topic(s) that the client is not authorized to describe.";
+        return Err(Refusal::new(ErrorCode::TopicAuthorizationFailed, message));
+    }
+    Ok(DescribedGroup {
+        group_state: group.state.into(),
+        group_epoch: group.epoch,
+        assignment_epoch: group.target_epoch,
+        assignor_name: share::ASSIGNOR.into(),
+        members,
+        ..Default::default()
+    })
+}

@@ -1,0 +1,143 @@
+//! ListOffsets: looks up the offset for a timestamp, or the start or end of a log.
+//!
+//! Needs Describe on each topic.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_replicas::partition::{Isolation, ListedOffset, OffsetSpec};
+use ottla_vocabulary::{Duration, LeaderEpoch, PartitionIndex, Timestamp};
+use ottla_waiting::{MaybeReady, before};
+use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
+use ottla_wire::{Budget, ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
+
+use crate::call::answer::{Answered, Failure};
+use crate::call::apis::Apis;
+use crate::call::authorizer::Operation;
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+use crate::call::topics;
+use crate::call::work::{Job, PartitionWork, TopicWork};
+
+/// The first version whose responses include the leader epoch.
+const EPOCHS: i16 = 4;
+/// The least time that a disk gets. Kafka applies the timeout only to tiered storage, so clients may send a tiny one.
+const TIMEOUT_MIN: Duration = Duration::from_secs(1);
+
+/// The query for one partition: the client's current leader epoch, and the offset to look up.
+type Question = (LeaderEpoch, OffsetSpec);
+
+pub(crate) fn handle<'a, F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'a>,
+    request: &ListOffsetsRequest<'a>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    let mut topics = Vec::new();
+    // A search by time reads and decompresses a batch, so repeating a topic must not repeat the search.
+    let mut searched = BTreeSet::new();
+    for topic in &request.topics {
+        budget.charge::<TopicWork<'_, ()>>(1)?;
+        budget.charge::<PartitionWork<Job<Question>>>(topic.partitions.len())?;
+        let known = topics::of_name(context, Operation::Describe, &topic.name);
+        let mut seen = BTreeSet::new();
+        budget.charge::<(i32, [usize; 3])>(topic.partitions.len())?;
+        let duplicates: BTreeSet<i32> =
+            topic.partitions.iter().map(|one| one.partition_index).filter(|index| !seen.insert(*index)).collect();
+        let partitions = topic.partitions.iter().map(|partition| {
+            let index = PartitionIndex(partition.partition_index);
+            let question = if duplicates.contains(&partition.partition_index) {
+                Err(ErrorCode::InvalidRequest)
+            } else {
+                known.and_then(|found| {
+                    topics::has_partition(found, index)?;
+                    let spec = spec_of(context.version(), partition.timestamp)?;
+                    let is_search = matches!(spec, OffsetSpec::Time(_) | OffsetSpec::MaxTimestamp);
+                    if is_search && !searched.insert((found.id, index)) {
+                        return Err(ErrorCode::InvalidRequest);
+                    }
+                    Ok((LeaderEpoch(partition.current_leader_epoch), spec))
+                })
+            };
+            PartitionWork { index, work: question }
+        });
+        let partitions = partitions.collect();
+        topics.push(TopicWork {
+            name: topic.name.clone(),
+            id: known.map(|found| found.id).unwrap_or_default(),
+            partitions,
+        });
+    }
+    let isolation = Isolation::of(request.isolation_level);
+    // Versions before 10 have no timeout.
+    let timeout = u64::try_from(request.timeout_ms).ok().filter(|millis| 0 < *millis).map(Duration::from_millis);
+    let deadline = timeout.map(|timeout| context.now.instant + timeout.max(TIMEOUT_MIN));
+    let results = topics.into_iter().map(|topic| {
+        topic.map(|id, index, job: Job<Question>| {
+            let found = match job {
+                Ok((known, spec)) => apis.node.replicas.list_offset((id, index), isolation, known, spec),
+                Err(code) => MaybeReady::Now(Err(code)),
+            };
+            match (found, deadline) {
+                (MaybeReady::Later(found), Some(deadline)) => {
+                    let found = before(apis.node.runtime().sleep_until(deadline), found);
+                    MaybeReady::Later(Box::pin(async { found.await.unwrap_or(Err(ErrorCode::RequestTimedOut)) }))
+                }
+                (found, _) => found,
+            }
+        })
+    });
+    apis.answer_partitions(context, results.collect(), answer)
+}
+
+/// Interprets a requested timestamp. Negative values have special meanings, each from a certain version on; any other
+/// negative value is refused.
+fn spec_of(version: i16, timestamp: i64) -> Result<OffsetSpec, ErrorCode> {
+    let (spec, since) = match timestamp {
+        -1 => (OffsetSpec::Latest, 0),
+        -2 => (OffsetSpec::Earliest, 0),
+        -3 => (OffsetSpec::MaxTimestamp, 7),
+        -4 => (OffsetSpec::EarliestLocal, 8),
+        -5 => (OffsetSpec::LatestTiered, 9),
+        -6 => (OffsetSpec::EarliestPendingUpload, 11),
+        time if 0 <= time => (OffsetSpec::Time(Timestamp(time)), 0),
+        _ => return Err(ErrorCode::UnsupportedVersion),
+    };
+    if since <= version { Ok(spec) } else { Err(ErrorCode::UnsupportedVersion) }
+}
+
+fn answer(context: &Context<'_>, topics: Vec<TopicWork<'_, Job<ListedOffset>>>) -> Result<Encoded, Failure> {
+    let topics = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
+        let partitions = topic.partitions.into_iter().map(|partition| {
+            let (code, found) = match partition.work {
+                Ok(found) => (ErrorCode::None, found),
+                Err(code) => (code, ListedOffset::NOTHING),
+            };
+            ListOffsetsPartitionResponse {
+                partition_index: partition.index.0,
+                error_code: code.code(),
+                timestamp: found.timestamp.0,
+                offset: found.offset.0,
+                leader_epoch: if EPOCHS <= context.version() { found.epoch.0 } else { LeaderEpoch::NONE.0 },
+            }
+        });
+        ListOffsetsTopicResponse { name: topic.name, partitions: partitions.collect() }
+    });
+    context.head.encode(&ListOffsetsResponse { throttle_time_ms: context.head.throttle(), topics: topics.collect() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn special_timestamps_come_with_their_versions() {
+        assert_eq!(spec_of(1, -1), Ok(OffsetSpec::Latest));
+        assert_eq!(spec_of(6, -3), Err(ErrorCode::UnsupportedVersion));
+        assert_eq!(spec_of(7, -3), Ok(OffsetSpec::MaxTimestamp));
+        assert_eq!(spec_of(11, -6), Ok(OffsetSpec::EarliestPendingUpload));
+        assert_eq!(spec_of(11, -7), Err(ErrorCode::UnsupportedVersion));
+        assert_eq!(spec_of(1, 5), Ok(OffsetSpec::Time(Timestamp(5))));
+    }
+}

@@ -1,0 +1,96 @@
+//! ListPartitionReassignments (KIP-455): the reassignments that are in progress. Needs Describe on the cluster.
+
+use std::collections::BTreeSet;
+
+use ottla_commit_log::Files;
+use ottla_controller::Controller;
+use ottla_metadata::decide::Refusal;
+use ottla_metadata::image::{Partition, Topic};
+use ottla_vocabulary::{NodeId, PartitionIndex};
+use ottla_wire::list_partition_reassignments_response::{OngoingPartitionReassignment, OngoingTopicReassignment};
+use ottla_wire::{Array, Budget, ErrorCode, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse};
+
+use crate::call::answer::Failure;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::{Context, millis};
+use crate::call::response::{Encoded, Head, error_fields};
+use crate::call::topics::charge_name;
+use crate::dispatch::decided::Decided;
+
+pub(crate) fn handle<F: Files>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    request: &ListPartitionReassignmentsRequest<'_>,
+    budget: &mut Budget,
+) -> Result<Decided<F>, Failure> {
+    let head = context.head;
+    let refuse = move |code: ErrorCode| encode(head, Err(&Refusal::of(code)));
+    if !context.allows(Operation::Describe, Resource::Cluster) {
+        return refuse(ErrorCode::ClusterAuthorizationFailed).map(Decided::from);
+    }
+    let asked = request.topics.as_ref().map(|topics| {
+        let mut asked = BTreeSet::new();
+        for topic in topics {
+            budget.charge::<(String, PartitionIndex)>(topic.partition_indexes.len())?;
+            charge_name(&topic.name, topic.partition_indexes.len(), budget)?;
+            asked.extend(topic.partition_indexes.iter().map(|index| (topic.name.clone(), PartitionIndex(index))));
+        }
+        Ok::<_, Failure>(asked)
+    });
+    let asked = asked.transpose()?;
+    let found = controller.decide(context.view.config, |cluster, _| {
+        let topics = &cluster.image.topics;
+        match &asked {
+            Some(asked) => ongoing(asked.iter().filter_map(|(name, index)| {
+                let topic = topics.by_text(name)?;
+                Some((topic.as_ref(), *index, topic.partition(*index)?.as_ref()))
+            })),
+            None => {
+                let all = topics.partitions().filter(|(_, _, partition)| partition.is_reassigning());
+                let mut all: Vec<_> =
+                    all.map(|(topic, index, partition)| (topic.as_ref(), index, partition.as_ref())).collect();
+                all.sort_by(|(a, a_index, _), (b, b_index, _)| (&a.name, a_index).cmp(&(&b.name, b_index)));
+                ongoing(all.into_iter())
+            }
+        }
+    });
+    let reply = encode(head, Ok(found.ok_or(Failure::NoController)?))?;
+    // The response may reflect uncommitted state, so it waits for the commit.
+    let commit_point = controller.append(&[], context.now);
+    Ok(Decided::once(commit_point, millis(request.timeout_ms), reply, refuse))
+}
+
+/// Describes the partitions that are being reassigned, grouped by topic.
+fn ongoing<'a>(
+    partitions: impl Iterator<Item = (&'a Topic, PartitionIndex, &'a Partition)>,
+) -> Vec<OngoingTopicReassignment<'static>> {
+    let ids = |nodes: &[NodeId]| -> Array<'static, i32> { nodes.iter().map(|node| node.0).collect() };
+    let mut topics: Vec<(&Topic, Vec<OngoingPartitionReassignment<'static>>)> = Vec::new();
+    for (topic, index, partition) in partitions.filter(|(_, _, partition)| partition.is_reassigning()) {
+        let described = OngoingPartitionReassignment {
+            partition_index: index.0,
+            replicas: ids(&partition.replicas),
+            adding_replicas: ids(&partition.adding),
+            removing_replicas: ids(&partition.removing),
+        };
+        match topics.last_mut() {
+            Some((last, partitions)) if last.id == topic.id => partitions.push(described),
+            _ => topics.push((topic, vec![described])),
+        }
+    }
+    let topics = topics.into_iter().map(|(topic, partitions)| OngoingTopicReassignment {
+        name: topic.name.as_str().to_owned().into(),
+        partitions: partitions.into(),
+    });
+    topics.collect()
+}
+
+fn encode(head: Head, found: Result<Vec<OngoingTopicReassignment<'static>>, &Refusal>) -> Result<Encoded, Failure> {
+    let (error_code, error_message) = error_fields(found.as_ref().err().copied());
+    head.encode(&ListPartitionReassignmentsResponse {
+        throttle_time_ms: head.throttle(),
+        error_code,
+        error_message,
+        topics: found.unwrap_or_default().into(),
+    })
+}

@@ -1,0 +1,80 @@
+//! OffsetForLeaderEpoch: returns the end offset of an epoch. Consumers and followers use it to detect log truncation.
+//!
+//! Needs ClusterAction on the cluster, or Describe on each topic.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex};
+use ottla_wire::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
+use ottla_wire::{Budget, ErrorCode, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
+
+use crate::call::answer::{Answered, Failure};
+use crate::call::apis::Apis;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+use crate::call::topics;
+use crate::call::work::{Job, PartitionWork, TopicWork};
+
+/// The query for one partition: the client's current leader epoch, and the epoch whose end to look up.
+type Question = (LeaderEpoch, LeaderEpoch);
+
+pub(crate) fn handle<'a, F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'a>,
+    request: &OffsetForLeaderEpochRequest<'a>,
+    budget: &mut Budget,
+) -> Answered<F> {
+    let is_broker = context.allows_quietly(Operation::ClusterAction, Resource::Cluster);
+    let mut topics = Vec::new();
+    for topic in &request.topics {
+        budget.charge::<TopicWork<'_, ()>>(1)?;
+        budget.charge::<PartitionWork<Job<Question>>>(topic.partitions.len())?;
+        let known = if is_broker {
+            topics::find(context, &topic.topic)
+        } else {
+            topics::of_name(context, Operation::Describe, &topic.topic)
+        };
+        let partitions = topic.partitions.iter().map(|partition| {
+            let index = PartitionIndex(partition.partition);
+            let question = (LeaderEpoch(partition.current_leader_epoch), LeaderEpoch(partition.leader_epoch));
+            PartitionWork {
+                index,
+                work: known.and_then(|found| topics::has_partition(found, index)).map(|()| question),
+            }
+        });
+        let partitions = partitions.collect();
+        topics.push(TopicWork {
+            name: topic.topic.clone(),
+            id: known.map(|found| found.id).unwrap_or_default(),
+            partitions,
+        });
+    }
+    apis.run_on_partitions(context, topics, |partition, (known, epoch)| partition.epoch_end(known, epoch), answer)
+}
+
+/// The largest epoch up to the requested one, and its end offset; `None` if the requested epoch precedes all known
+/// ones.
+type EpochEnd = Option<(LeaderEpoch, Offset)>;
+
+fn answer(context: &Context<'_>, topics: Vec<TopicWork<'_, Job<EpochEnd>>>) -> Result<Encoded, Failure> {
+    let topics = topics.into_iter().map(|topic| {
+        let partitions = topic.partitions.into_iter().map(|partition| {
+            let (code, end) = match partition.work {
+                Ok(end) => (ErrorCode::None, end),
+                Err(code) => (code, None),
+            };
+            let (epoch, offset) = end.unwrap_or((LeaderEpoch::NONE, Offset::NONE));
+            EpochEndOffset {
+                error_code: code.code(),
+                partition: partition.index.0,
+                leader_epoch: epoch.0,
+                end_offset: offset.0,
+            }
+        });
+        OffsetForLeaderTopicResult { topic: topic.name, partitions: partitions.collect() }
+    });
+    let throttle_time_ms = context.head.throttle();
+    context.head.encode(&OffsetForLeaderEpochResponse { throttle_time_ms, topics: topics.collect() })
+}

@@ -1,0 +1,365 @@
+//! Produce: appends one batch to each of several partitions.
+//!
+//! Needs Write on each topic, and for transactional batches also on the transactional id. The batches stay in the
+//! request's frame until they are written to their files. With acks=0 there is no response, and a failure closes the
+//! connection.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_records::{BatchView, Codec};
+use ottla_replicas::openings::OpeningBatch;
+use ottla_replicas::partition::{Acks, Admission, NotWritten, Written};
+use ottla_replicas::produce::{Expansion, ProduceOptions};
+use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
+use ottla_waiting::{BoxFuture, MaybeReady};
+use ottla_wire::produce_response::{
+    BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
+};
+use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, RequestHeader};
+
+use crate::call::answer::{Answer, Close, DescriptorOf, Failure, Handled, now};
+use crate::call::apis::Apis;
+use crate::call::authorizer::{Operation, Resource};
+use crate::call::context::{Context, millis};
+use crate::call::response::Encoded;
+use crate::call::topics;
+use crate::call::work::{Job, PartitionWork, TopicWork, all_results};
+
+/// The first version whose responses include the current leader and its endpoint.
+const LEADERS: i16 = 10;
+
+/// The first version that identifies topics by id.
+const BY_ID: i16 = 13;
+
+/// The maximum number of per-record errors in one response, across all batches. An error takes about 200 bytes, while a
+/// compressed record can take one or two. If a rejected batch has no record errors, clients apply the batch's error to
+/// all of its records.
+const RECORD_ERRORS_MAX: usize = 1000;
+
+/// A larger request does not overlap with the next one, so that the responses that a connection holds stay small.
+const OVERLAPPING_BATCHES_MAX: usize = 1000;
+
+/// The result of appending a batch.
+type Outcome = Result<Written, NotWritten>;
+
+/// The outcomes of a request, or a future of them.
+type Outcomes<'a> = Result<Vec<TopicWork<'a, Outcome>>, BoxFuture<Vec<TopicWork<'static, Outcome>>>>;
+
+/// Returns whether a frame is a produce.
+pub fn is_produce(frame: &[u8]) -> bool {
+    frame.starts_with(&ApiKey::Produce.key().to_be_bytes())
+}
+
+/// Returns whether a frame is a produce with acks 0. Its client may disconnect at once, which does not cancel the
+/// request.
+pub fn expects_no_response(frame: &[u8]) -> bool {
+    let mut reader = Reader::new(frame);
+    let Ok((ApiKey::Produce, header)) = RequestHeader::read_frame(&mut reader) else { return false };
+    // This runs for every waiting produce, so it reads only the first two fields: the transactional id and acks.
+    let transactional_id =
+        ProduceRequest::form(header.request_api_version).and_then(|form| reader.nullable_string(form));
+    transactional_id.and_then(|_| reader.int16()).is_ok_and(|acks| acks == 0)
+}
+
+pub(crate) fn handle<'a, F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'a>,
+    request: &ProduceRequest<'a>,
+    budget: &mut Budget,
+) -> Result<Handled<DescriptorOf<F>>, Failure> {
+    let acks = match request.acks {
+        0 => Some(Acks::None),
+        1 => Some(Acks::Leader),
+        -1 => Some(Acks::All),
+        _ => None,
+    };
+    let transactional_id = request.transactional_id.as_deref();
+    let may_transact =
+        || transactional_id.is_some_and(|id| context.allows(Operation::Write, Resource::TransactionalId(id)));
+    let AnyBatch { is_transactional, is_compressed, openings } = AnyBatch::of(request);
+    let refusal = if is_transactional && !may_transact() {
+        Some(ErrorCode::TransactionalIdAuthorizationFailed)
+    } else if acks.is_none() {
+        Some(ErrorCode::InvalidRequiredAcks)
+    } else {
+        None
+    };
+    let topics = batches(context, request, refusal, budget)?;
+    context.ensure_decided()?;
+    let options = ProduceOptions {
+        version: context.version(),
+        acks: acks.unwrap_or(Acks::All),
+        timeout: millis(request.timeout_ms),
+        admission: Admission::Unchecked,
+        expansion: Expansion::new(is_compressed),
+    };
+    let (written, may_overlap) = match transactional_id.filter(|_| is_transactional) {
+        Some(id) => (Err(in_transaction(apis, id, topics, options.clone(), context.now)), false),
+        None => {
+            let (outcomes, may_overlap) = append(apis, context, topics, &options);
+            (all_results(outcomes), may_overlap)
+        }
+    };
+    let throttle_ms = context.head.throttle_ms;
+    let answer = match note_refused(apis, openings, written) {
+        Ok(written) if options.acks == Acks::None => MaybeReady::Now(unanswered(&written, throttle_ms)),
+        Ok(written) => now::<F>(answer(context, written)?),
+        Err(written) if options.acks == Acks::None => {
+            MaybeReady::Later(Box::pin(async move { unanswered(&written.await, throttle_ms) }))
+        }
+        Err(written) => {
+            let waiting = apis.node.replicas.begin_waiting();
+            apis.answer_later(context, written, move |context, written| {
+                drop(waiting);
+                answer(context, written)
+            })
+        }
+    };
+    Ok(Handled { answer, may_overlap })
+}
+
+/// Appends the batches of a request without transactions. Also returns whether the next request may overlap with it.
+fn append<'a, F: Files>(
+    apis: &Apis<F>,
+    context: &Context<'_>,
+    topics: Vec<TopicWork<'a, Job<&[u8]>>>,
+    options: &ProduceOptions,
+) -> (Vec<TopicWork<'a, MaybeReady<Outcome>>>, bool) {
+    let mut appended = 0;
+    let mut produce = |id, index, batch: Job<&[u8]>| match batch {
+        Ok(batch) => {
+            let produced = apis.node.replicas.produce(id, index, batch, options, context.now);
+            appended += usize::from(produced.is_appended);
+            produced.outcome
+        }
+        Err(code) => MaybeReady::Now(Err(code.into())),
+    };
+    let outcomes: Vec<_> = topics.into_iter().map(|topic| topic.map(&mut produce)).collect();
+    // A topic without partitions counts as a batch that was not appended, because nothing has checked its name's length.
+    let batches: usize = outcomes.iter().map(|topic| topic.partitions.len().max(1)).sum();
+    let is_unthrottled = context.head.throttle_ms == 0;
+    let overlaps = appended == batches && batches <= OVERLAPPING_BATCHES_MAX && options.acks != Acks::None;
+    (outcomes, overlaps && is_unthrottled)
+}
+
+/// Appends the batches of a request in which at least one batch is transactional.
+fn in_transaction<F: Files>(
+    apis: &Apis<F>,
+    transactional_id: &str,
+    topics: Vec<TopicWork<'_, Job<&[u8]>>>,
+    options: ProduceOptions,
+    now: Now,
+) -> BoxFuture<Vec<TopicWork<'static, Outcome>>> {
+    let mut batches = Vec::new();
+    let topics = topics.into_iter().map(|topic| {
+        let topic = topic.map(|id, index, batch| batch.map(|batch| batches.push((id, index, batch))));
+        TopicWork { name: Cow::Owned(topic.name.into_owned()), id: topic.id, partitions: topic.partitions }
+    });
+    let topics: Vec<TopicWork<'static, Job<()>>> = topics.collect();
+    let written = apis.node.transactions.produce(transactional_id, &batches, options, now);
+    Box::pin(async move {
+        let mut written = written.await.into_iter();
+        let mut outcome = |_, _, job: Job<()>| match job {
+            Ok(()) => written.next().expect("every batch has an outcome"),
+            Err(code) => Err(code.into()),
+        };
+        topics.into_iter().map(|topic| topic.map(&mut outcome)).collect()
+    })
+}
+
+/// Notes the opening batches that their producers will send again, as soon as their outcomes are known.
+fn note_refused<'a, F: Files>(
+    apis: &Apis<F>,
+    openings: BTreeMap<usize, OpeningBatch>,
+    written: Outcomes<'a>,
+) -> Outcomes<'a> {
+    if openings.is_empty() {
+        return written;
+    }
+    let node = Arc::clone(&apis.node);
+    let note = move |topics: &[TopicWork<'_, Outcome>]| {
+        let now = node.runtime().now().instant;
+        for (place, partition) in topics.iter().flat_map(|topic| &topic.partitions).enumerate() {
+            let Some(&opening) = openings.get(&place) else { continue };
+            match &partition.work {
+                Ok(_) => node.replicas.refused_openings.remove(opening, now),
+                // A producer splits a batch that is too large, and sends the parts.
+                Err(NotWritten { code, .. }) if code.is_retriable() || *code == ErrorCode::MessageTooLarge => {
+                    node.replicas.refused_openings.insert(opening, now);
+                }
+                Err(_) => {}
+            }
+        }
+    };
+    match written {
+        Ok(topics) => {
+            note(&topics);
+            Ok(topics)
+        }
+        Err(later) => Err(Box::pin(async move {
+            let topics = later.await;
+            note(&topics);
+            topics
+        })),
+    }
+}
+
+/// Returns the batch of each partition, or the reason why it may not be written. `refusal` applies to all of them.
+fn batches<'a>(
+    context: &Context<'a>,
+    request: &ProduceRequest<'a>,
+    refusal: Option<ErrorCode>,
+    budget: &mut Budget,
+) -> Result<Vec<TopicWork<'a, Job<&'a [u8]>>>, Failure> {
+    let mut topics = Vec::with_capacity(request.topic_data.len().min(64));
+    for topic in &request.topic_data {
+        budget.charge::<TopicWork<'_, ()>>(1)?;
+        let known = match refusal {
+            Some(code) => Err(code),
+            None if BY_ID <= context.version() => topics::of_id(context, Operation::Write, TopicId(topic.topic_id)),
+            None => topics::of_name(context, Operation::Write, &topic.name),
+        };
+        let id = known.map_or(TopicId(topic.topic_id), |found| found.id);
+        budget.charge::<PartitionWork<Job<&[u8]>>>(topic.partition_data.len())?;
+        let partitions = topic.partition_data.iter().map(|partition| {
+            let index = PartitionIndex(partition.index);
+            let records = match partition.records {
+                Some(Records::Bytes(bytes)) => Ok(bytes),
+                // `Elsewhere` occurs only in messages that the broker builds itself.
+                Some(Records::Elsewhere { .. }) | None => Err(ErrorCode::InvalidRecord),
+            };
+            let work = known.and_then(|found| {
+                topics::has_partition(found, index)?;
+                topics::is_writable(context, found)?;
+                records
+            });
+            PartitionWork { index, work }
+        });
+        topics.push(TopicWork { name: topic.name.clone(), id, partitions: partitions.collect() });
+    }
+    Ok(topics)
+}
+
+/// Properties that at least one batch of a request has.
+#[derive(Default)]
+struct AnyBatch {
+    /// If so, the transactional id must be authorized.
+    is_transactional: bool,
+    is_compressed: bool,
+    /// The batches that are the first of their producer, by their place in the request.
+    openings: BTreeMap<usize, OpeningBatch>,
+}
+
+impl AnyBatch {
+    /// Scans the batch headers. Skips malformed batches, which validation rejects later.
+    fn of(request: &ProduceRequest<'_>) -> AnyBatch {
+        let (mut any, mut place) = (AnyBatch::default(), 0);
+        for topic in &request.topic_data {
+            for partition in &topic.partition_data {
+                if let Some(Records::Bytes(bytes)) = partition.records
+                    && let Ok(batch) = BatchView::parse(bytes)
+                {
+                    let attributes = batch.header().attributes;
+                    any.is_transactional |= attributes.is_transactional();
+                    any.is_compressed |= !matches!(attributes.codec(), Ok(Codec::None));
+                    let opening =
+                        OpeningBatch::of(batch.header(), &topic.name, topic.topic_id, PartitionIndex(partition.index));
+                    any.openings.extend(opening.map(|opening| (place, opening)));
+                }
+                place += 1;
+            }
+        }
+        any
+    }
+}
+
+/// Returns the outcome of a produce with acks=0: no response, or a closed connection if any partition failed.
+fn unanswered<D>(written: &[TopicWork<'_, Outcome>], throttle_ms: u32) -> Answer<D> {
+    let has_failed = written.iter().any(|topic| topic.partitions.iter().any(|partition| partition.work.is_err()));
+    if has_failed { Answer::Close(Close::UnacknowledgedProduce) } else { Answer::Silent { mute_ms: throttle_ms } }
+}
+
+/// Truncates the per-record errors to [`RECORD_ERRORS_MAX`] in total.
+fn truncate_record_errors(written: &mut [TopicWork<'_, Outcome>]) {
+    let mut left = RECORD_ERRORS_MAX;
+    let partitions = written.iter_mut().flat_map(|topic| &mut topic.partitions);
+    for refused in partitions.filter_map(|partition| partition.work.as_mut().err()) {
+        refused.records.truncate(left);
+        left -= refused.records.len();
+    }
+}
+
+fn answer(context: &Context<'_>, mut topics: Vec<TopicWork<'_, Outcome>>) -> Result<Encoded, Failure> {
+    truncate_record_errors(&mut topics);
+    let mut leaders: Vec<NodeId> = Vec::new();
+    let responses = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
+        let partition_responses = topic.partitions.into_iter().map(|partition| {
+            if let Err(NotWritten { leader: Some((leader, _)), .. }) = partition.work
+                && !leaders.contains(&leader)
+            {
+                leaders.push(leader);
+            }
+            partition_response(context.version(), partition)
+        });
+        TopicProduceResponse {
+            name: topic.name,
+            topic_id: topic.id.0,
+            partition_responses: partition_responses.collect(),
+        }
+    });
+    let responses = responses.collect();
+    let leaders = leaders.into_iter().filter(|_| LEADERS <= context.version());
+    let endpoints = leaders.filter_map(|leader| topics::endpoint(context, leader));
+    let node_endpoints = endpoints.map(|endpoint| NodeEndpoint {
+        node_id: endpoint.node.0,
+        host: Cow::Borrowed(endpoint.host),
+        port: endpoint.port,
+        rack: endpoint.rack.map(Cow::Borrowed),
+    });
+    let node_endpoints = node_endpoints.collect();
+    context.head.encode(&ProduceResponse { responses, throttle_time_ms: context.head.throttle(), node_endpoints })
+}
+
+fn partition_response(version: i16, partition: PartitionWork<Outcome>) -> PartitionProduceResponse<'static> {
+    let index = partition.index.0;
+    match partition.work {
+        Ok(written) => PartitionProduceResponse {
+            index,
+            base_offset: written.base_offset.0,
+            log_append_time_ms: written.append_time.0,
+            log_start_offset: written.log_start.0,
+            ..PartitionProduceResponse::default()
+        },
+        Err(error) => {
+            let records = error.records.into_iter().map(|(batch_index, message)| BatchIndexAndErrorMessage {
+                batch_index,
+                batch_index_error_message: Some(message.into()),
+            });
+            let leader = error.leader.filter(|_| LEADERS <= version);
+            PartitionProduceResponse {
+                index,
+                error_code: known_code(version, error.code).code(),
+                base_offset: -1,
+                log_append_time_ms: -1,
+                log_start_offset: error.log_start.map_or(-1, |offset| offset.0),
+                record_errors: records.collect(),
+                error_message: error.message.map(Cow::Owned),
+                current_leader: leader.map_or_else(LeaderIdAndEpoch::default, |(node, epoch)| LeaderIdAndEpoch {
+                    leader_id: node.0,
+                    leader_epoch: epoch.0,
+                }),
+            }
+        }
+    }
+}
+
+/// Translates codes that older clients do not know.
+fn known_code(version: i16, code: ErrorCode) -> ErrorCode {
+    match code {
+        ErrorCode::TransactionAbortable if version < 11 => ErrorCode::InvalidTxnState,
+        code => code,
+    }
+}

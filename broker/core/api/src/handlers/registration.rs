@@ -1,0 +1,163 @@
+//! BrokerRegistration, BrokerHeartbeat, AssignReplicasToDirs, AllocateProducerIds and ControllerRegistration: the
+//! requests that other nodes send to the active controller. All need ClusterAction on the cluster. The controller's own
+//! node calls it directly instead.
+
+use ottla_commit_log::Files;
+use ottla_controller::{Controller, Replied};
+use ottla_metadata::decide::heartbeat::HeartbeatReply;
+use ottla_metadata::decide::producer_ids::ProducerIdBlock;
+use ottla_metadata::decide::{Record, Refusal};
+use ottla_vocabulary::{BrokerEpoch, NodeId};
+use ottla_wire::assign_replicas_to_dirs_response::{DirectoryData, PartitionData, TopicData};
+use ottla_wire::{
+    AllocateProducerIdsRequest, AllocateProducerIdsResponse, AssignReplicasToDirsRequest, AssignReplicasToDirsResponse,
+    BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse, Budget,
+    ControllerRegistrationRequest, ControllerRegistrationResponse, ErrorCode, Message,
+};
+
+use crate::call::answer::Failure;
+use crate::call::context::Context;
+use crate::call::response::error_fields;
+use crate::dispatch::decided::Decided;
+
+pub(crate) fn register<F: Files>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    request: &BrokerRegistrationRequest<'_>,
+) -> Result<Decided<F>, Failure> {
+    reply(controller, context, NodeId(request.broker_id), registered, |controller| {
+        let has_previous_epoch = 3 <= context.version();
+        controller.register(context.view.config, request, has_previous_epoch, context.now)
+    })
+}
+
+pub(crate) fn register_controller<F: Files>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    request: &ControllerRegistrationRequest<'_>,
+) -> Result<Decided<F>, Failure> {
+    reply(controller, context, NodeId(request.controller_id), controller_registered, |controller| {
+        controller.register_controller(context.view.config, request, context.now)
+    })
+}
+
+pub(crate) fn heartbeat<F: Files>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    request: &BrokerHeartbeatRequest<'_>,
+) -> Result<Decided<F>, Failure> {
+    reply(controller, context, NodeId(request.broker_id), heartbeat_result, |controller| {
+        let heartbeat_result = controller.heartbeat(context.view.config, request, context.now);
+        if heartbeat_result.0.is_ok() {
+            controller.on_heartbeat_connection(context.peer.address, NodeId(request.broker_id));
+        }
+        heartbeat_result
+    })
+}
+
+pub(crate) fn assign_directories<F: Files>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    request: &AssignReplicasToDirsRequest<'_>,
+    budget: &mut Budget,
+) -> Result<Decided<F>, Failure> {
+    for directory in &request.directories {
+        budget.charge::<DirectoryData<'_>>(1)?;
+        for topic in &directory.topics {
+            budget.charge::<TopicData<'_>>(1)?;
+            budget.charge::<(PartitionData, Record)>(topic.partitions.len())?;
+        }
+    }
+    reply(controller, context, NodeId(request.broker_id), directories_assigned, |controller| {
+        controller.assign_directories(context.view.config, request, context.now)
+    })
+}
+
+pub(crate) fn allocate<F: Files>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    request: &AllocateProducerIdsRequest,
+) -> Result<Decided<F>, Failure> {
+    reply(controller, context, NodeId(request.broker_id), allocated, |controller| {
+        controller.allocate(context.view.config, request, context.now)
+    })
+}
+
+/// Authorizes the sending node and lets the controller decide. `response` builds the response from the result.
+fn reply<F: Files, T: 'static, M: Message<'static> + 'static>(
+    controller: &mut Controller<F>,
+    context: &Context<'_>,
+    sender: NodeId,
+    response: fn(Result<T, Refusal>) -> M,
+    call: impl FnOnce(&mut Controller<F>) -> Replied<T>,
+) -> Result<Decided<F>, Failure> {
+    let head = context.head;
+    if !context.allows_as_node(sender) {
+        let refusal = Refusal::of(ErrorCode::ClusterAuthorizationFailed);
+        return head.encode(&response(Err(refusal))).map(Decided::from);
+    }
+    if !controller.is_active() {
+        return Err(Failure::NoController);
+    }
+    let (decided, commit_point) = call(controller);
+    let reply = head.encode(&response(decided))?;
+    let timeout = context.view.config.network.request_timeout;
+    Ok(Decided::once(commit_point, timeout, reply, move |code| head.encode(&response(Err(Refusal::of(code))))))
+}
+
+/// Builds the BrokerRegistration response.
+fn registered(decided: Result<BrokerEpoch, Refusal>) -> BrokerRegistrationResponse {
+    match decided {
+        Ok(epoch) => BrokerRegistrationResponse { broker_epoch: epoch.0, ..BrokerRegistrationResponse::default() },
+        Err(refusal) => BrokerRegistrationResponse {
+            error_code: refusal.code.code(),
+            broker_epoch: -1,
+            ..BrokerRegistrationResponse::default()
+        },
+    }
+}
+
+/// Builds the ControllerRegistration response.
+fn controller_registered(decided: Result<(), Refusal>) -> ControllerRegistrationResponse<'static> {
+    let (error_code, error_message) = error_fields(decided.err().as_ref());
+    ControllerRegistrationResponse { error_code, error_message, ..ControllerRegistrationResponse::default() }
+}
+
+/// Builds the BrokerHeartbeat response.
+fn heartbeat_result(decided: Result<HeartbeatReply, Refusal>) -> BrokerHeartbeatResponse {
+    match decided {
+        Ok(reply) => BrokerHeartbeatResponse {
+            is_caught_up: reply.is_caught_up,
+            is_fenced: reply.is_fenced,
+            should_shut_down: reply.should_shut_down,
+            ..BrokerHeartbeatResponse::default()
+        },
+        Err(refusal) => {
+            BrokerHeartbeatResponse { error_code: refusal.code.code(), ..BrokerHeartbeatResponse::default() }
+        }
+    }
+}
+
+/// Builds the AssignReplicasToDirs response.
+fn directories_assigned(
+    decided: Result<AssignReplicasToDirsResponse<'static>, Refusal>,
+) -> AssignReplicasToDirsResponse<'static> {
+    decided.unwrap_or_else(|refusal| AssignReplicasToDirsResponse {
+        error_code: refusal.code.code(),
+        ..AssignReplicasToDirsResponse::default()
+    })
+}
+
+/// Builds the AllocateProducerIds response.
+fn allocated(decided: Result<ProducerIdBlock, Refusal>) -> AllocateProducerIdsResponse {
+    match decided {
+        Ok(block) => AllocateProducerIdsResponse {
+            producer_id_start: block.first.0,
+            producer_id_len: block.count,
+            ..AllocateProducerIdsResponse::default()
+        },
+        Err(refusal) => {
+            AllocateProducerIdsResponse { error_code: refusal.code.code(), ..AllocateProducerIdsResponse::default() }
+        }
+    }
+}

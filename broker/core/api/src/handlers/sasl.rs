@@ -1,0 +1,493 @@
+//! SASL logins: SaslHandshake selects a mechanism, and SaslAuthenticate carries its messages. Before the login only
+//! these two and ApiVersions are answered; any other request closes the connection.
+//!
+//! [`PendingLogin`] is the state of one login, which [`Apis::log_in`] advances frame by frame. The result is a
+//! [`Session`], which the client can renew on the same connection (KIP-368). Neither the text nor the timing of a
+//! refusal reveals which users exist. The shell enforces deadlines and delays refusals.
+
+mod oauth;
+mod token;
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::broker::sasl::{MechanismConfig, SaslConfig};
+use ottla_metadata::image::{Account, Credentials};
+use ottla_sasl::scram::server::{Challenged, First};
+use ottla_sasl::{SaslError, plain, random_text};
+use ottla_vocabulary::{Duration, Instant, Now, Principal, SaslMechanism, ScramMechanism, Secret, Timestamp};
+use ottla_waiting::MaybeReady;
+use ottla_wire::{
+    ApiKey, ErrorCode, Message, Reader, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
+    SaslHandshakeResponse,
+};
+
+pub use self::oauth::{Unvalidated, Validated};
+use crate::call::answer::{Answer, DescriptorOf, Failure, Reply};
+use crate::call::apis::Apis;
+use crate::call::context::Context;
+use crate::call::gssapi::{Acceptor, Negotiated, Negotiation};
+use crate::call::peer::{Peer, Proof};
+use crate::call::response::Encoded;
+use crate::dispatch::request::{self, Body, receive};
+use crate::handlers::delegation_tokens::login::ValidTokens;
+
+/// The maximum number of ApiVersions requests before a login. A client repeats the request for each version that it has
+/// to try.
+const API_VERSIONS_REQUESTS_MAX: u32 = 8;
+/// The minimum interval between renewals of a session, as in Kafka.
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The state of one login.
+#[derive(Debug, Default)]
+pub struct PendingLogin {
+    state: State,
+    /// The session that this login renews.
+    renews: Option<Session>,
+    validated: Option<Result<Validated, String>>,
+    has_awaited_token: bool,
+}
+
+#[derive(Debug)]
+enum State {
+    /// Waiting for the handshake, which ApiVersions requests may precede.
+    Begun { introductions: u32 },
+    /// Waiting for the client's first message.
+    Chosen(Exchange),
+    /// Waiting for the client's SCRAM proof.
+    Challenged(Exchange, String, Challenged),
+    /// Waiting for the client's next GSSAPI message.
+    Negotiating(Exchange, Box<dyn Negotiation>),
+}
+
+impl Default for State {
+    fn default() -> State {
+        State::Begun { introductions: 0 }
+    }
+}
+
+/// How the messages of a mechanism are exchanged.
+#[derive(Clone, Copy, Debug)]
+struct Exchange {
+    mechanism: SaslMechanism,
+    /// Whether messages are sent without Kafka request headers, as they are after SaslHandshake version 0.
+    is_bare: bool,
+}
+
+/// The session of an authenticated client.
+#[derive(Clone, Debug)]
+pub struct Session {
+    principal: Principal,
+    mechanism: SaslMechanism,
+    began: Instant,
+    ends: Option<Instant>,
+    /// The id of the delegation token that the client logged in with.
+    delegation_token: Option<String>,
+    access_token: Option<Arc<Secret>>,
+}
+
+impl Session {
+    /// Returns the principal that the client's requests are authorized as.
+    pub fn principal(&self) -> &Principal {
+        &self.principal
+    }
+
+    /// Returns how the client authenticated.
+    pub fn proof(&self) -> Proof {
+        if self.delegation_token.is_some() {
+            Proof::DelegationToken
+        } else {
+            self.access_token.clone().map_or(Proof::Principal, Proof::AccessToken)
+        }
+    }
+
+    /// Returns whether the session expires unless the client renews it.
+    pub fn is_limited(&self) -> bool {
+        self.ends.is_some()
+    }
+
+    /// Returns whether the session has expired.
+    pub fn has_ended(&self, now: Instant) -> bool {
+        self.ends.is_some_and(|ends| ends <= now)
+    }
+
+    /// Returns a new login if this frame starts a re-authentication. A session that never expires cannot be renewed.
+    pub fn renewal(&self, now: Instant, frame: &[u8]) -> Option<PendingLogin> {
+        let is_handshake = frame.first_chunk() == Some(&ApiKey::SaslHandshake.key().to_be_bytes());
+        // Clients renew a session before it ends, even if it is shorter than the interval.
+        let interval = RENEWAL_INTERVAL.min(self.ends?.since(self.began) / 2);
+        let may_begin = self.began + interval <= now;
+        (is_handshake && may_begin).then(|| PendingLogin { renews: Some(self.clone()), ..PendingLogin::default() })
+    }
+}
+
+/// The result of passing one frame to a login.
+#[derive(Debug)]
+pub enum Step<D> {
+    /// Send this reply; the login continues.
+    Next(Reply<D>),
+    /// Validate these credentials, call [`PendingLogin::on_validated`], and pass the same frame again.
+    Validate(Unvalidated),
+    /// Call [`Apis::await_token`] with this id, and pass the same frame again.
+    AwaitToken(String),
+    /// Send this reply; the client is logged in.
+    Done(Reply<D>, Session),
+    /// Send the reply, if there is one, and close the connection.
+    Refused(Option<Reply<D>>, String),
+}
+
+/// The result of passing a client's message to a mechanism.
+enum Progress {
+    Challenge(Vec<u8>, State),
+    Done(Vec<u8>, Identity),
+}
+
+/// The result of a successful login.
+struct Identity {
+    principal: Principal,
+    /// The remaining lifetime of the client's credential, if it expires.
+    lifetime: Option<Duration>,
+    delegation_token: Option<String>,
+    access_token: Option<Arc<Secret>>,
+}
+
+impl Identity {
+    fn user(name: &str) -> Identity {
+        Identity { principal: Principal::new("User", name), lifetime: None, delegation_token: None, access_token: None }
+    }
+}
+
+/// Why a message is refused: the text for the client, and the text for the log.
+struct Refusal {
+    for_client: String,
+    why: String,
+}
+
+impl<F: Files> Apis<F> {
+    /// Advances a login by one frame. `random` must be fresh for each call.
+    pub fn log_in(
+        self: &Arc<Self>,
+        now: Now,
+        peer: &Peer,
+        login: &mut PendingLogin,
+        frame: &[u8],
+        random: [u8; 17],
+    ) -> Step<DescriptorOf<F>> {
+        let known = self.known();
+        let view = known.view(self);
+        let Some(sasl) = view.config.sasl.get(&peer.listener.name) else {
+            return Step::Refused(None, "the listener no longer uses SASL".to_owned());
+        };
+        // The frames of a re-authentication are read under the much larger limit for requests.
+        let (length, length_max) = (frame.len(), sasl.receive_bytes_max as usize);
+        if length_max < length {
+            let why =
+                format!("sasl.server.max.receive.size allows {length_max} bytes in a login request (got {length})");
+            return Step::Refused(None, why);
+        }
+        let attempt = Attempt {
+            now: now.instant,
+            sasl,
+            credentials: &view.image.credentials,
+            cluster_id: view.cluster_id,
+            wall: now.wall,
+            kerberos: self.hooks.kerberos.as_ref(),
+            tokens: ValidTokens::at(now.wall, view),
+            random,
+        };
+        if let State::Chosen(exchange) | State::Challenged(exchange, ..) | State::Negotiating(exchange, _) = login.state
+            && exchange.is_bare
+        {
+            return attempt.bare(login, exchange, frame);
+        }
+        let (context, mut body) = match receive(now, peer, view, frame) {
+            Ok(received) => received,
+            Err(close) => return Step::Refused(None, close.to_string()),
+        };
+        let step = match (context.head.api, &mut login.state) {
+            (ApiKey::ApiVersions, State::Begun { introductions }) if *introductions < API_VERSIONS_REQUESTS_MAX => {
+                *introductions += 1;
+                return self.introduce(&context, body);
+            }
+            (ApiKey::SaslHandshake, State::Begun { .. }) => attempt.handshake(&context, login, body.reader()),
+            (
+                ApiKey::SaslAuthenticate,
+                State::Chosen(exchange) | State::Challenged(exchange, ..) | State::Negotiating(exchange, _),
+            ) => {
+                let exchange = *exchange;
+                attempt.authenticate(&context, login, exchange, body.reader())
+            }
+            (ApiKey::SaslHandshake, _) => illegal_handshake(&context).map(|answer| out_of_turn(&context, answer)),
+            (ApiKey::SaslAuthenticate, _) => {
+                let answer = illegal_message(&context, "SaslAuthenticate request received before SaslHandshake");
+                answer.map(|answer| out_of_turn(&context, answer))
+            }
+            (api, _) => Ok(Step::Refused(None, format!("the client asks for {} before it has logged in", api.name()))),
+        };
+        step.unwrap_or_else(|failure| Step::Refused(None, failure.close(context.head).to_string()))
+    }
+
+    fn introduce(self: &Arc<Self>, context: &Context<'_>, body: Body<'_>) -> Step<DescriptorOf<F>> {
+        match request::answer(self, context, body).map(|handled| handled.answer) {
+            Ok(MaybeReady::Now(Answer::Reply(reply))) => Step::Next(reply),
+            Ok(_) => Step::Refused(None, "ApiVersions has no answer".to_owned()),
+            Err(failure) => Step::Refused(None, failure.close(context.head).to_string()),
+        }
+    }
+}
+
+/// The inputs of one step of a login.
+struct Attempt<'a> {
+    now: Instant,
+    sasl: &'a SaslConfig,
+    credentials: &'a Credentials,
+    cluster_id: &'a str,
+    wall: Timestamp,
+    kerberos: &'a dyn Acceptor,
+    tokens: ValidTokens<'a>,
+    random: [u8; 17],
+}
+
+impl Attempt<'_> {
+    fn handshake<D>(
+        &self,
+        context: &Context<'_>,
+        login: &mut PendingLogin,
+        reader: &mut Reader<'_>,
+    ) -> Result<Step<D>, Failure> {
+        let request = SaslHandshakeRequest::read(reader, context.version())?;
+        let enabled: Vec<&str> = self.sasl.mechanisms.keys().map(|mechanism| mechanism.name()).collect();
+        let chosen = SaslMechanism::named(&request.mechanism).filter(|one| self.sasl.mechanisms.contains_key(one));
+        let code = if chosen.is_some() { ErrorCode::None } else { ErrorCode::UnsupportedSaslMechanism };
+        let mechanisms = enabled.iter().map(|name| (*name).into()).collect();
+        let answer = context.head.encode(&SaslHandshakeResponse { error_code: code.code(), mechanisms })?.into();
+        let Some(mechanism) = chosen else {
+            let (asked, enabled) = (&request.mechanism, enabled.join(", "));
+            let why = format!("the client requested the mechanism {asked}, but the listener supports only {enabled}");
+            return Ok(Step::Refused(Some(answer), why));
+        };
+        login.state = State::Chosen(Exchange { mechanism, is_bare: context.version() < 1 });
+        Ok(Step::Next(answer))
+    }
+
+    fn authenticate<D>(
+        &self,
+        context: &Context<'_>,
+        login: &mut PendingLogin,
+        exchange: Exchange,
+        reader: &mut Reader<'_>,
+    ) -> Result<Step<D>, Failure> {
+        let request = SaslAuthenticateRequest::read(reader, context.version())?;
+        if let Some(step) = self.detour(login, exchange.mechanism, &request.auth_bytes) {
+            return Ok(step);
+        }
+        let answer = |auth_bytes: Vec<u8>, session_lifetime_ms| {
+            context.head.encode(&SaslAuthenticateResponse {
+                error_code: ErrorCode::None.code(),
+                error_message: None,
+                auth_bytes: auth_bytes.into(),
+                session_lifetime_ms,
+            })
+        };
+        match self.advance(login, exchange, &request.auth_bytes) {
+            Ok((message, None)) => Ok(Step::Next(answer(message, 0)?.into())),
+            Ok((message, Some(session))) => {
+                let lifetime = session.ends.map_or(Duration::ZERO, |ends| ends.since(self.now));
+                let lifetime_ms = i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX);
+                Ok(Step::Done(answer(message, lifetime_ms)?.into(), session))
+            }
+            Err(Refusal { for_client, why }) => {
+                let answer = context.head.encode(&SaslAuthenticateResponse {
+                    error_code: ErrorCode::SaslAuthenticationFailed.code(),
+                    error_message: Some(for_client.into()),
+                    ..SaslAuthenticateResponse::default()
+                });
+                Ok(Step::Refused(Some(answer?.into()), why))
+            }
+        }
+    }
+
+    /// Handles a message that has no request header. A refusal gets no response in this mode.
+    fn bare<D>(&self, login: &mut PendingLogin, exchange: Exchange, frame: &[u8]) -> Step<D> {
+        if let Some(step) = self.detour(login, exchange.mechanism, frame) {
+            return step;
+        }
+        let answer = |message: Vec<u8>| {
+            let mut bytes = (message.len() as u32).to_be_bytes().to_vec();
+            bytes.extend(message);
+            Reply { bytes, splices: Vec::new(), mute_ms: 0 }
+        };
+        match self.advance(login, exchange, frame) {
+            Ok((message, None)) => Step::Next(answer(message)),
+            // GSSAPI ends with the client's message; the server sends nothing after it, not even an empty message.
+            Ok((_, Some(session))) if exchange.mechanism == SaslMechanism::Gssapi => {
+                Step::Done(Reply { bytes: Vec::new(), splices: Vec::new(), mute_ms: 0 }, session)
+            }
+            Ok((message, Some(session))) => Step::Done(answer(message), session),
+            Err(Refusal { why, .. }) => Step::Refused(None, why),
+        }
+    }
+
+    /// Passes a message to the mechanism. Returns the mechanism's response, and the session once the client is logged
+    /// in.
+    fn advance(
+        &self,
+        login: &mut PendingLogin,
+        exchange: Exchange,
+        message: &[u8],
+    ) -> Result<(Vec<u8>, Option<Session>), Refusal> {
+        let (mechanism, renewed) = (exchange.mechanism, login.renews.as_ref());
+        let Some(enabled) = self.sasl.mechanisms.get(&mechanism) else {
+            let why = format!("the mechanism {mechanism} was disabled during the login");
+            return Err(Refusal { for_client: why.clone(), why });
+        };
+        if let Some(before) = renewed.filter(|before| before.mechanism != mechanism) {
+            let why = format!(
+                "SASL mechanism '{mechanism}' requested by client is not supported for re-authentication of mechanism '{}'",
+                before.mechanism
+            );
+            return Err(Refusal { for_client: why.clone(), why });
+        }
+        let progress = match (std::mem::take(&mut login.state), mechanism) {
+            (State::Challenged(_, user, challenged), _) => {
+                self.verify(&user, challenged, message).map_err(|error| (Some(user), error))
+            }
+            (_, SaslMechanism::Scram(scram)) => self.challenge(exchange, scram, message),
+            (_, SaslMechanism::Plain) if enabled.oauth.is_none() => check_password(enabled, message),
+            (state, SaslMechanism::Gssapi) => {
+                self.negotiate(state, exchange, enabled, message).map_err(|why| (None, SaslError::Kerberos(why)))
+            }
+            (_, SaslMechanism::Plain | SaslMechanism::OAuthBearer) => {
+                self.conclude(login.validated.take(), mechanism, message)
+            }
+        };
+        match progress.map_err(|(user, error)| refuse(mechanism, renewed.is_some(), user, &error))? {
+            Progress::Challenge(challenge, state) => {
+                login.state = state;
+                Ok((challenge, None))
+            }
+            Progress::Done(answer, Identity { principal, lifetime, delegation_token, access_token }) => {
+                if renewed.is_some_and(|before| before.delegation_token.is_some() != delegation_token.is_some()) {
+                    let why =
+                        "Cannot switch between a password and a delegation token during re-authentication".to_owned();
+                    return Err(Refusal { for_client: why.clone(), why });
+                }
+                if let Some(before) = renewed.filter(|before| before.principal != principal) {
+                    let (from, to) = (before.principal.name(), principal.name());
+                    let why = format!("Cannot change principals during re-authentication from User.{from}: User.{to}");
+                    return Err(Refusal { for_client: why.clone(), why });
+                }
+                let ends = enabled.session_max.into_iter().chain(lifetime).min().map(|lifetime| self.now + lifetime);
+                Ok((
+                    answer,
+                    Some(Session { principal, mechanism, began: self.now, ends, delegation_token, access_token }),
+                ))
+            }
+        }
+    }
+
+    fn challenge(
+        &self,
+        exchange: Exchange,
+        mechanism: ScramMechanism,
+        message: &[u8],
+    ) -> Result<Progress, (Option<String>, SaslError)> {
+        let first = First::read(message).map_err(|error| (None, error))?;
+        let user = first.user().to_owned();
+        let credential = match first.uses_token() {
+            true => self.tokens.credential(mechanism, &user).map_err(|error| (Some(user.clone()), error))?,
+            false => self.credentials.challenge(&Account::new(&user, mechanism), mechanism, self.cluster_id),
+        };
+        let (challenge, challenged) = first.challenge(mechanism, &credential, &random_text(self.random));
+        Ok(Progress::Challenge(challenge, State::Challenged(exchange, user, challenged)))
+    }
+
+    /// Handles a GSSAPI message.
+    fn negotiate(
+        &self,
+        state: State,
+        exchange: Exchange,
+        enabled: &MechanismConfig,
+        message: &[u8],
+    ) -> Result<Progress, String> {
+        let mut negotiation = match state {
+            State::Negotiating(_, negotiation) => negotiation,
+            _ => self.kerberos.begin(enabled.kerberos.as_ref().ok_or("the listener has no keytab")?)?,
+        };
+        let [random @ .., _] = self.random;
+        Ok(match negotiation.step(message, self.wall, random)? {
+            Negotiated::Challenge(challenge) => {
+                Progress::Challenge(challenge, State::Negotiating(exchange, negotiation))
+            }
+            Negotiated::User(user) => Progress::Done(Vec::new(), Identity::user(&user)),
+        })
+    }
+
+    /// Verifies the client's final SCRAM message.
+    fn verify(&self, user: &String, challenged: Challenged, message: &[u8]) -> Result<Progress, SaslError> {
+        let uses_token = challenged.uses_token();
+        let signature = challenged.verify(message)?;
+        if !uses_token {
+            return Ok(Progress::Done(signature, Identity::user(user)));
+        }
+        let (token, lifetime) = self.tokens.get(user).ok_or(SaslError::WrongCredentials)?;
+        let (principal, delegation_token) = (token.owner.clone(), Some(token.id.clone()));
+        Ok(Progress::Done(
+            signature,
+            Identity { principal, lifetime: Some(lifetime), delegation_token, access_token: None },
+        ))
+    }
+}
+
+fn check_password(enabled: &MechanismConfig, message: &[u8]) -> Result<Progress, (Option<String>, SaslError)> {
+    let claim = plain::Claim::read(message).map_err(|error| (None, error))?;
+    match claim.verify(enabled.passwords.get(&claim.user)) {
+        Ok(()) => Ok(Progress::Done(Vec::new(), Identity::user(&claim.user))),
+        Err(error) => Err((Some(claim.user), error)),
+    }
+}
+
+/// Builds the refusal of a login. The client gets Kafka's message, which is the same for an unknown user and a wrong
+/// password.
+fn refuse(mechanism: SaslMechanism, is_renewal: bool, user: Option<String>, error: &SaslError) -> Refusal {
+    let for_client = match (error, mechanism) {
+        (SaslError::OtherIdentity, _) => {
+            "Authentication failed: Client requested an authorization id that is different from username".to_owned()
+        }
+        (SaslError::Token(_), SaslMechanism::OAuthBearer) => r#"{"status":"invalid_token"}"#.to_owned(),
+        (_, SaslMechanism::Plain) => "Authentication failed: Invalid username or password".to_owned(),
+        _ => {
+            let phase = if is_renewal { "re-authentication" } else { "authentication" };
+            format!("Authentication failed during {phase} due to invalid credentials with SASL mechanism {mechanism}")
+        }
+    };
+    let user = user.map(|user| format!(" as {user}")).unwrap_or_default();
+    Refusal { for_client, why: format!("the login{user} by {mechanism} failed: {error}") }
+}
+
+fn out_of_turn<D>(context: &Context<'_>, answer: Encoded) -> Step<D> {
+    Step::Refused(Some(answer.into()), format!("the client sent {} out of order", context.head.api.name()))
+}
+
+fn illegal_handshake(context: &Context<'_>) -> Result<Encoded, Failure> {
+    let error_code = ErrorCode::IllegalSaslState.code();
+    context.head.encode(&SaslHandshakeResponse { error_code, ..SaslHandshakeResponse::default() })
+}
+
+fn illegal_message(context: &Context<'_>, why: &'static str) -> Result<Encoded, Failure> {
+    context.head.encode(&SaslAuthenticateResponse {
+        error_code: ErrorCode::IllegalSaslState.code(),
+        error_message: Some(why.into()),
+        ..SaslAuthenticateResponse::default()
+    })
+}
+
+/// Answers a SaslHandshake from a client that needs no login, or that is logged in and cannot renew its session now.
+pub(crate) fn refuse_handshake(context: &Context<'_>, _: &SaslHandshakeRequest<'_>) -> Result<Encoded, Failure> {
+    illegal_handshake(context)
+}
+
+/// Answers a SaslAuthenticate from a client that needs no login or is already logged in.
+pub(crate) fn refuse_authenticate(context: &Context<'_>, _: &SaslAuthenticateRequest<'_>) -> Result<Encoded, Failure> {
+    illegal_message(context, "SaslAuthenticate request received after successful authentication")
+}

@@ -1,0 +1,49 @@
+//! Logins and sessions with a delegation token.
+//!
+//! A client may use a token as soon as one broker has it. So a broker that does not know the token waits for its
+//! metadata before it refuses the login, which clients do not retry.
+
+use ottla_commit_log::Files;
+use ottla_sasl::scram::server::First;
+use ottla_vocabulary::{Duration, Now, SaslMechanism};
+use ottla_waiting::before;
+
+use super::{Attempt, PendingLogin, Session, State, Step};
+use crate::call::apis::Apis;
+use crate::handlers::delegation_tokens::login::ValidTokens;
+
+/// How long a login waits for its token: many times the usual lag of metadata, and well within the time for a login.
+/// The refusal of a revoked token takes this long too.
+const ARRIVAL_MAX: Duration = Duration::from_secs(2);
+
+impl<F: Files> Apis<F> {
+    /// Waits briefly until this node's metadata has a token.
+    pub async fn await_token(&self, id: &String) {
+        let runtime = self.node.runtime();
+        let arrived = self.node.image_satisfies(|image| image.tokens.get(id).is_some());
+        before(runtime.sleep_until(runtime.now().instant + ARRIVAL_MAX), arrived).await;
+    }
+
+    /// Returns whether a session began with a delegation token that is no longer valid.
+    pub fn is_revoked(&self, now: Now, session: &Session) -> bool {
+        let is_gone = |id| ValidTokens::at(now.wall, self.known().view(self)).get(id).is_none();
+        session.delegation_token.as_ref().is_some_and(is_gone)
+    }
+}
+
+impl Attempt<'_> {
+    /// Returns the step that the shell must take before a message can be handled, if there is one.
+    pub(super) fn detour<D>(
+        &self,
+        login: &mut PendingLogin,
+        mechanism: SaslMechanism,
+        message: &[u8],
+    ) -> Option<Step<D>> {
+        if !matches!((&login.state, mechanism), (State::Chosen(_), SaslMechanism::Scram(_))) {
+            return self.unvalidated(login, mechanism, message).map(Step::Validate);
+        }
+        let id = First::read(message).ok().filter(|first| first.uses_token())?.user().to_owned();
+        let waits = self.tokens.may_arrive(&id) && !std::mem::replace(&mut login.has_awaited_token, true);
+        waits.then_some(Step::AwaitToken(id))
+    }
+}

@@ -1,0 +1,40 @@
+//! EndTxn: commits or aborts a transaction. Needs Write on the transactional id.
+//!
+//! The response is sent once the outcome is committed to the coordinator's log. The markers are written afterwards.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_transactions::{Outcome, Producer, Reply, Request, TransactionVersion};
+use ottla_wire::{EndTxnRequest, EndTxnResponse, ErrorCode};
+
+use super::{code_for, may};
+use crate::call::answer::{Answered, Failure};
+use crate::call::apis::Apis;
+use crate::call::authorizer::Operation;
+use crate::call::context::Context;
+use crate::call::response::Encoded;
+
+/// The first version that knows PRODUCER_FENCED.
+const PRODUCER_FENCED: i16 = 2;
+/// From this version on the producer gets a new epoch (KIP-890).
+const EPOCH_BUMP: i16 = 5;
+
+pub(crate) fn handle<F: Files>(apis: &Arc<Apis<F>>, context: &Context<'_>, request: &EndTxnRequest<'_>) -> Answered<F> {
+    let end = may(context, Operation::Write, &request.transactional_id).map(|()| Request::End {
+        producer: Producer::new(request.producer_id, request.producer_epoch),
+        outcome: Outcome::of(request.committed),
+        version: TransactionVersion::of_request(context.version(), EPOCH_BUMP),
+    });
+    apis.call_transaction(context, &request.transactional_id, end, answer)
+}
+
+fn answer(context: &Context<'_>, reply: Reply) -> Result<Encoded, Failure> {
+    let producer = reply.unwrap_or(Producer::NONE);
+    context.head.encode(&EndTxnResponse {
+        throttle_time_ms: context.head.throttle(),
+        error_code: code_for(context, reply.err().unwrap_or(ErrorCode::None), PRODUCER_FENCED),
+        producer_id: producer.id.0,
+        producer_epoch: producer.epoch.0,
+    })
+}
