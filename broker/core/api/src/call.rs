@@ -1,15 +1,37 @@
-//! The lowest floor: the state, the input and the output that all handlers share.
+//! The lowest floor: the state, the input and the output that all handlers share. It knows no handler.
 
-pub(crate) mod answer;
-pub(crate) mod apis;
+mod answer;
+mod apis;
+mod body;
+mod charges;
+mod context;
+mod creations;
+mod decided;
+mod hooks;
+mod inquiry;
+mod peer;
+mod response;
+mod summary;
+mod work;
+
 pub mod audit;
 pub mod authorizer;
-pub(crate) mod context;
 pub mod gssapi;
-pub(crate) mod inquiry;
-pub(crate) mod peer;
-pub(crate) mod response;
 pub mod served;
-pub(crate) mod summary;
 pub(crate) mod topics;
-pub(crate) mod work;
+
+pub use self::answer::{Answer, Close, DescriptorOf, Handled, Reply, Splice};
+pub(crate) use self::answer::{Answered, CLIENT_BYTES_MAX, now};
+pub use self::apis::Apis;
+pub(crate) use self::apis::Submit;
+pub(crate) use self::authorizer::{Operation, Resource};
+pub(crate) use self::body::{Body, read, receive};
+pub(crate) use self::charges::{Mutations, admit_fetch};
+pub(crate) use self::context::{Context, OPERATIONS_OMITTED, OwnedContext, View, millis};
+pub(crate) use self::decided::{ConditionalReply, Decided};
+pub use self::hooks::{FixedLoggers, Hooks, Loggers, Preflight, Reports};
+pub(crate) use self::inquiry::Inquiry;
+pub use self::peer::{Listener, ListenerRole, Peer, Proof};
+pub(crate) use self::response::{Encoded, Failure, Head, error_fields};
+pub use self::summary::{Summary, trace_parent};
+pub(crate) use self::work::{Job, PartitionWork, TopicWork, all_results};

@@ -1,5 +1,18 @@
-//! The top floor: takes a request from the shell to its handler.
+//! The top floor: takes a request from the shell to its handler, on this node or on the active controller. The modules
+//! are declared in the order in which a request passes them.
 
-pub(crate) mod decided;
-pub(crate) mod request;
-pub(crate) mod throttle;
+mod request;
+
+mod throttle;
+
+mod policy;
+
+mod preflight;
+
+mod hand_over;
+
+mod forward_configs;
+
+mod forward;
+
+mod controller;

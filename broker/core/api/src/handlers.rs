@@ -1,4 +1,4 @@
-//! The middle floor: one file for each Kafka API.
+//! The middle floor: one file for each Kafka API. A handler uses `call` and other handlers, never `dispatch`.
 
 pub(crate) mod acls;
 pub(crate) mod alter_partition;

@@ -1,29 +1,36 @@
 //! One file per Kafka API. Each handler authorizes and validates its request, calls the node, and builds the response.
 //!
-//! [`Apis::handle`] takes a frame and returns an [`Answer`], immediately or as a future. A handler's arguments show
-//! where the answer comes from: the request context alone, the [`Apis`] (which gives access to the node), or the
-//! controller, in which case the handler runs on the controller thread. The work itself is in `replicas`,
-//! `coordinators` and `controller`, message encoding in `wire`, and decisions about the cluster in `metadata`.
+//! [`Apis::handle`] takes a frame and returns an [`Answer`], immediately or as a future. The crate has three floors. Each
+//! uses only those below it, and no modules use each other in a circle; `cargo xtask tidy` checks both.
 //!
-//! To add an API, write a file like its neighbours, and add one line each to [`served`] and to a dispatch table in
-//! `request`.
+//! | floor | holds |
+//! |---|---|
+//! | `dispatch` | the entry point and its tables; quotas, the external policy, and the way to the active controller |
+//! | `handlers` | one file for each API, and the login before the first request ([`sasl`]) |
+//! | `call` | the state, the input and the output that all handlers share |
 //!
-//! Reading order: `apis` (entry point), `request` (dispatch), `context` (input of every handler), `answer` (output),
-//! [`sasl`] (the login before the first request). Typical handlers: `describe_cluster` answers from the context,
-//! `list_offsets` calls partitions, `group/heartbeat` calls a coordinator, `create_partitions` runs on the controller,
-//! and `fetch` waits.
+//! A handler's arguments show where the answer comes from: the request context alone, the [`Apis`] (which gives access
+//! to the node), or the controller, in which case the handler runs on the controller thread. The work itself is in
+//! `replicas`, `coordinators` and `controller`, message encoding in `wire`, and decisions about the cluster in `metadata`.
+//!
+//! To add an API, write a file in `handlers` like its neighbours. Add one line to [`served`], and one to a table in
+//! `dispatch/request.rs` or `dispatch/controller.rs`.
+//!
+//! Reading order: `dispatch/request`, `call/context` (input of every handler), `call/answer` (output). Typical handlers:
+//! `describe_cluster` answers from the context, `list_offsets` calls partitions, `group/heartbeat` calls a coordinator,
+//! `create_partitions` runs on the controller, and `fetch` waits.
 
-mod call;
 mod dispatch;
+
 mod handlers;
 
-pub use call::answer::{Answer, Close, DescriptorOf, Handled, Reply, Splice};
-pub use call::apis::{Apis, Hooks};
+mod call;
+
 pub use call::audit::{self, Audit, NoAudit};
 pub use call::authorizer::{self, Authorizer, StandardAuthorizer};
-pub use call::peer::{Listener, ListenerRole, Peer, Proof};
-pub use call::summary::{Summary, trace_parent};
-pub use call::{gssapi, served};
-pub use handlers::configs::{FixedLoggers, Loggers, Preflight, Reports};
+pub use call::{
+    Answer, Apis, Close, DescriptorOf, FixedLoggers, Handled, Hooks, Listener, ListenerRole, Loggers, Peer, Preflight,
+    Proof, Reply, Reports, Splice, Summary, gssapi, served, trace_parent,
+};
 pub use handlers::produce::{expects_no_response, is_produce};
 pub use handlers::sasl::{self, PendingLogin, Session, Step};

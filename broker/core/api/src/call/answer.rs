@@ -6,9 +6,12 @@
 
 use ottla_commit_log::{Files, LogFile, SpanOf};
 use ottla_waiting::{Disk, MaybeReady};
-use ottla_wire::{ErrorCode, WireError};
+use ottla_wire::ErrorCode;
 
-use crate::call::response::{Encoded, Head};
+use super::response::{Encoded, Failure, Head};
+
+/// The largest request of a client that the controller decides. Decoding and authorizing it delays votes and heartbeats.
+pub(crate) const CLIENT_BYTES_MAX: usize = 16 << 20;
 
 /// The open file that a span refers to.
 pub type DescriptorOf<F> = <<F as Files>::File as LogFile>::Descriptor;
@@ -110,25 +113,6 @@ pub(crate) fn now<F: Files>(encoded: Encoded) -> MaybeReady<Answer<DescriptorOf<
     MaybeReady::Now(encoded.into())
 }
 
-/// Why a request cannot be answered.
-#[derive(Debug)]
-pub(crate) enum Failure {
-    /// The request is malformed, or exceeds the memory budget for its size.
-    Unreadable(WireError),
-    /// The response contains a value that its version cannot represent.
-    Unwritable(WireError),
-    /// Only the active controller can answer, and this node is not active.
-    NoController,
-    /// The policy has not ruled on a right yet. The request is handled again once it has.
-    Undecided,
-}
-
-impl From<WireError> for Failure {
-    fn from(error: WireError) -> Failure {
-        Failure::Unreadable(error)
-    }
-}
-
 impl Failure {
     /// Converts the failure to the reason that is reported to the shell.
     pub(crate) fn close(self, head: Head) -> Close {
@@ -176,7 +160,7 @@ pub enum Close {
     #[error("the principal has {0} bytes, which is too long")]
     LongPrincipal(usize),
     /// A request would occupy the controller for too long. The client has to split it.
-    #[error("a request for the controller may have {max} bytes (got {0})", max = crate::dispatch::decided::CLIENT_BYTES_MAX)]
+    #[error("a request for the controller may have {max} bytes (got {0})", max = CLIENT_BYTES_MAX)]
     TooLargeForController(usize),
     /// The controller's backlog is full. The client has to retry.
     #[error("too many requests are waiting for the controller")]

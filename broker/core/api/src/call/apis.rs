@@ -1,11 +1,10 @@
-//! The entry point for all Kafka requests to a node.
+//! The state that all requests to a node share. The entry point, [`Apis::handle`], is in `dispatch`.
 //!
-//! [`Apis::handle`] parses the header (`request`) and calls the API's handler. A request that has to wait becomes a
-//! future, which owns its data and takes a fresh view of the broker's state after waiting.
+//! A request that has to wait becomes a future, which owns its data and takes a fresh view of the broker's state after
+//! waiting.
 
 use std::sync::Arc;
 
-use ottla_authorization::policy::Policy;
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;
 use ottla_metadata::Image;
@@ -14,17 +13,12 @@ use ottla_vocabulary::Now;
 use ottla_waiting::MaybeReady;
 use ottla_waiting::backlog::Backlog;
 
-use crate::call::answer::{Answer, Answered, DescriptorOf, Failure, Handled, now};
-use crate::call::audit::{Audit, NoAudit};
-use crate::call::authorizer::{Authorizer, StandardAuthorizer};
-use crate::call::context::{Context, OwnedContext, View};
-use crate::call::gssapi::{Acceptor, NoKerberos};
-use crate::call::peer::{ListenerRole, Peer};
-use crate::call::response::Encoded;
-use crate::dispatch::request::{self, Body, receive};
-use crate::handlers::auto_create::InFlight;
-use crate::handlers::configs::{FixedLoggers, Loggers, Preflight, Reports};
-use crate::handlers::group::streams::CreationFailures;
+use super::answer::{Answer, Answered, DescriptorOf, now};
+use super::context::{Context, OwnedContext, View};
+use super::creations::{CreationFailures, InFlight};
+use super::hooks::Hooks;
+use super::peer::{ListenerRole, Peer};
+use super::response::{Encoded, Failure};
 
 /// Serves requests with a node.
 pub struct Apis<F: Files> {
@@ -38,40 +32,16 @@ pub struct Apis<F: Files> {
     pub(crate) creation_failures: CreationFailures,
 }
 
-/// The parts of request handling that the shell provides.
-pub struct Hooks {
-    /// Decides authorization checks.
-    pub authorizer: Box<dyn Authorizer>,
-    /// An external service that is consulted before the authorizer, except for super users.
-    pub policy: Option<Arc<dyn Policy>>,
-    /// Receives the result of every authorization check.
-    pub audit: Box<dyn Audit>,
-    /// Checks Kerberos tickets.
-    pub kerberos: Box<dyn Acceptor>,
-    /// The minimum throttle time of every response. Tests use it to check that no API drops the throttle time.
-    pub throttle_ms_min: u32,
-    /// The levels of this process' loggers.
-    pub loggers: Box<dyn Loggers>,
-    /// The state that the shell reports to administrators.
-    pub reports: Option<Box<dyn Reports>>,
-    /// The shell's check of a change to this node's configuration.
-    pub preflight: Option<Box<dyn Preflight>>,
+/// The entry point, as an argument of the handlers that send a request in a client's name. Such a request is authorized
+/// and charged like the client's own.
+pub(crate) trait Submit<F: Files>:
+    FnOnce(&Arc<Apis<F>>, Now, &Peer, &[u8]) -> MaybeReady<Answer<DescriptorOf<F>>> + Send + 'static
+{
 }
 
-impl Default for Hooks {
-    /// Returns hooks that authorize requests as configured and keep no audit log.
-    fn default() -> Hooks {
-        Hooks {
-            authorizer: Box::new(StandardAuthorizer),
-            policy: None,
-            audit: Box::new(NoAudit),
-            kerberos: Box::new(NoKerberos),
-            throttle_ms_min: 0,
-            loggers: Box::new(FixedLoggers),
-            reports: None,
-            preflight: None,
-        }
-    }
+impl<F: Files, T> Submit<F> for T where
+    T: FnOnce(&Arc<Apis<F>>, Now, &Peer, &[u8]) -> MaybeReady<Answer<DescriptorOf<F>>> + Send + 'static
+{
 }
 
 impl<F: Files> core::fmt::Debug for Apis<F> {
@@ -82,7 +52,7 @@ impl<F: Files> core::fmt::Debug for Apis<F> {
 
 /// A snapshot of the broker's metadata and configuration. A request sees newer state only after it has waited.
 pub(crate) struct BrokerState {
-    image: Arc<Image>,
+    pub(crate) image: Arc<Image>,
     config: Arc<BrokerConfig>,
 }
 
@@ -123,37 +93,6 @@ impl<F: Files> Apis<F> {
 
     pub(crate) fn known(&self) -> BrokerState {
         BrokerState { image: self.node.image(), config: self.node.config() }
-    }
-
-    /// Handles one request. Returns a future if the request has to wait; dropping the future cancels the request.
-    pub fn handle(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> MaybeReady<Answer<DescriptorOf<F>>> {
-        self.handle_pipelined(now, peer, frame).answer
-    }
-
-    /// Like [`Apis::handle`], for a shell that can work on several requests of a connection at once.
-    pub fn handle_pipelined(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> Handled<DescriptorOf<F>> {
-        self.node.count_request();
-        let known = self.known();
-        match receive(now, peer, known.view(self), frame) {
-            Ok((context, body)) if known.image.quotas.is_empty() => self.dispatch(&context, body),
-            Ok((context, body)) => self.handle_throttled(context, body),
-            Err(close) => MaybeReady::Now(Answer::Close(close)).into(),
-        }
-    }
-
-    /// Answers a request, consulting the policy if one applies to the peer.
-    pub(crate) fn dispatch<'a>(self: &Arc<Self>, context: &Context<'a>, body: Body<'a>) -> Handled<DescriptorOf<F>> {
-        let authorization = &context.view.config.authorization;
-        let is_super_user = || authorization.iter().any(|config| config.super_users.contains(&context.peer.principal));
-        match &self.hooks.policy {
-            Some(policy) if !is_super_user() => self.handle_by_policy(policy, context, &body),
-            _ => self.answer(context, body),
-        }
-    }
-
-    pub(crate) fn answer<'a>(self: &Arc<Self>, context: &Context<'a>, body: Body<'a>) -> Handled<DescriptorOf<F>> {
-        request::answer(self, context, body)
-            .unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(context.head))).into())
     }
 
     /// Handles a closed connection. A broker that sent heartbeats over it may have died, and its share sessions end.

@@ -5,7 +5,7 @@ use core::fmt;
 
 use ottla_authorization::Code;
 
-use crate::call::authorizer::{Operation, Requester, Resource, Verdict};
+use super::authorizer::{Operation, Requester, Resource, Verdict};
 
 /// The purpose of an authorization check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

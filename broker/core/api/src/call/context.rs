@@ -10,13 +10,12 @@ use ottla_node::client_usage::{ClientUsage, Quota};
 use ottla_quotas::Kind;
 use ottla_vocabulary::{Duration, NodeId, Now};
 
-use crate::call::answer::Failure;
-use crate::call::audit::{Audit, AuditEvent, Purpose};
-use crate::call::authorizer::{Authorizer, AuthorizerState, Operation, Requester, Resource, Verdict};
-use crate::call::inquiry::Inquiry;
-use crate::call::peer::{ListenerRole, Peer};
-use crate::call::response::Head;
-use crate::handlers::configs::{Loggers, Reports};
+use super::audit::{Audit, AuditEvent, Purpose};
+use super::authorizer::{Authorizer, AuthorizerState, Operation, Requester, Resource, Verdict};
+use super::hooks::{Loggers, Reports};
+use super::inquiry::Inquiry;
+use super::peer::{ListenerRole, Peer};
+use super::response::{Failure, Head};
 
 /// The broker's state at one point in time.
 #[derive(Clone, Copy)]

@@ -7,7 +7,7 @@ use ottla_authorization::policy::Caller;
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{NodeId, Principal, Secret};
 
-use crate::call::response::Head;
+use super::response::Head;
 
 /// The limit for the stored name and version of a client's software, which arrive before authentication.
 const SOFTWARE_CHARS_MAX: usize = 100;

@@ -4,9 +4,7 @@ use std::borrow::Cow;
 
 use ottla_metadata::decide::Refusal;
 use ottla_wire::frame::response_frame;
-use ottla_wire::{ApiKey, ErrorCode, Message, Splice};
-
-use crate::call::answer::Failure;
+use ottla_wire::{ApiKey, ErrorCode, Message, Splice, WireError};
 
 /// The fields of a request header that the response needs. It does not borrow the frame, so the response can be built
 /// later.
@@ -31,6 +29,25 @@ pub(crate) struct Encoded {
     pub(crate) splices: Vec<Splice>,
     /// How long the connection is muted afterwards.
     pub(crate) mute_ms: u32,
+}
+
+/// Why a request cannot be answered.
+#[derive(Debug)]
+pub(crate) enum Failure {
+    /// The request is malformed, or exceeds the memory budget for its size.
+    Unreadable(WireError),
+    /// The response contains a value that its version cannot represent.
+    Unwritable(WireError),
+    /// Only the active controller can answer, and this node is not active.
+    NoController,
+    /// The policy has not ruled on a right yet. The request is handled again once it has.
+    Undecided,
+}
+
+impl From<WireError> for Failure {
+    fn from(error: WireError) -> Failure {
+        Failure::Unreadable(error)
+    }
 }
 
 impl Head {

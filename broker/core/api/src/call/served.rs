@@ -4,7 +4,7 @@
 
 use ottla_wire::ApiKey;
 
-use crate::call::peer::ListenerRole;
+use super::peer::ListenerRole;
 
 /// All served APIs, in ascending key order. Each is served on the same listeners as in Kafka.
 pub const SERVED: &[ApiKey] = &[

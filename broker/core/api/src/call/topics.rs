@@ -10,8 +10,8 @@ use ottla_metadata::image::{Broker, Topic};
 use ottla_vocabulary::{NodeId, PartitionIndex, TopicId, TopicName};
 use ottla_wire::{Array, Budget, ErrorCode, WireError};
 
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
+use super::authorizer::{Operation, Resource};
+use super::context::Context;
 
 /// A topic of the image, or the error to return for it.
 pub(crate) type Found<'a> = Result<&'a Arc<Topic>, ErrorCode>;

@@ -12,10 +12,10 @@ use ottla_vocabulary::{PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, MaybeReady, all};
 use ottla_wire::ErrorCode;
 
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use super::answer::{Answered, now};
+use super::apis::Apis;
+use super::context::Context;
+use super::response::{Encoded, Failure};
 
 /// One topic of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,8 +8,7 @@ pub(crate) mod describe;
 use ottla_metadata::decide::Refusal;
 use ottla_wire::ErrorCode;
 
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
+use crate::call::{Context, Operation, Resource};
 
 /// Returns why the whole request is refused: the peer lacks this right on the cluster, or no authorizer that uses ACLs
 /// is configured.

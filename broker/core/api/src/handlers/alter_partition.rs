@@ -9,9 +9,7 @@ use ottla_vocabulary::{BrokerEpoch, LeaderEpoch, NodeId, PartitionIndex, TopicId
 use ottla_wire::alter_partition_response::{PartitionData, TopicData};
 use ottla_wire::{AlterPartitionRequest, AlterPartitionResponse, Budget, ErrorCode};
 
-use crate::call::answer::Failure;
-use crate::call::context::Context;
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Failure};
 
 /// The first version in which ISR members include their broker epochs.
 const EPOCHS: i16 = 3;

@@ -10,12 +10,8 @@ use ottla_vocabulary::{NodeId, PartitionIndex};
 use ottla_wire::alter_partition_reassignments_response::{ReassignablePartitionResponse, ReassignableTopicResponse};
 use ottla_wire::{AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, Budget, ErrorCode};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, millis};
-use crate::call::response::{Encoded, Head, error_fields};
 use crate::call::topics::charge_name;
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields, millis};
 
 /// A topic of the request, with its partitions.
 type Named = (String, Vec<PartitionIndex>);

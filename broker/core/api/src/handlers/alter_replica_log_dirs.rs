@@ -9,11 +9,8 @@ use ottla_vocabulary::{PartitionIndex, TopicName, TopicPartition};
 use ottla_wire::alter_replica_log_dirs_response::{AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult};
 use ottla_wire::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, Budget, ErrorCode};
 
-use crate::call::answer::{Answered, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
 use crate::call::topics::charge_name;
+use crate::call::{Answered, Apis, Context, Operation, Resource, now};
 
 pub(crate) fn handle<'a, F: Files>(
     apis: &Arc<Apis<F>>,

@@ -6,21 +6,24 @@
 
 use std::borrow::Cow;
 
+use ottla_commit_log::Files;
 use ottla_metadata::image::features::KRAFT_VERSION;
 use ottla_wire::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
-use ottla_wire::{ApiKey, ApiVersionsRequest, ApiVersionsResponse, ErrorCode};
+use ottla_wire::{ApiKey, ApiVersionsRequest, ApiVersionsResponse, ErrorCode, Reader};
 
-use crate::call::answer::Failure;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
-use crate::call::served::{SERVED, is_served};
+use crate::call::served::{SERVED, is_served, is_version_served};
+use crate::call::{Apis, Context, Encoded, Failure, read};
 
-/// `kraft_version` is an argument because that level belongs to the quorum rather than the image.
-pub(crate) fn handle<'a>(
+/// Decodes the request itself, because the body of an unknown version cannot be read.
+pub(crate) fn handle<'a, F: Files>(
+    apis: &Apis<F>,
     context: &Context<'a>,
-    request: &ApiVersionsRequest<'a>,
-    kraft_version: i16,
+    reader: &mut Reader<'a>,
 ) -> Result<Encoded, Failure> {
+    if !is_version_served(ApiKey::ApiVersions, context.version()) {
+        return unknown_version(context);
+    }
+    let request: &ApiVersionsRequest<'_> = &read(context, reader)?;
     let refusal = if 3 <= context.version() && !is_valid(request) {
         Some(ErrorCode::InvalidRequest)
     } else if 5 <= context.version() && !context.is_at_controller() && is_meant_for_another(context, request) {
@@ -37,13 +40,14 @@ pub(crate) fn handle<'a>(
             throttle_time_ms: context.head.throttle(),
             ..ApiVersionsResponse::default()
         },
-        None => describe(context, kraft_version),
+        // The level of `kraft.version` belongs to the quorum rather than the image.
+        None => describe(context, apis.node.controller.kraft_version()),
     };
     context.head.encode(&answer)
 }
 
 /// Builds the response to an unknown version.
-pub(crate) fn unknown_version(context: &Context<'_>) -> Result<Encoded, Failure> {
+fn unknown_version(context: &Context<'_>) -> Result<Encoded, Failure> {
     let info = ApiKey::ApiVersions.facts();
     let own =
         ApiVersion { api_key: ApiKey::ApiVersions.key(), min_version: info.version_min, max_version: info.version_max };

@@ -2,7 +2,6 @@
 //! Corresponds to Kafka's AutoTopicCreationManager.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
@@ -10,70 +9,14 @@ use ottla_config::BrokerConfig;
 use ottla_coordinators::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use ottla_quotas::Kind;
 use ottla_vocabulary::TopicName;
-use ottla_waiting::{Lock, Rank};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_wire::frame::request_frame;
 use ottla_wire::{CreateTopicsRequest, Message};
 
-use crate::call::answer::{Answer, DescriptorOf, Failure};
-use crate::call::apis::Apis;
-use crate::call::context::Context;
+use crate::call::{Answer, Apis, Context, DescriptorOf, Failure, Submit};
 
 /// The timeout of a CreateTopics request to another controller.
 const TIMEOUT_MS: i32 = 30_000;
-
-/// The maximum number of topics being created at once, not counting internal ones. Clients retry for the others.
-const IN_FLIGHT_MAX: usize = 2000;
-
-/// No other lock is taken while this one is held.
-const RANK: Rank = Rank(u8::MAX);
-
-/// The names of the topics whose creation has been requested and has not finished.
-///
-/// Clients do not wait for a creation; they repeat their request every few milliseconds. Without this set, each
-/// repetition would queue another request at a slow controller, or open another connection to it.
-#[derive(Debug)]
-pub(crate) struct InFlight(Lock<BTreeSet<String>>);
-
-/// Keeps names in [`InFlight`] until it is dropped.
-struct Reservation {
-    in_flight: Arc<InFlight>,
-    names: Vec<String>,
-}
-
-impl Default for InFlight {
-    fn default() -> InFlight {
-        InFlight(Lock::new(RANK, BTreeSet::new()))
-    }
-}
-
-impl InFlight {
-    /// Reserves the topics that are not being created already, and removes the others from `topics`. Returns `None` if
-    /// none are left.
-    fn reserve(self: &Arc<Self>, topics: &mut Vec<CreatableTopic<'static>>) -> Option<Reservation> {
-        if !topics.is_empty() {
-            self.0.with(|names| {
-                topics.retain(|topic| {
-                    let is_internal =
-                        matches!(topic.name.as_ref(), OFFSETS_TOPIC | TRANSACTIONS_TOPIC | SHARE_STATE_TOPIC);
-                    (is_internal || names.len() < IN_FLIGHT_MAX) && names.insert(topic.name.to_string())
-                });
-            });
-        }
-        let names: Vec<String> = topics.iter().map(|topic| topic.name.to_string()).collect();
-        (!names.is_empty()).then(|| Reservation { in_flight: Arc::clone(self), names })
-    }
-}
-
-impl Drop for Reservation {
-    fn drop(&mut self) {
-        self.in_flight.0.with(|names| {
-            for name in &self.names {
-                names.remove(name);
-            }
-        });
-    }
-}
 
 /// Returns the topic as Kafka would create it: internal topics have their own settings, and others use the defaults.
 pub(crate) fn topic(config: &BrokerConfig, name: &TopicName) -> CreatableTopic<'static> {
@@ -128,12 +71,13 @@ pub(crate) fn create_for_client<F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
     topics: Vec<CreatableTopic<'static>>,
+    submit: impl Submit<F>,
 ) -> Result<(), Failure> {
     if topics.is_empty() || context.quota(Kind::Mutation).is_none() {
         create_in_background(apis, topics);
         return Ok(());
     }
-    create_as_client(apis, context, topics, drop)
+    create_as_client(apis, context, topics, submit, drop)
 }
 
 /// Sends CreateTopics in the background with the client's permissions and quota, and passes the answer to `then`. The
@@ -142,13 +86,14 @@ pub(crate) fn create_as_client<F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
     mut topics: Vec<CreatableTopic<'static>>,
+    submit: impl Submit<F>,
     then: impl FnOnce(Answer<DescriptorOf<F>>) + Send + 'static,
 ) -> Result<(), Failure> {
     let Some(reservation) = apis.creating.reserve(&mut topics) else { return Ok(()) };
     let request = CreateTopicsRequest { topics: topics.into(), timeout_ms: TIMEOUT_MS, validate_only: false };
     let frame = request_frame(&request, CreateTopicsRequest::VERSION_MAX, 0, context.client_id);
     let frame = frame.map_err(Failure::Unwritable)?.into_bytes();
-    let answer = apis.handle(context.now, context.peer, &frame[4..]);
+    let answer = submit(apis, context.now, context.peer, &frame[4..]);
     apis.node.runtime().spawn(Box::pin(async move {
         then(answer.get().await);
         drop(reservation);

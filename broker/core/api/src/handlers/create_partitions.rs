@@ -9,13 +9,8 @@ use ottla_metadata::decide::create_partitions::decide_create_partitions;
 use ottla_wire::create_partitions_response::CreatePartitionsTopicResult;
 use ottla_wire::{Budget, CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, millis};
-use crate::call::response::{Encoded, Head, error_fields};
 use crate::call::topics::{self, Occurrence};
-use crate::dispatch::decided::Decided;
-use crate::dispatch::throttle::Mutations;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, error_fields, millis};
 
 /// The first version in which a client over its mutation quota is refused.
 const STRICT_QUOTA: i16 = 3;

@@ -12,13 +12,8 @@ use ottla_metadata::decide::create_topics::{decide_create_topics, refused};
 use ottla_wire::create_topics_response::CreatableTopicResult;
 use ottla_wire::{Budget, CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, millis};
-use crate::call::response::{Encoded, Head};
 use crate::call::topics::{self, Occurrence};
-use crate::dispatch::decided::Decided;
-use crate::dispatch::throttle::Mutations;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, millis};
 
 /// The first version in which a client over its mutation quota is refused.
 const STRICT_QUOTA: i16 = 6;

@@ -24,12 +24,7 @@ use ottla_wire::{
     RenewDelegationTokenRequest, RenewDelegationTokenResponse,
 };
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::peer::Proof;
-use crate::call::response::{Encoded, Head};
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Proof, Resource};
 
 /// The first version whose responses include the requester of a token.
 const REQUESTER: i16 = 3;

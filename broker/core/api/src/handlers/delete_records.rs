@@ -8,13 +8,9 @@ use ottla_waiting::MaybeReady;
 use ottla_wire::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use ottla_wire::{Budget, DeleteRecordsRequest, DeleteRecordsResponse, ErrorCode};
 
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::{Context, millis};
-use crate::call::response::Encoded;
-use crate::call::topics;
-use crate::call::work::{Job, PartitionWork, TopicWork};
+use crate::call::{
+    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, TopicWork, millis, topics,
+};
 
 pub(crate) fn handle<'a, F: Files>(
     apis: &Arc<Apis<F>>,

@@ -13,12 +13,7 @@ use ottla_vocabulary::{TopicId, Uuid};
 use ottla_wire::delete_topics_response::DeletableTopicResult;
 use ottla_wire::{Budget, DeleteTopicsRequest, DeleteTopicsResponse, ErrorCode};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, millis};
-use crate::call::response::{Encoded, Head};
-use crate::dispatch::decided::Decided;
-use crate::dispatch::throttle::Mutations;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, millis};
 
 /// The first version in which a client over its mutation quota is refused.
 const STRICT_QUOTA: i16 = 5;

@@ -9,11 +9,7 @@ use ottla_vocabulary::NodeId;
 use ottla_wire::describe_cluster_response::DescribeClusterBroker;
 use ottla_wire::{DescribeClusterRequest, DescribeClusterResponse, ErrorCode};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, OPERATIONS_OMITTED};
-use crate::call::response::Encoded;
-use crate::call::topics;
+use crate::call::{Context, Encoded, Failure, OPERATIONS_OMITTED, Operation, Resource, topics};
 use crate::handlers::metadata::{any_live_broker, cluster_operations};
 
 /// Kafka's endpoint types.

@@ -15,11 +15,7 @@ use ottla_wire::describe_log_dirs_response::{
 };
 use ottla_wire::{Array, Budget, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
 
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
 
 pub(crate) fn handle<'a, F: Files>(
     apis: &Arc<Apis<F>>,

@@ -11,13 +11,8 @@ use ottla_vocabulary::{ProducerId, TopicName};
 use ottla_wire::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
 use ottla_wire::{Budget, DescribeProducersRequest, DescribeProducersResponse, ErrorCode};
 
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
 use crate::call::topics::{self, Asked};
-use crate::call::work::{Job, PartitionWork, TopicWork};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, TopicWork};
 
 pub(crate) fn handle<'a, F: Files>(
     apis: &Arc<Apis<F>>,

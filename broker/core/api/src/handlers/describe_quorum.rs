@@ -10,10 +10,7 @@ use ottla_vocabulary::Uuid;
 use ottla_wire::describe_quorum_response::{Listener, Node, PartitionData, ReplicaState, TopicData};
 use ottla_wire::{Budget, DescribeQuorumRequest, DescribeQuorumResponse, ErrorCode};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Failure, Operation, Resource};
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,

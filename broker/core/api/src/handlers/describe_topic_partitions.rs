@@ -11,12 +11,8 @@ use ottla_wire::describe_topic_partitions_response::{
 };
 use ottla_wire::{Budget, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, ErrorCode};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, OPERATIONS_OMITTED};
-use crate::call::response::Encoded;
-use crate::call::topics;
-use crate::handlers::metadata::{ids, offline};
+use crate::call::{Context, Encoded, Failure, OPERATIONS_OMITTED, Operation, Resource, topics};
+use crate::handlers::metadata::{ids, may_see, offline};
 
 pub(crate) fn handle<'a>(
     context: &Context<'a>,
@@ -72,10 +68,6 @@ pub(crate) fn handle<'a>(
     let throttle_time_ms = context.head.throttle();
     let answer = DescribeTopicPartitionsResponse { throttle_time_ms, topics: topics.into(), next_cursor };
     context.head.encode(&answer)
-}
-
-fn may_see(context: &Context<'_>, name: &str) -> bool {
-    context.allows_quietly(Operation::Describe, Resource::Topic(name))
 }
 
 fn refuse(context: &Context<'_>, code: ErrorCode, names: &BTreeSet<Cow<'_, str>>) -> Result<Encoded, Failure> {

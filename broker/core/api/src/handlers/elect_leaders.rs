@@ -10,12 +10,8 @@ use ottla_vocabulary::PartitionIndex;
 use ottla_wire::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use ottla_wire::{Budget, ElectLeadersRequest, ElectLeadersResponse, ErrorCode};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, millis};
-use crate::call::response::{Encoded, Head, error_fields};
 use crate::call::topics::charge_name;
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields, millis};
 
 /// The maximum number of partitions in one request. Their results must fit into the minimum memory budget of a request.
 const PARTITIONS_MAX: usize = 20_000;

@@ -1,33 +1,23 @@
 //! Envelope: a broker forwards a client's request to the active controller, together with the client's principal.
 //!
-//! [`forward`] is the broker's side, [`handle`] the controller's. The broker needs ClusterAction on the cluster; the
-//! client needs the rights for its own request.
+//! [`wrap`] and [`unwrap_response`] are the broker's side, [`handle`] is the controller's. The broker needs ClusterAction
+//! on the cluster; the client needs the rights for its own request.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use ottla_commit_log::Files;
 use ottla_controller::ActiveController;
-use ottla_vocabulary::{Duration, Principal, Secret};
-use ottla_waiting::{MaybeReady, before};
+use ottla_vocabulary::{Principal, Secret};
+use ottla_waiting::MaybeReady;
 use ottla_wire::{
     ApiKey, DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse, ErrorCode, Message, Reader, RequestHeader,
     ResponseHeader, WireError,
 };
 
-use crate::call::answer::{Answer, Answered, Close, DescriptorOf, Failure, Reply, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, OwnedContext};
-use crate::call::peer::{Peer, Proof};
-use crate::call::response::Head;
-
-/// How long a broker waits before it retries.
-const BACKOFF: Duration = Duration::from_millis(50);
-
-/// How long a broker still waits for a controller that has lost its leadership. One that is alive answers well within
-/// this time, so its request is not repeated; one that is frozen or cut off never does.
-const DEPOSED_GRACE: Duration = Duration::from_secs(1);
+use crate::call::{
+    Answer, Answered, Apis, Close, Context, Failure, Head, Operation, Peer, Proof, Reply, Resource, Submit, now,
+};
 
 /// The version of `DefaultPrincipalData`.
 const PRINCIPAL_VERSION: i16 = 0;
@@ -60,55 +50,8 @@ pub(crate) fn is_forwarded(api: ApiKey) -> bool {
     )
 }
 
-/// Forwards the request in `frame`, whose body starts at `begin`, and returns its response. Retries until
-/// `request.timeout.ms`. If an earlier attempt took effect, the client gets the result of the repeated one, such as
-/// TOPIC_ALREADY_EXISTS.
-pub(crate) fn forward<F: Files>(
-    apis: &Arc<Apis<F>>,
-    context: &Context<'_>,
-    frame: &[u8],
-    begin: usize,
-) -> MaybeReady<Answer<DescriptorOf<F>>> {
-    let Some(frame) = apis.node.controller.backlog.hold_request(frame) else {
-        return MaybeReady::Now(Answer::Close(Close::Crowded));
-    };
-    let (this, late) = (Arc::clone(apis), OwnedContext::of(context));
-    let timeout = context.view.config.network.request_timeout;
-    MaybeReady::Later(Box::pin(async move {
-        let node = Arc::clone(&this.node);
-        let deadline = node.runtime().now().instant + timeout;
-        let asking = async {
-            loop {
-                match node.controller.active() {
-                    ActiveController::Here => return this.decide_here(late.clone(), frame, begin).await,
-                    ActiveController::Nobody => node.controller.is_led().await,
-                    ActiveController::At(address) => {
-                        let deposed = async {
-                            node.controller.moves_from(ActiveController::At(Arc::clone(&address))).await;
-                            node.runtime().sleep_until(node.runtime().now().instant + DEPOSED_GRACE).await;
-                        };
-                        let envelope = wrap(&late.peer, &frame);
-                        let asked = before(deposed, node.controller.forward(&address, &envelope, timeout)).await;
-                        let Some(answer) = asked else { continue };
-                        match answer.and_then(|answer| Ok(unwrap_response(&answer.read()?, late.head))) {
-                            Ok(Some(answer)) => return answer,
-                            Ok(None) => {}
-                            Err(error) => {
-                                tracing::debug!(target: "ottla_api::envelope", controller = %address, "cannot forward a request: {error}")
-                            }
-                        }
-                        node.runtime().sleep_until(node.runtime().now().instant + BACKOFF).await;
-                    }
-                }
-            }
-        };
-        let answered = before(node.runtime().sleep_until(deadline), asking).await;
-        answered.unwrap_or(Answer::Close(Close::NoController))
-    }))
-}
-
 /// Wraps a client's request.
-fn wrap<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
+pub(crate) fn wrap<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
     let principal = DefaultPrincipalData {
         r#type: client.principal.kind().into(),
         name: client.principal.name().into(),
@@ -132,7 +75,7 @@ fn wrap<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
 }
 
 /// Unwraps the response. Returns `None` if the other node is no longer the active controller.
-fn unwrap_response<D>(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer<D>> {
+pub(crate) fn unwrap_response<D>(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer<D>> {
     match (ErrorCode::from_code(response.error_code), &response.response_data) {
         (ErrorCode::NotController, _) => None,
         (ErrorCode::None, Some(data)) => {
@@ -176,6 +119,7 @@ pub(crate) fn handle<F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
     request: &EnvelopeRequest<'_>,
+    submit: impl Submit<F>,
 ) -> Answered<F> {
     let refuse = |code: ErrorCode| {
         context.head.encode(&EnvelopeResponse { response_data: None, error_code: code.code() }).map(now::<F>)
@@ -195,7 +139,7 @@ pub(crate) fn handle<F: Files>(
     let Ok(client) = client_of(context.peer, request) else {
         return refuse(ErrorCode::PrincipalDeserializationFailure);
     };
-    let answered = apis.handle(context.now, &client, &request.request_data);
+    let answered = submit(apis, context.now, &client, &request.request_data);
     let head = context.head;
     Ok(MaybeReady::Later(Box::pin(async move {
         let answer = answered.get().await;

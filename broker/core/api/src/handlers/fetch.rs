@@ -26,12 +26,10 @@ use ottla_wire::fetch_response::PartitionLoad;
 use ottla_wire::{Budget, ErrorCode, FetchRequest, FetchResponse};
 
 use self::response::{answer, refuse};
-use crate::call::answer::{Answer, Answered, Close, DescriptorOf, Failure, Reply, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, OwnedContext, millis};
-use crate::call::topics;
-use crate::dispatch::throttle;
+use crate::call::{
+    Answer, Answered, Apis, Close, Context, DescriptorOf, Failure, Operation, OwnedContext, Reply, Resource,
+    admit_fetch, millis, now, topics,
+};
 use crate::handlers::quorum::{Sender, refusal};
 
 /// The first version in which consumers may read from followers.
@@ -214,7 +212,7 @@ impl Fetch {
             let head = FetchResponse { held_micros, loads: self.loads.clone().into(), ..head(session.id) };
             return answer(context, head, session.answer(&apis.node.replicas), None);
         }
-        if let Err(throttle_ms) = throttle::admit_fetch(context, progress.bytes) {
+        if let Err(throttle_ms) = admit_fetch(context, progress.bytes) {
             session.withhold();
             let context = Context { head: context.head.throttled(throttle_ms), ..*context };
             return answer::<F>(&context, head(session.id), Vec::new(), None);

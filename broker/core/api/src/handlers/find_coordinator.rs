@@ -14,11 +14,7 @@ use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::find_coordinator_response::Coordinator;
 use ottla_wire::{Budget, ErrorCode, FindCoordinatorRequest, FindCoordinatorResponse};
 
-use crate::call::answer::{Answered, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::topics;
+use crate::call::{Answered, Apis, Context, Operation, Resource, now, topics};
 use crate::handlers::auto_create;
 
 /// Kafka's key types.

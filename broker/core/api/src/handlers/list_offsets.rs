@@ -12,13 +12,7 @@ use ottla_waiting::{MaybeReady, before};
 use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_wire::{Budget, ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
 
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
-use crate::call::topics;
-use crate::call::work::{Job, PartitionWork, TopicWork};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, TopicWork, topics};
 
 /// The first version whose responses include the leader epoch.
 const EPOCHS: i16 = 4;

@@ -10,12 +10,8 @@ use ottla_vocabulary::{NodeId, PartitionIndex};
 use ottla_wire::list_partition_reassignments_response::{OngoingPartitionReassignment, OngoingTopicReassignment};
 use ottla_wire::{Array, Budget, ErrorCode, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, millis};
-use crate::call::response::{Encoded, Head, error_fields};
 use crate::call::topics::charge_name;
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields, millis};
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,

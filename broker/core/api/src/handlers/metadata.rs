@@ -16,11 +16,7 @@ use ottla_wire::metadata_request::MetadataRequestTopic;
 use ottla_wire::metadata_response::{MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic};
 use ottla_wire::{Array, Budget, ErrorCode, MetadataRequest, MetadataResponse};
 
-use crate::call::answer::{Answered, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, OPERATIONS_OMITTED};
-use crate::call::topics;
+use crate::call::{Answered, Apis, Context, OPERATIONS_OMITTED, Operation, Resource, Submit, now, topics};
 use crate::handlers::auto_create;
 
 /// The maximum number of topics that one request creates. The client's retry creates the rest.
@@ -34,6 +30,7 @@ pub(crate) fn handle<'a, F: Files>(
     context: &Context<'a>,
     request: &MetadataRequest<'a>,
     budget: &mut Budget,
+    submit: impl Submit<F>,
 ) -> Answered<F> {
     let version = context.version();
     let with_operations = request.include_topic_authorized_operations;
@@ -76,7 +73,7 @@ pub(crate) fn handle<'a, F: Files>(
         error_code: ErrorCode::None.code(),
     };
     let encoded = context.head.encode(&answer)?;
-    auto_create::create_for_client(apis, context, missing)?;
+    auto_create::create_for_client(apis, context, missing, submit)?;
     Ok(now::<F>(encoded))
 }
 
@@ -97,7 +94,7 @@ fn by_topic(one: &MetadataRequestTopic<'_>, other: &MetadataRequestTopic<'_>) ->
     (one.topic_id, &one.name).cmp(&(other.topic_id, &other.name))
 }
 
-fn may_see(context: &Context<'_>, name: &str) -> bool {
+pub(crate) fn may_see(context: &Context<'_>, name: &str) -> bool {
     context.allows_quietly(Operation::Describe, Resource::Topic(name))
 }
 

@@ -9,13 +9,9 @@ use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex};
 use ottla_wire::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use ottla_wire::{Budget, ErrorCode, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
-use crate::call::topics;
-use crate::call::work::{Job, PartitionWork, TopicWork};
+use crate::call::{
+    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Resource, TopicWork, topics,
+};
 
 /// The query for one partition: the client's current leader epoch, and the epoch whose end to look up.
 type Question = (LeaderEpoch, LeaderEpoch);

@@ -20,13 +20,10 @@ use ottla_wire::produce_response::{
 };
 use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, RequestHeader};
 
-use crate::call::answer::{Answer, Close, DescriptorOf, Failure, Handled, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, millis};
-use crate::call::response::Encoded;
-use crate::call::topics;
-use crate::call::work::{Job, PartitionWork, TopicWork, all_results};
+use crate::call::{
+    Answer, Apis, Close, Context, DescriptorOf, Encoded, Failure, Handled, Job, Operation, PartitionWork, Resource,
+    TopicWork, all_results, millis, now, topics,
+};
 
 /// The first version whose responses include the current leader and its endpoint.
 const LEADERS: i16 = 10;

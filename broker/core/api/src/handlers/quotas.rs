@@ -12,11 +12,7 @@ use ottla_wire::{
     describe_client_quotas_response as described,
 };
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::{Encoded, Head, error_fields};
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields};
 
 /// The limit on the total size of entity names in one request's records. Each record repeats its entity, and all must
 /// fit in one batch.

@@ -15,10 +15,7 @@ use ottla_wire::{
     ControllerRegistrationRequest, ControllerRegistrationResponse, ErrorCode, Message,
 };
 
-use crate::call::answer::Failure;
-use crate::call::context::Context;
-use crate::call::response::error_fields;
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Failure, error_fields};
 
 pub(crate) fn register<F: Files>(
     controller: &mut Controller<F>,

@@ -6,156 +6,30 @@
 //! refusal reveals which users exist. The shell enforces deadlines and delays refusals.
 
 mod oauth;
+mod state;
 mod token;
 
-use std::sync::Arc;
-
 use ottla_commit_log::Files;
-use ottla_config::broker::sasl::{MechanismConfig, SaslConfig};
-use ottla_metadata::image::{Account, Credentials};
+use ottla_config::broker::sasl::MechanismConfig;
+use ottla_metadata::image::Account;
 use ottla_sasl::scram::server::{Challenged, First};
 use ottla_sasl::{SaslError, plain, random_text};
-use ottla_vocabulary::{Duration, Instant, Now, Principal, SaslMechanism, ScramMechanism, Secret, Timestamp};
-use ottla_waiting::MaybeReady;
+use ottla_vocabulary::{Duration, Now, SaslMechanism, ScramMechanism};
 use ottla_wire::{
     ApiKey, ErrorCode, Message, Reader, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
     SaslHandshakeResponse,
 };
 
-pub use self::oauth::{Unvalidated, Validated};
-use crate::call::answer::{Answer, DescriptorOf, Failure, Reply};
-use crate::call::apis::Apis;
-use crate::call::context::Context;
-use crate::call::gssapi::{Acceptor, Negotiated, Negotiation};
-use crate::call::peer::{Peer, Proof};
-use crate::call::response::Encoded;
-use crate::dispatch::request::{self, Body, receive};
+use self::state::{Attempt, Exchange, Identity, Progress, State};
+pub use self::state::{PendingLogin, Session, Step, Unvalidated, Validated};
+use crate::call::gssapi::Negotiated;
+use crate::call::{Apis, Context, DescriptorOf, Encoded, Failure, Peer, Reply, receive};
+use crate::handlers::api_versions;
 use crate::handlers::delegation_tokens::login::ValidTokens;
 
 /// The maximum number of ApiVersions requests before a login. A client repeats the request for each version that it has
 /// to try.
 const API_VERSIONS_REQUESTS_MAX: u32 = 8;
-/// The minimum interval between renewals of a session, as in Kafka.
-const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The state of one login.
-#[derive(Debug, Default)]
-pub struct PendingLogin {
-    state: State,
-    /// The session that this login renews.
-    renews: Option<Session>,
-    validated: Option<Result<Validated, String>>,
-    has_awaited_token: bool,
-}
-
-#[derive(Debug)]
-enum State {
-    /// Waiting for the handshake, which ApiVersions requests may precede.
-    Begun { introductions: u32 },
-    /// Waiting for the client's first message.
-    Chosen(Exchange),
-    /// Waiting for the client's SCRAM proof.
-    Challenged(Exchange, String, Challenged),
-    /// Waiting for the client's next GSSAPI message.
-    Negotiating(Exchange, Box<dyn Negotiation>),
-}
-
-impl Default for State {
-    fn default() -> State {
-        State::Begun { introductions: 0 }
-    }
-}
-
-/// How the messages of a mechanism are exchanged.
-#[derive(Clone, Copy, Debug)]
-struct Exchange {
-    mechanism: SaslMechanism,
-    /// Whether messages are sent without Kafka request headers, as they are after SaslHandshake version 0.
-    is_bare: bool,
-}
-
-/// The session of an authenticated client.
-#[derive(Clone, Debug)]
-pub struct Session {
-    principal: Principal,
-    mechanism: SaslMechanism,
-    began: Instant,
-    ends: Option<Instant>,
-    /// The id of the delegation token that the client logged in with.
-    delegation_token: Option<String>,
-    access_token: Option<Arc<Secret>>,
-}
-
-impl Session {
-    /// Returns the principal that the client's requests are authorized as.
-    pub fn principal(&self) -> &Principal {
-        &self.principal
-    }
-
-    /// Returns how the client authenticated.
-    pub fn proof(&self) -> Proof {
-        if self.delegation_token.is_some() {
-            Proof::DelegationToken
-        } else {
-            self.access_token.clone().map_or(Proof::Principal, Proof::AccessToken)
-        }
-    }
-
-    /// Returns whether the session expires unless the client renews it.
-    pub fn is_limited(&self) -> bool {
-        self.ends.is_some()
-    }
-
-    /// Returns whether the session has expired.
-    pub fn has_ended(&self, now: Instant) -> bool {
-        self.ends.is_some_and(|ends| ends <= now)
-    }
-
-    /// Returns a new login if this frame starts a re-authentication. A session that never expires cannot be renewed.
-    pub fn renewal(&self, now: Instant, frame: &[u8]) -> Option<PendingLogin> {
-        let is_handshake = frame.first_chunk() == Some(&ApiKey::SaslHandshake.key().to_be_bytes());
-        // Clients renew a session before it ends, even if it is shorter than the interval.
-        let interval = RENEWAL_INTERVAL.min(self.ends?.since(self.began) / 2);
-        let may_begin = self.began + interval <= now;
-        (is_handshake && may_begin).then(|| PendingLogin { renews: Some(self.clone()), ..PendingLogin::default() })
-    }
-}
-
-/// The result of passing one frame to a login.
-#[derive(Debug)]
-pub enum Step<D> {
-    /// Send this reply; the login continues.
-    Next(Reply<D>),
-    /// Validate these credentials, call [`PendingLogin::on_validated`], and pass the same frame again.
-    Validate(Unvalidated),
-    /// Call [`Apis::await_token`] with this id, and pass the same frame again.
-    AwaitToken(String),
-    /// Send this reply; the client is logged in.
-    Done(Reply<D>, Session),
-    /// Send the reply, if there is one, and close the connection.
-    Refused(Option<Reply<D>>, String),
-}
-
-/// The result of passing a client's message to a mechanism.
-enum Progress {
-    Challenge(Vec<u8>, State),
-    Done(Vec<u8>, Identity),
-}
-
-/// The result of a successful login.
-struct Identity {
-    principal: Principal,
-    /// The remaining lifetime of the client's credential, if it expires.
-    lifetime: Option<Duration>,
-    delegation_token: Option<String>,
-    access_token: Option<Arc<Secret>>,
-}
-
-impl Identity {
-    fn user(name: &str) -> Identity {
-        Identity { principal: Principal::new("User", name), lifetime: None, delegation_token: None, access_token: None }
-    }
-}
 
 /// Why a message is refused: the text for the client, and the text for the log.
 struct Refusal {
@@ -166,7 +40,7 @@ struct Refusal {
 impl<F: Files> Apis<F> {
     /// Advances a login by one frame. `random` must be fresh for each call.
     pub fn log_in(
-        self: &Arc<Self>,
+        &self,
         now: Now,
         peer: &Peer,
         login: &mut PendingLogin,
@@ -207,15 +81,15 @@ impl<F: Files> Apis<F> {
         let step = match (context.head.api, &mut login.state) {
             (ApiKey::ApiVersions, State::Begun { introductions }) if *introductions < API_VERSIONS_REQUESTS_MAX => {
                 *introductions += 1;
-                return self.introduce(&context, body);
+                api_versions::handle(self, &context, &mut body.reader).map(|answer| Step::Next(answer.into()))
             }
-            (ApiKey::SaslHandshake, State::Begun { .. }) => attempt.handshake(&context, login, body.reader()),
+            (ApiKey::SaslHandshake, State::Begun { .. }) => attempt.handshake(&context, login, &mut body.reader),
             (
                 ApiKey::SaslAuthenticate,
                 State::Chosen(exchange) | State::Challenged(exchange, ..) | State::Negotiating(exchange, _),
             ) => {
                 let exchange = *exchange;
-                attempt.authenticate(&context, login, exchange, body.reader())
+                attempt.authenticate(&context, login, exchange, &mut body.reader)
             }
             (ApiKey::SaslHandshake, _) => illegal_handshake(&context).map(|answer| out_of_turn(&context, answer)),
             (ApiKey::SaslAuthenticate, _) => {
@@ -226,26 +100,6 @@ impl<F: Files> Apis<F> {
         };
         step.unwrap_or_else(|failure| Step::Refused(None, failure.close(context.head).to_string()))
     }
-
-    fn introduce(self: &Arc<Self>, context: &Context<'_>, body: Body<'_>) -> Step<DescriptorOf<F>> {
-        match request::answer(self, context, body).map(|handled| handled.answer) {
-            Ok(MaybeReady::Now(Answer::Reply(reply))) => Step::Next(reply),
-            Ok(_) => Step::Refused(None, "ApiVersions has no answer".to_owned()),
-            Err(failure) => Step::Refused(None, failure.close(context.head).to_string()),
-        }
-    }
-}
-
-/// The inputs of one step of a login.
-struct Attempt<'a> {
-    now: Instant,
-    sasl: &'a SaslConfig,
-    credentials: &'a Credentials,
-    cluster_id: &'a str,
-    wall: Timestamp,
-    kerberos: &'a dyn Acceptor,
-    tokens: ValidTokens<'a>,
-    random: [u8; 17],
 }
 
 impl Attempt<'_> {

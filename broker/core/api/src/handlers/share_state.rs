@@ -13,11 +13,7 @@ use ottla_wire::{
     write_share_group_state_response,
 };
 
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
 
 /// Defines a handler from the translations of one partition. The messages have the same shape, but no types in common.
 macro_rules! handler {

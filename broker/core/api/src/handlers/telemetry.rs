@@ -11,9 +11,7 @@ use ottla_wire::{
     PushTelemetryResponse,
 };
 
-use crate::call::answer::{Answered, now};
-use crate::call::apis::Apis;
-use crate::call::context::Context;
+use crate::call::{Answered, Apis, Context, now};
 
 /// The codecs that clients should use, in Kafka's order of preference.
 const CODECS: [Codec; 4] = [Codec::Zstd, Codec::Lz4, Codec::Gzip, Codec::Snappy];

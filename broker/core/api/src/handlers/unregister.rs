@@ -11,11 +11,7 @@ use ottla_wire::{
     UnregisterControllerResponse,
 };
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::{Encoded, Head, error_fields};
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields};
 
 type Encode = fn(Head, Option<Refusal>) -> Result<Encoded, Failure>;
 

@@ -9,11 +9,7 @@ use ottla_metadata::decide::features::{FeatureUpdate, UpgradeType};
 use ottla_wire::update_features_response::UpdatableFeatureResult;
 use ottla_wire::{Budget, ErrorCode, UpdateFeaturesRequest, UpdateFeaturesResponse};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, millis};
-use crate::call::response::{Encoded, Head, error_fields};
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields, millis};
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,

@@ -10,10 +10,7 @@ use ottla_wire::create_acls_response::AclCreationResult;
 use ottla_wire::{Budget, CreateAclsRequest, CreateAclsResponse};
 
 use super::refusal;
-use crate::call::answer::Failure;
-use crate::call::context::Context;
-use crate::call::response::{Encoded, Head};
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head};
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,

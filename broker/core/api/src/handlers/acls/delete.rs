@@ -10,10 +10,7 @@ use ottla_wire::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchin
 use ottla_wire::{Budget, DeleteAclsRequest, DeleteAclsResponse, ErrorCode};
 
 use super::refusal;
-use crate::call::answer::Failure;
-use crate::call::context::Context;
-use crate::call::response::{Encoded, Head, error_fields};
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head, error_fields};
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,

@@ -6,9 +6,7 @@ use ottla_wire::describe_acls_response::{AclDescription, DescribeAclsResource};
 use ottla_wire::{DescribeAclsRequest, DescribeAclsResponse, ErrorCode};
 
 use super::refusal;
-use crate::call::answer::Failure;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Context, Encoded, Failure};
 
 pub(crate) fn handle<'a>(context: &Context<'a>, request: &DescribeAclsRequest<'a>) -> Result<Encoded, Failure> {
     let text = |part: &Option<std::borrow::Cow<'_, str>>| part.as_deref().map(str::to_owned);

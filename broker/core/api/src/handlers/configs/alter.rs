@@ -25,17 +25,13 @@ use ottla_wire::{
 };
 
 use super::{check_right, loggers};
-use crate::call::answer::Failure;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::{Encoded, Head, error_fields};
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, error_fields};
 
 type Checked<T> = Result<T, Refusal>;
 
 /// The resources that go to the controller, each with its changes, and those that already have a result. A successful
 /// result is a `Refusal` with `ErrorCode::None`.
-pub(super) type Sorted<T> = (Vec<(Resource, T)>, Vec<(Resource, Refusal)>);
+pub(crate) type Sorted<T> = (Vec<(Resource, T)>, Vec<(Resource, Refusal)>);
 
 pub(crate) fn handle_incremental<F: Files>(
     controller: &mut Controller<F>,
@@ -51,7 +47,7 @@ pub(crate) fn handle_incremental<F: Files>(
 }
 
 /// Validates each resource, and applies changes to log levels.
-pub(super) fn sort_incremental(
+pub(crate) fn sort_incremental(
     context: &Context<'_>,
     request: &IncrementalAlterConfigsRequest<'_>,
     budget: &mut Budget,
@@ -93,7 +89,7 @@ pub(crate) fn handle<F: Files>(
 }
 
 /// Validates each resource.
-pub(super) fn sort(
+pub(crate) fn sort(
     context: &Context<'_>,
     request: &AlterConfigsRequest<'_>,
     budget: &mut Budget,
@@ -148,13 +144,13 @@ fn conclude<F: Files, T>(
 }
 
 /// Reads the changes of one resource of IncrementalAlterConfigs.
-pub(super) fn changes_of(configs: &[AlterableConfig<'_>]) -> Checked<Vec<ConfigChange>> {
+pub(crate) fn changes_of(configs: &[AlterableConfig<'_>]) -> Checked<Vec<ConfigChange>> {
     distinct(configs.iter().map(|config| config.name.as_ref()))?;
     configs.iter().map(|config| change(config.config_operation, &config.name, config.value.as_deref())).collect()
 }
 
 /// Reads the settings of one resource of AlterConfigs.
-pub(super) fn settings_of(configs: &[WholeConfig<'_>]) -> Checked<Settings> {
+pub(crate) fn settings_of(configs: &[WholeConfig<'_>]) -> Checked<Settings> {
     distinct(configs.iter().map(|config| config.name.as_ref()))?;
     let setting = |config: &WholeConfig<'_>| {
         let value = config.value.as_deref().ok_or_else(|| null_value(&config.name))?;
@@ -203,7 +199,7 @@ fn distinct<'n>(mut names: impl Iterator<Item = &'n str>) -> Checked<()> {
 }
 
 /// Returns the properties that a resource would have after these changes.
-pub(super) fn changed(context: &Context<'_>, resource: &Resource, changes: &[ConfigChange]) -> Checked<Properties> {
+pub(crate) fn changed(context: &Context<'_>, resource: &Resource, changes: &[ConfigChange]) -> Checked<Properties> {
     let before = context.view.image.configs.properties(resource);
     let mut after = before.clone();
     for change in changes {
@@ -215,7 +211,7 @@ pub(super) fn changed(context: &Context<'_>, resource: &Resource, changes: &[Con
     Ok(after)
 }
 
-pub(super) fn properties(settings: &Settings) -> Properties {
+pub(crate) fn properties(settings: &Settings) -> Properties {
     let mut properties = Properties::new();
     settings.iter().for_each(|(name, value)| properties.set(name, value));
     properties
@@ -271,7 +267,7 @@ fn check_own(context: &Context<'_>, name: &str) -> Checked<()> {
 /// that it is still in force after a restart.
 ///
 /// Earlier settings that are not in force, such as a directory that no longer exists, do not fail this change.
-pub(super) fn check_broker(
+pub(crate) fn check_broker(
     context: &Context<'_>,
     resource: &Resource,
     scope: Scope,
@@ -302,7 +298,7 @@ pub(super) fn check_broker(
 }
 
 /// Encodes the response. `tried` holds the resources that reached the controller, each with its result.
-pub(super) fn encode(
+pub(crate) fn encode(
     head: Head,
     tried: &[(Resource, Checked<()>)],
     refused: &[(Resource, Refusal)],

@@ -16,10 +16,7 @@ use ottla_wire::describe_configs_response::{
 use ottla_wire::{Budget, DescribeConfigsRequest, DescribeConfigsResponse, ErrorCode, WireError};
 
 use super::{check_right, is_own_id};
-use crate::call::answer::Failure;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Context, Encoded, Failure, Operation};
 
 /// Kafka's type code for an unknown key.
 const KIND_UNKNOWN: i8 = 0;

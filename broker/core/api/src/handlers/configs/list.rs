@@ -7,10 +7,7 @@ use ottla_metadata::image::ResourceType;
 use ottla_wire::list_config_resources_response::ConfigResource;
 use ottla_wire::{Budget, ErrorCode, ListConfigResourcesRequest, ListConfigResourcesResponse};
 
-use crate::call::answer::Failure;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Context, Encoded, Failure, Operation, Resource};
 
 /// Every type that can be listed.
 const TYPES: [ResourceType; 5] = [

@@ -5,7 +5,7 @@ use ottla_metadata::decide::configs::{ConfigChange, Operation};
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_wire::ErrorCode;
 
-use super::Loggers;
+use crate::call::Loggers;
 
 /// Changes log levels, and returns the result for each resource. A successful result is a `Refusal` with
 /// `ErrorCode::None`.

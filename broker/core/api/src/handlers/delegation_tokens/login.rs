@@ -5,7 +5,7 @@ use ottla_metadata::image::{Token, Tokens};
 use ottla_sasl::{Credential, SaslError, TokenKey};
 use ottla_vocabulary::{Duration, ScramMechanism, Timestamp};
 
-use crate::call::context::View;
+use crate::call::View;
 
 /// The tokens that are valid at one moment.
 pub(crate) struct ValidTokens<'a> {

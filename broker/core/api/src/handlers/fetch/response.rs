@@ -13,10 +13,7 @@ use ottla_wire::fetch_response::{
 };
 use ottla_wire::{ErrorCode, FetchResponse, Records};
 
-use crate::call::answer::{DescriptorOf, Failure, Reply};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
-use crate::call::topics;
+use crate::call::{Context, DescriptorOf, Encoded, Failure, Reply, topics};
 
 /// The first version whose responses include the current leader, the diverging epoch and the snapshot id.
 const LEADERS: i16 = 12;

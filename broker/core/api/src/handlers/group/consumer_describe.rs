@@ -13,11 +13,7 @@ use ottla_wire::consumer_group_describe_response::{Assignment, DescribedGroup, M
 use ottla_wire::{Budget, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ErrorCode};
 
 use super::{GroupReply, Groups, check_consumer_groups, describable, shortened};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, OPERATIONS_OMITTED};
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, OPERATIONS_OMITTED, Operation, Resource, now};
 
 /// The member types of KIP-1099.
 const CLASSIC_MEMBER: i8 = 0;

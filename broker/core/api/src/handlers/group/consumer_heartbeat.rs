@@ -13,11 +13,7 @@ use ottla_wire::consumer_group_heartbeat_response::{Assignment, TopicPartitions}
 use ottla_wire::{Budget, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, ErrorCode, WireError};
 
 use super::{GroupReply, check_consumer_groups, may, partitions, shortened};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, OwnedContext};
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, OwnedContext, Resource, now};
 
 /// From this version on, members choose their own ids (KIP-1082).
 const OWN_MEMBER_ID: i16 = 1;

@@ -8,11 +8,7 @@ use ottla_wire::delete_groups_response::DeletableGroupResult;
 use ottla_wire::{Budget, DeleteGroupsRequest, DeleteGroupsResponse, ErrorCode};
 
 use super::{GroupReply, Groups, named, partitions};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 
 pub(crate) fn handle<F: Files>(
     apis: &Arc<Apis<F>>,

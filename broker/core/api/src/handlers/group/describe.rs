@@ -9,11 +9,7 @@ use ottla_wire::describe_groups_response::{DescribedGroup, DescribedGroupMember}
 use ottla_wire::{Budget, DescribeGroupsRequest, DescribeGroupsResponse, ErrorCode};
 
 use super::{GroupReply, Groups, named};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, OPERATIONS_OMITTED};
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, OPERATIONS_OMITTED, Operation, Resource, now};
 
 /// The first version in which a missing group is an error. Earlier versions report it as Dead.
 const GROUP_NOT_FOUND: i16 = 6;

@@ -9,11 +9,7 @@ use ottla_vocabulary::{GroupId, MemberId};
 use ottla_wire::{ErrorCode, HeartbeatRequest, HeartbeatResponse};
 
 use super::{GroupReply, may};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 
 pub(crate) fn handle<F: Files>(
     apis: &Arc<Apis<F>>,

@@ -10,11 +10,7 @@ use ottla_wire::join_group_response::JoinGroupResponseMember;
 use ottla_wire::{Budget, ErrorCode, JoinGroupRequest, JoinGroupResponse};
 
 use super::{GroupReply, may};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::{Context, millis};
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, millis, now};
 
 pub(crate) fn handle<F: Files>(
     apis: &Arc<Apis<F>>,

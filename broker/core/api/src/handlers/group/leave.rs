@@ -10,11 +10,7 @@ use ottla_wire::leave_group_response::MemberResponse;
 use ottla_wire::{Budget, ErrorCode, LeaveGroupRequest, LeaveGroupResponse};
 
 use super::{GroupReply, may};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 
 /// The first version with several members per request, each with its own result.
 const MANY_MEMBERS: i16 = 3;

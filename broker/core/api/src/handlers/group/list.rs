@@ -9,11 +9,7 @@ use ottla_wire::list_groups_response::ListedGroup;
 use ottla_wire::{Budget, ErrorCode, ListGroupsRequest, ListGroupsResponse};
 
 use super::GroupReply;
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource};
 
 /// The requested states and types, in lower case. An empty set matches everything.
 #[derive(Clone, Debug, Default)]

@@ -32,12 +32,7 @@ use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{GroupId, PartitionIndex};
 use ottla_wire::{Array, Budget, ErrorCode, WireError};
 
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
-use crate::call::topics;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, topics};
 
 /// A coordinator's reply, or why there is none: `NotCoordinator`, `CoordinatorLoadInProgress`, …
 type GroupReply = Result<Reply, ErrorCode>;

@@ -10,12 +10,8 @@ use ottla_wire::offset_commit_response::{OffsetCommitResponsePartition, OffsetCo
 use ottla_wire::{Budget, ErrorCode, OffsetCommitRequest, OffsetCommitResponse, WireError};
 
 use super::{GroupReply, may};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
 use crate::call::topics::{has_partition, of_id, of_name};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 
 /// The first version that identifies topics by id.
 const BY_ID: i16 = 10;

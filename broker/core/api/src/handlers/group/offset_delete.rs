@@ -10,12 +10,8 @@ use ottla_wire::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDe
 use ottla_wire::{Budget, ErrorCode, OffsetDeleteRequest, OffsetDeleteResponse};
 
 use super::{GroupReply, may};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
 use crate::call::topics::{has_partition, of_name};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 
 /// The request's topics, with the errors that are known without the coordinator.
 type Topics = Vec<(String, Vec<(PartitionIndex, Option<ErrorCode>)>)>;

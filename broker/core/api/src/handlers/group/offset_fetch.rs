@@ -15,12 +15,8 @@ use ottla_wire::offset_fetch_response::{
 use ottla_wire::{Array, Budget, ErrorCode, OffsetFetchRequest, OffsetFetchResponse, WireError};
 
 use super::{GroupReply, may};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
 use crate::call::topics::{self, Asked};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
 
 /// The first version with a top-level error code.
 const TOP_LEVEL_ERROR: i16 = 2;

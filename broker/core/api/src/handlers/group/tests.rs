@@ -16,8 +16,7 @@ use ottla_wire::{
 
 use super::*;
 use crate::call::authorizer::{AuthorizerState, Requester, Verdict};
-use crate::call::context::View;
-use crate::call::response::Head;
+use crate::call::{Head, View};
 use crate::{Authorizer, FixedLoggers, Listener, ListenerRole, NoAudit, Peer, StandardAuthorizer};
 
 /// Denies everything.

@@ -13,11 +13,7 @@ use ottla_wire::{Budget, ErrorCode, TxnOffsetCommitRequest, TxnOffsetCommitRespo
 
 use super::offset_commit::{Offsets, Topic, codes};
 use super::{GroupReply, may, partitions};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 use crate::handlers::transaction;
 
 /// The first version whose clients can handle COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).

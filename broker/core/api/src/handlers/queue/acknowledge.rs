@@ -13,10 +13,7 @@ use ottla_wire::share_acknowledge_response::{
 use ottla_wire::{Budget, ShareAcknowledgeRequest, ShareAcknowledgeResponse};
 
 use super::{Acknowledged, Leaders, Named, Rights, lock_millis, member};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::context::Context;
-use crate::call::response::{Encoded, error_fields};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, error_fields, now};
 
 pub(crate) fn handle<F: Files>(
     apis: &Arc<Apis<F>>,

@@ -17,12 +17,10 @@ use ottla_wire::share_fetch_response::{
 use ottla_wire::{Budget, ErrorCode, Records, ShareFetchRequest, ShareFetchResponse};
 
 use super::{Acknowledged, Leaders, Named, Rights, lock_millis, member};
-use crate::call::answer::{Answer, Answered, DescriptorOf, Failure, Reply, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, OwnedContext, millis};
-use crate::call::response::{Encoded, error_fields};
-use crate::call::topics;
+use crate::call::{
+    Answer, Answered, Apis, Context, DescriptorOf, Encoded, Failure, Operation, OwnedContext, Reply, Resource,
+    error_fields, millis, now, topics,
+};
 
 /// The acquire mode in which `max_records` is strict (KIP-1206). The only other one is 0.
 const RECORD_LIMIT: i8 = 1;

@@ -15,11 +15,8 @@ use ottla_metadata::image::features::SHARE_VERSION;
 use ottla_vocabulary::{LeaderEpoch, NodeId, TopicId};
 use ottla_wire::{Array, Budget, ErrorCode};
 
-use crate::call::answer::Failure;
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
 use crate::call::topics::{self, Reached};
+use crate::call::{Apis, Context, Failure, Operation, Resource};
 
 /// Kafka's limit for the length of a member id.
 const MEMBER_CHARS_MAX: usize = 36;

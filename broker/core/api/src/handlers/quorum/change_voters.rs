@@ -16,10 +16,7 @@ use ottla_wire::{
 };
 
 use super::{Sender, refusal};
-use crate::call::answer::Failure;
-use crate::call::context::{Context, millis};
-use crate::call::response::{Encoded, Head, error_fields};
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Encoded, Failure, Head, error_fields, millis};
 
 pub(crate) fn add<F: Files>(
     controller: &mut Controller<F>,

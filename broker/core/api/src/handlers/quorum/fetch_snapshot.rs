@@ -11,9 +11,7 @@ use ottla_wire::fetch_snapshot_response::{
 use ottla_wire::{ErrorCode, FetchSnapshotRequest, FetchSnapshotResponse, Records};
 
 use super::{Sender, leader_endpoint, only, refusal};
-use crate::call::answer::Failure;
-use crate::call::context::Context;
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Failure};
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,

@@ -14,8 +14,7 @@ use ottla_quorum::{EpochState, Refusal};
 use ottla_vocabulary::{NodeId, Uuid};
 use ottla_wire::ErrorCode;
 
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
+use crate::call::{Context, Operation, Resource};
 
 /// The role in which a request is sent.
 #[derive(Clone, Copy)]

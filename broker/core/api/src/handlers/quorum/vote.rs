@@ -8,9 +8,7 @@ use ottla_wire::vote_response::{NodeEndpoint, PartitionData, TopicData};
 use ottla_wire::{ErrorCode, VoteRequest, VoteResponse};
 
 use super::{Sender, addressee, code_of, leader_and_epoch, leader_endpoint, only, refusal};
-use crate::call::answer::Failure;
-use crate::call::context::Context;
-use crate::dispatch::decided::Decided;
+use crate::call::{Context, Decided, Failure};
 
 pub(crate) fn handle<F: Files>(
     controller: &mut Controller<F>,

@@ -8,38 +8,9 @@ use std::sync::Arc;
 
 use ottla_sasl::bearer::Bearer;
 use ottla_sasl::{SaslError, plain};
-use ottla_vocabulary::{Duration, SaslMechanism, Secret, Timestamp};
+use ottla_vocabulary::{Duration, SaslMechanism};
 
-use super::{Attempt, Identity, PendingLogin, Progress, RENEWAL_INTERVAL};
-
-/// Credentials that the shell has to validate.
-#[derive(Debug)]
-pub struct Unvalidated {
-    /// The mechanism that carried them.
-    pub mechanism: SaslMechanism,
-    /// The user or client that the peer names.
-    pub user: Option<String>,
-    /// The token or the client secret.
-    pub secret: Secret,
-}
-
-/// The owner of valid credentials.
-#[derive(Debug)]
-pub struct Validated {
-    /// The user name.
-    pub user: String,
-    /// The expiry of the token.
-    pub expires: Timestamp,
-    /// The token, if requests are authorized by it.
-    pub token: Option<Secret>,
-}
-
-impl PendingLogin {
-    /// Stores the result of a validation: the owner of the credentials, or why they are not valid.
-    pub fn on_validated(&mut self, result: Result<Validated, String>) {
-        self.validated = Some(result);
-    }
-}
+use super::state::{Attempt, Identity, PendingLogin, Progress, RENEWAL_INTERVAL, Unvalidated, Validated};
 
 impl Attempt<'_> {
     /// Returns the credentials of a message if the shell has yet to validate them.

@@ -8,8 +8,8 @@ use ottla_sasl::scram::server::First;
 use ottla_vocabulary::{Duration, Now, SaslMechanism};
 use ottla_waiting::before;
 
-use super::{Attempt, PendingLogin, Session, State, Step};
-use crate::call::apis::Apis;
+use super::state::{Attempt, PendingLogin, Session, State, Step};
+use crate::call::Apis;
 use crate::handlers::delegation_tokens::login::ValidTokens;
 
 /// How long a login waits for its token: many times the usual lag of metadata, and well within the time for a login.

@@ -11,11 +11,7 @@ use ottla_vocabulary::{TopicName, TopicPartition};
 use ottla_wire::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, ErrorCode};
 
 use super::{code_for, may};
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation};
 use crate::handlers::group;
 
 /// The first version that knows PRODUCER_FENCED.

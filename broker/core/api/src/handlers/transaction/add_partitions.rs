@@ -18,12 +18,8 @@ use ottla_wire::add_partitions_to_txn_response::{
 use ottla_wire::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, Array, Budget, ErrorCode, WireError};
 
 use super::{code_for, may};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
 use crate::call::topics::{self, Found};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
 
 /// The first version that knows PRODUCER_FENCED.
 const PRODUCER_FENCED: i16 = 2;

@@ -12,12 +12,7 @@ use ottla_wire::describe_transactions_response::{TopicData, TransactionState};
 use ottla_wire::{Budget, DescribeTransactionsRequest, DescribeTransactionsResponse, ErrorCode};
 
 use super::may;
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
-use crate::call::topics;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, topics};
 
 /// A requested id, with its error if it was refused before reaching the coordinator.
 type Named = (TransactionalId, Option<ErrorCode>);

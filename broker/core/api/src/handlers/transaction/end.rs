@@ -9,11 +9,7 @@ use ottla_transactions::{Outcome, Producer, Reply, Request, TransactionVersion};
 use ottla_wire::{EndTxnRequest, EndTxnResponse, ErrorCode};
 
 use super::{code_for, may};
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation};
 
 /// The first version that knows PRODUCER_FENCED.
 const PRODUCER_FENCED: i16 = 2;

@@ -10,11 +10,7 @@ use ottla_waiting::MaybeReady;
 use ottla_wire::{ErrorCode, InitProducerIdRequest, InitProducerIdResponse};
 
 use super::{code_for, may};
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::{Context, millis};
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, millis};
 
 /// The first version that knows PRODUCER_FENCED.
 const PRODUCER_FENCED: i16 = 4;

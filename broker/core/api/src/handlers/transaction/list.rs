@@ -11,11 +11,7 @@ use ottla_wire::list_transactions_response::TransactionState;
 use ottla_wire::{Budget, ErrorCode, ListTransactionsRequest, ListTransactionsResponse};
 use regex_lite::RegexBuilder;
 
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
 
 /// States that Kafka accepts as filters, although it never lists an id in them.
 const TRANSIENT_STATES: [&str; 2] = ["Dead", "PrepareEpochFence"];

@@ -17,11 +17,7 @@ use ottla_commit_log::Files;
 use ottla_transactions::{Reply, Request, TransactionalId};
 use ottla_wire::ErrorCode;
 
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
 
 impl<F: Files> Apis<F> {
     /// Sends a request to the coordinator of a transactional id, unless it is already refused, and answers with the

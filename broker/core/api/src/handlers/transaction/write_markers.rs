@@ -14,12 +14,7 @@ use ottla_wire::write_txn_markers_response::{
 };
 use ottla_wire::{Budget, ErrorCode, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
-use crate::call::topics;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, topics};
 
 /// A topic of a marker, with its error if it was refused before reaching the partitions.
 struct Topic {

@@ -14,12 +14,7 @@ use ottla_wire::alter_share_group_offsets_response::{
 use ottla_wire::{AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, Budget, ErrorCode};
 
 use super::{check_change, error_fields, outcome};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
-use crate::call::topics;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now, topics};
 
 /// A topic of the request. Each partition has its error if it was refused before reaching the coordinator.
 struct Topic {

@@ -12,12 +12,7 @@ use ottla_wire::delete_share_group_offsets_response::DeleteShareGroupOffsetsResp
 use ottla_wire::{Array, Budget, DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, ErrorCode};
 
 use super::{check_change, error_fields, outcome};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
-use crate::call::topics;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now, topics};
 
 /// The name of a requested topic, and its id or why it was refused.
 type Topic = (String, Result<TopicId, ErrorCode>);

@@ -13,11 +13,7 @@ use ottla_wire::share_group_describe_response::{Assignment, DescribedGroup, Memb
 use ottla_wire::{Budget, ErrorCode, ShareGroupDescribeRequest, ShareGroupDescribeResponse};
 
 use super::check_enabled;
-use crate::call::answer::{Answered, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource};
 use crate::handlers::group::{GroupReply, Groups, describable, shortened};
 
 pub(crate) fn handle<F: Files>(

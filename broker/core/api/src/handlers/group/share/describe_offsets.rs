@@ -17,11 +17,7 @@ use ottla_wire::describe_share_group_offsets_response::{
 use ottla_wire::{Budget, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ErrorCode};
 
 use super::{check_enabled, error_fields, may};
-use crate::call::answer::Answered;
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::topics;
+use crate::call::{Answered, Apis, Context, Operation, Resource, topics};
 
 /// How long the share coordinators may take. Clients wait 30 s for a response.
 const TIMEOUT: Duration = Duration::from_secs(15);

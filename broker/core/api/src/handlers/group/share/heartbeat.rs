@@ -13,11 +13,7 @@ use ottla_wire::share_group_heartbeat_response::{Assignment, TopicPartitions};
 use ottla_wire::{Budget, ErrorCode, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 
 use super::{check_enabled, may, shortened};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
 
 /// The length of a UUID with hyphens, which is Kafka's limit.
 const MEMBER_ID_LENGTH_MAX: usize = 36;

@@ -18,9 +18,7 @@ use ottla_vocabulary::{GroupId, TopicName};
 use ottla_wire::ErrorCode;
 
 use super::{may, shortened};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
+use crate::call::{Apis, Context, Operation};
 use crate::handlers::auto_create;
 
 impl<F: Files> Apis<F> {

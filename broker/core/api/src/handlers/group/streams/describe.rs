@@ -17,10 +17,7 @@ use ottla_wire::{Budget, ErrorCode, StreamsGroupDescribeRequest, StreamsGroupDes
 
 use super::check_enabled;
 use super::topology::may_describe;
-use crate::call::answer::Answered;
-use crate::call::apis::Apis;
-use crate::call::authorizer::Resource;
-use crate::call::context::{Context, OPERATIONS_OMITTED};
+use crate::call::{Answered, Apis, Context, OPERATIONS_OMITTED, Resource};
 use crate::handlers::group::{GroupReply, describable, shortened};
 
 /// The statuses of a topology description (KIP-1331). Only a plug-in of Kafka stores descriptions.

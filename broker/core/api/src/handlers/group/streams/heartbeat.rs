@@ -16,11 +16,7 @@ use ottla_wire::streams_group_heartbeat_response::{self as wire, EndpointToParti
 use ottla_wire::{Array, Budget, ErrorCode, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, WireError};
 
 use super::{check_enabled, internal_topics, topology};
-use crate::call::answer::{Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Submit, now};
 use crate::handlers::group::{may, shortened};
 
 /// The rebalance timeout of a request that leaves it unchanged.
@@ -31,6 +27,7 @@ pub(crate) fn handle<F: Files>(
     context: &Context<'_>,
     request: &StreamsGroupHeartbeatRequest<'_>,
     budget: &mut Budget,
+    submit: impl Submit<F>,
 ) -> Answered<F> {
     if let Err(code) = check_enabled(context).and_then(|()| may(context, Operation::Read, &request.group_id)) {
         return refuse(context, code.into()).map(now::<F>);
@@ -48,7 +45,7 @@ pub(crate) fn handle<F: Files>(
         Request::StreamsHeartbeat(Box::new(heartbeat)),
         move |context, reply| match reply {
             Ok(Reply::StreamsHeartbeat(Ok(mut accepted))) => {
-                internal_topics::create(&this, context, &mut accepted)?;
+                internal_topics::create(&this, context, &mut accepted, submit)?;
                 accept(context, &member, accepted)
             }
             Ok(Reply::StreamsHeartbeat(Err(refusal))) => refuse(context, refusal),

@@ -5,17 +5,13 @@ pub(crate) mod heartbeat;
 mod internal_topics;
 mod topology;
 
-pub(crate) use internal_topics::CreationFailures;
 use ottla_metadata::image::features::STREAMS_VERSION;
 use ottla_wire::{
     ErrorCode, StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse,
 };
 
 use super::may;
-use crate::call::answer::Failure;
-use crate::call::authorizer::Operation;
-use crate::call::context::Context;
-use crate::call::response::Encoded;
+use crate::call::{Context, Encoded, Failure, Operation};
 
 /// Answers StreamsGroupTopologyDescriptionUpdate (KIP-1331) as Kafka does without a plug-in. Clients send it only when a
 /// heartbeat response asks for it, which ours never do.

@@ -9,8 +9,7 @@ use ottla_vocabulary::TopicName;
 use ottla_wire::streams_group_heartbeat_request::{self as wire, TopicInfo};
 use ottla_wire::{Array, Budget, ErrorCode, WireError};
 
-use crate::call::authorizer::{Operation, Resource};
-use crate::call::context::Context;
+use crate::call::{Context, Operation, Resource};
 
 /// Copies a topology out of the request. Of subtopologies with the same id, only the last remains.
 pub(super) fn read(topology: &wire::Topology<'_>, budget: &mut Budget) -> Result<Topology, WireError> {

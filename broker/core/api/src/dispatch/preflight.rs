@@ -13,17 +13,16 @@ use ottla_metadata::image::Resource;
 use ottla_waiting::MaybeReady;
 use ottla_wire::{AlterConfigsRequest, ApiKey, Budget, IncrementalAlterConfigsRequest, Message};
 
-use super::alter::{changed, changes_of, check_broker, properties, settings_of};
-use crate::call::answer::{Answer, Answered, Close, Failure};
-use crate::call::apis::Apis;
-use crate::call::authorizer::{self, Operation};
-use crate::call::context::{Context, OwnedContext};
-use crate::dispatch::request::Body;
+use super::hand_over::hand_over;
+use crate::call::{Answer, Answered, Apis, Body, Close, Context, Failure, Operation, OwnedContext, authorizer};
+use crate::handlers::configs::alter::{changed, changes_of, check_broker, properties, settings_of};
 
-pub(crate) fn handle<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Answered<F> {
-    let Some(preflight) = &apis.hooks.preflight else { return apis.hand_over(context, body) };
+pub(super) fn handle<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Answered<F> {
+    let Some(preflight) = &apis.hooks.preflight else { return hand_over(apis, context, body) };
     let begin = body.begin();
-    let Some(proposed) = proposed(context, Body::new(body.frame, begin))? else { return apis.hand_over(context, body) };
+    let Some(proposed) = proposed(context, Body::new(body.frame, begin))? else {
+        return hand_over(apis, context, body);
+    };
     let Some(frame) = apis.node.controller.backlog.hold_request(body.frame) else {
         return Ok(MaybeReady::Now(Answer::Close(Close::Crowded)));
     };
@@ -34,7 +33,7 @@ pub(crate) fn handle<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, b
         let answered = {
             let known = this.known();
             let context = late.context(this.node.runtime().now(), known.view(&this));
-            let answered = this.hand_over(&Context { veto: veto.as_deref(), ..context }, Body::new(&frame, begin));
+            let answered = hand_over(&this, &Context { veto: veto.as_deref(), ..context }, Body::new(&frame, begin));
             answered.unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(late.head))))
         };
         drop(frame);
@@ -48,12 +47,12 @@ fn proposed(context: &Context<'_>, mut body: Body<'_>) -> Result<Option<BrokerCo
     let (own, mut budget) = (Resource::broker(context.view.node_id), Budget::for_frame(body.frame.len()));
     let is_own = |kind: i8, name: &str| kind == own.kind.0 && name == own.name;
     let after = if context.head.api == ApiKey::AlterConfigs {
-        let request = AlterConfigsRequest::read(body.reader(), context.version())?;
+        let request = AlterConfigsRequest::read(&mut body.reader, context.version())?;
         let found = request.resources.iter().find(|one| is_own(one.resource_type, &one.resource_name));
         let Some(resource) = found else { return Ok(None) };
         settings_of(&resource.configs.collect(&mut budget)?).map(|settings| properties(&settings))
     } else {
-        let request = IncrementalAlterConfigsRequest::read(body.reader(), context.version())?;
+        let request = IncrementalAlterConfigsRequest::read(&mut body.reader, context.version())?;
         let found = request.resources.iter().find(|one| is_own(one.resource_type, &one.resource_name));
         let Some(resource) = found else { return Ok(None) };
         changes_of(&resource.configs.collect(&mut budget)?).and_then(|changes| changed(context, &own, &changes))

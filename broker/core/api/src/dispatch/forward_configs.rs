@@ -17,14 +17,11 @@ use ottla_wire::{
     incremental_alter_configs_request,
 };
 
-use super::alter::{encode, sort, sort_incremental};
-use crate::call::answer::{Answer, Answered, Failure, now};
-use crate::call::apis::Apis;
-use crate::call::context::Context;
-use crate::call::response::{Encoded, Head};
-use crate::handlers::envelope;
+use super::forward::forward;
+use crate::call::{Answer, Answered, Apis, Context, Encoded, Failure, Head, now};
+use crate::handlers::configs::alter::{encode, sort, sort_incremental};
 
-pub(crate) fn handle_incremental<F: Files>(
+pub(super) fn handle_incremental<F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
     request: &IncrementalAlterConfigsRequest<'_>,
@@ -36,10 +33,10 @@ pub(crate) fn handle_incremental<F: Files>(
     let resources = request.resources.iter().filter(|one| left.contains(&named(one.resource_type, &one.resource_name)));
     let request =
         IncrementalAlterConfigsRequest { resources: resources.collect(), validate_only: request.validate_only };
-    forward(apis, context, &request, left.is_empty(), answered)
+    forward_rest(apis, context, &request, left.is_empty(), answered)
 }
 
-pub(crate) fn handle<F: Files>(
+pub(super) fn handle<F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
     request: &AlterConfigsRequest<'_>,
@@ -50,7 +47,7 @@ pub(crate) fn handle<F: Files>(
     budget.charge::<alter_configs_request::AlterConfigsResource<'_>>(left.len())?;
     let resources = request.resources.iter().filter(|one| left.contains(&named(one.resource_type, &one.resource_name)));
     let request = AlterConfigsRequest { resources: resources.collect(), validate_only: request.validate_only };
-    forward(apis, context, &request, left.is_empty(), answered)
+    forward_rest(apis, context, &request, left.is_empty(), answered)
 }
 
 fn named(kind: i8, name: &str) -> Resource {
@@ -58,7 +55,7 @@ fn named(kind: i8, name: &str) -> Resource {
 }
 
 /// Forwards the remaining resources. The response also includes those that this broker has already `answered`.
-fn forward<'m, F: Files>(
+fn forward_rest<'m, F: Files>(
     apis: &Arc<Apis<F>>,
     context: &Context<'_>,
     request: &impl Message<'m>,
@@ -74,7 +71,7 @@ fn forward<'m, F: Files>(
     let mut reader = Reader::new(&frame);
     RequestHeader::read_frame(&mut reader)?;
     let begin = reader.position();
-    let forwarded = envelope::forward(apis, context, &frame, begin);
+    let forwarded = forward(apis, context, &frame, begin);
     Ok(MaybeReady::Later(Box::pin(async move {
         match forwarded.get().await {
             Answer::Reply(reply) => together(head.throttled(reply.mute_ms), &reply.bytes[4..], answered)

@@ -1,0 +1,43 @@
+//! Takes a request that the controller decides to the active controller, on this node or on another.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_controller::ActiveController;
+use ottla_waiting::MaybeReady;
+use ottla_wire::ApiKey;
+
+use super::controller::decide_here;
+use super::forward::forward;
+use super::forward_configs;
+use crate::call::{Answer, Answered, Apis, Body, CLIENT_BYTES_MAX, Close, Context, OwnedContext, read};
+use crate::handlers::envelope::is_forwarded;
+
+/// Hands a request to the active controller, forwarding it if that is another node. Requests on a controller
+/// listener are never forwarded: an inactive controller rejects them.
+pub(super) fn hand_over<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Answered<F> {
+    if CLIENT_BYTES_MAX < body.frame.len() && is_forwarded(context.head.api) {
+        return Ok(MaybeReady::Now(Answer::Close(Close::TooLargeForController(body.frame.len()))));
+    }
+    let is_here = apis.node.controller.active() == ActiveController::Here;
+    if !is_here && !context.is_at_controller() && is_forwarded(context.head.api) {
+        return to_other_node(apis, context, body);
+    }
+    let Some(frame) = apis.node.controller.backlog.hold_request(body.frame) else {
+        return Ok(MaybeReady::Now(Answer::Close(Close::Crowded)));
+    };
+    let deciding = decide_here(Arc::clone(apis), OwnedContext::of(context), frame, body.begin());
+    Ok(MaybeReady::Later(Box::pin(deciding)))
+}
+
+/// Forwards a request to the active controller, which is another node.
+fn to_other_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
+    let Body { reader, budget, .. } = &mut body;
+    match context.head.api {
+        ApiKey::AlterConfigs => forward_configs::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::IncrementalAlterConfigs => {
+            forward_configs::handle_incremental(apis, context, &read(context, reader)?, budget)
+        }
+        _ => Ok(forward(apis, context, body.frame, body.begin())),
+    }
+}
