@@ -5,6 +5,7 @@
 //! `cargo xtask chart --check`, which needs helm. The CRDs and the configuration pages are checked by tests.
 
 mod edges;
+mod floors;
 mod layers;
 pub mod lengths;
 pub mod links;
@@ -38,8 +39,9 @@ pub fn texts(pattern: &[&str]) -> Result<Vec<(String, String)>> {
 
 type Rule = fn() -> Result<Vec<String>>;
 
-const RULES: [(&str, Rule); 7] = [
+const RULES: [(&str, Rule); 8] = [
     ("each crate uses only the layers above it", edges::findings),
+    ("the floors of api use only those below them", floors::findings),
     ("sources say what they are", sources::findings),
     ("files and functions are short", lengths::findings),
     ("every dependency is used", unused::findings),
