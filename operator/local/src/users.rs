@@ -1,16 +1,14 @@
 //! Reconciles the KafkaUsers in the manifests as on Kubernetes, and writes their Secrets as files for clients.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use ottla_administration::users::{KnownUsers, Refused};
+use ottla_administration::users::{self, Common, Reconciled, Task};
 use ottla_client::ClientError;
 use ottla_crds::{Kafka, KafkaUser, Kind};
 use ottla_plan::model::UserController;
-use ottla_plan::users::{
-    ClientsCa, Fresh, Inputs, ObservedUser, UserPlan, plan_user, secrets, user_failed, user_unserved,
-};
+use ottla_plan::users::{ClientsCa, UserPlan, secrets, user_failed, user_unserved};
 use ottla_plan::{Access, ObjectKind, Settings, names};
 use tokio::time::Instant;
 
@@ -72,12 +70,16 @@ impl Users {
         let worked = work(kafka, access, controller, &own, state).await;
         let is_behind = worked.is_err() && !own.is_empty();
         match worked {
-            Ok((plans, refused)) => {
-                for (user, plan) in own.iter_mut().zip(plans) {
-                    if plan.is_waiting || refused.contains_key(user.name()) {
-                        next = next.min(RETRY);
+            Ok(Reconciled { mut verdicts, has_more_removals, .. }) => {
+                if has_more_removals
+                    || verdicts.values().any(|verdict| verdict.as_ref().map_or(true, |plan| plan.is_waiting))
+                {
+                    next = next.min(RETRY);
+                }
+                for user in &mut own {
+                    if let Some(verdict) = verdicts.remove(user.name()) {
+                        settle(user, verdict, state);
                     }
-                    settle(user, plan, refused.get(user.name()), state);
                 }
             }
             Err(error) => {
@@ -96,56 +98,43 @@ impl Users {
     }
 }
 
-/// Plans the users of a cluster and applies the changes to its brokers. Also deletes users that are not in the
-/// manifests.
+/// Reconciles the brokers with the users of a cluster, whose Secrets are in the state.
 async fn work(
     kafka: &Kafka,
     access: &Access,
     controller: &UserController,
-    users: &[&mut KafkaUser],
+    own: &[&mut KafkaUser],
     state: &State,
-) -> Result<(Vec<UserPlan>, Refused), ClientError> {
+) -> Result<Reconciled, ClientError> {
     let mut admin = ottla_administration::connect(access).await?;
-    let mut known = KnownUsers::read(&mut admin).await?;
     let ca =
         ClientsCa::secrets(kafka.name()).map(|name| state.object(kafka.namespace(), &ObjectKind::Secret.named(name)));
-    let (clients_ca, settings) = (ClientsCa::read(kafka.name(), &ca, controller), Settings::default());
-    let around = Inputs { controller, clients_ca: &clients_ca, settings: &settings, fresh: Fresh::RANDOM };
-    let (mut plans, mut changes) = (Vec::new(), BTreeMap::new());
-    for user in users {
-        let (own, source) = secrets(user, controller);
-        let (secret, own_password) =
-            (state.object(user.namespace(), &own), source.and_then(|key| state.object(user.namespace(), &key)));
-        let observed = ObservedUser {
-            secret: secret.as_ref(),
-            own_password: own_password.as_ref(),
-            rules: known.rules(user.name()),
-            has_password: known.has_password(user.name()),
-            quotas: known.quotas(user.name()),
-        };
-        let mut plan = plan_user(user, observed, &around, now());
-        changes.insert(user.name().to_owned(), std::mem::take(&mut plan.change));
-        plans.push(plan);
-    }
-    let in_files: BTreeSet<&str> = users.iter().map(|user| user.name()).collect();
-    for name in known.names().into_iter().filter(|name| !in_files.contains(name) && controller.forgets(name)) {
-        let Some(change) = known.removal(name, controller) else { continue };
+    let clients_ca = ClientsCa::read(kafka.name(), &ca, controller);
+    let common = Common { controller: controller.clone(), clients_ca, settings: Settings::default(), now };
+    let tasks = own.iter().map(|user| {
+        let (secret, source) = secrets(user, controller);
+        let secrets = [Some(secret), source].map(|key| state.object(user.namespace(), &key?));
+        Task { user: KafkaUser::clone(user), secrets }
+    });
+    let members = || own.iter().map(|user| user.name().to_owned()).collect();
+    let on_removal = |name: &str| {
         tracing::info!(
             "user {name} of {} is not in the manifests; deleting its ACLs, quotas and password",
             kafka.name()
         );
-        changes.insert(name.to_owned(), change);
-    }
-    let refused = known.change(&mut admin, &changes).await?;
-    Ok((plans, refused))
+    };
+    users::reconcile(&mut admin, &mut None, common, tasks, members, on_removal).await
 }
 
 /// Stores the Secret and the status of a reconciled user.
-fn settle(user: &mut KafkaUser, plan: UserPlan, refused: Option<&ClientError>, state: &mut State) {
-    if let Some(error) = refused {
-        let status = user_failed(user, &error.to_string(), now());
-        return state.report(user, status);
-    }
+fn settle(user: &mut KafkaUser, verdict: Result<UserPlan, ClientError>, state: &mut State) {
+    let plan = match verdict {
+        Ok(plan) => plan,
+        Err(error) => {
+            let status = user_failed(user, &error.to_string(), now());
+            return state.report(user, status);
+        }
+    };
     if let Some(issued) = &plan.issued {
         tracing::debug!("{issued}");
     }

@@ -1,8 +1,7 @@
 //! The controller of KafkaUsers: reconciles the users on the brokers, and the Secrets with their credentials.
 //!
-//! As with topics, all due users of a cluster are reconciled together. A pass reads their Secrets and the brokers'
-//! users, plans each user, sends all changes in batches, and then writes Secrets and statuses. It also deletes users
-//! that exist on the brokers but have no KafkaUser.
+//! As with topics, all due users of a cluster are reconciled together. A pass reads their Secrets, has
+//! [`users::reconcile`] change the brokers, and then writes Secrets and statuses.
 
 mod secret;
 
@@ -12,16 +11,13 @@ use std::time::{Duration, Instant};
 
 use futures::{StreamExt, stream};
 use kube::Resource;
-use ottla_administration::users::{COMPUTED_MAX, KnownUsers, Refused};
+use ottla_administration::users::{self, Common, KnownUsers, Reconciled};
 use ottla_client::ClientError;
 use ottla_crds::resource::OfKafkaUser;
 use ottla_crds::{KafkaUser, Kind};
 use ottla_plan::model::UserController;
-use ottla_plan::users::{
-    ClientsCa, Fresh, Inputs, ObservedUser, UserChange, UserPlan, plan_user, secrets, user_failed, user_unserved,
-    user_waiting,
-};
-use ottla_plan::{Object, ObjectKey, ObjectKind, REFUSED, Settings};
+use ottla_plan::users::{ClientsCa, UserPlan, secrets, user_failed, user_unserved, user_waiting};
+use ottla_plan::{Object, ObjectKey, ObjectKind, REFUSED};
 use serde_json::Value;
 
 use crate::clusters::{Clusters, Key, Link, Part};
@@ -39,8 +35,6 @@ const INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// How long the users read from the brokers are cached; our own changes update the cache. Thousands of new users thus
 /// cost only a few reads, and a manual change is still seen when its user is next due.
 const KNOWN_MAX: Duration = Duration::from_secs(15);
-/// The most users deleted in one pass.
-const REMOVALS_MAX: usize = 500;
 /// The retry delay for a problem that is temporary or that a user may have fixed.
 const RETRY: Duration = Duration::from_secs(10);
 
@@ -61,11 +55,11 @@ struct Users {
 #[derive(Default)]
 struct Memory {
     connection: Connection,
-    known: Option<(Instant, KnownUsers)>,
+    known: Option<KnownUsers>,
+    /// When `known` was read.
+    read_at: Option<Instant>,
     /// The cluster's link at the time when `known` was read.
     link: Option<Arc<Link>>,
-    /// True if the last pass reached its limit on removed users. The next pass then starts early.
-    has_more_removals: bool,
 }
 
 /// A due user, with its own Secret and the Secret that holds a user-provided password.
@@ -73,19 +67,6 @@ struct Task {
     compact: Arc<CompactUser>,
     user: KafkaUser,
     secrets: Result<[Option<Object>; 2], Error>,
-}
-
-/// The [`Inputs`] of a batch, in a form that threads can share.
-struct Common {
-    controller: UserController,
-    clients_ca: ClientsCa,
-    settings: Settings,
-}
-
-/// The result of planning for a user, before anything is written.
-enum Outcome {
-    Planned(Box<UserPlan>),
-    Refused(ClientError),
 }
 
 impl Reconciler for Users {
@@ -126,18 +107,19 @@ impl Reconciler for Users {
         let tasks = stream::iter(members).map(|member| self.task(member, controller)).buffered(WRITES_MAX);
         let tasks: Vec<Task> = tasks.collect().await;
         let clients_ca = self.clients_ca(&key.1, link, controller, &tasks).await;
-        let common = Arc::new(Common {
-            controller: controller.clone(),
-            clients_ca,
-            settings: self.context.settings.plan.clone(),
-        });
-        match self.control(&key, link, &mut memory, &tasks, &common).await {
-            Ok(outcomes) => {
-                let written = tasks.into_iter().zip(outcomes);
-                let written = written.map(|(task, outcome)| self.conclude(task, outcome, interval, began));
+        let common =
+            Common { controller: controller.clone(), clients_ca, settings: self.context.settings.plan.clone(), now };
+        match self.control(&key, link, &mut memory, &tasks, common).await {
+            Ok(Reconciled { mut verdicts, not_removed, has_more_removals }) => {
+                for (name, error) in not_removed {
+                    tracing::warn!(namespace = key.0, cluster = key.1, user = name, %error, "failed to delete a user without a KafkaUser");
+                }
+                let written = tasks.into_iter().map(|task| {
+                    let verdict = verdicts.remove(task.user.name());
+                    self.conclude(task, verdict, interval, began)
+                });
                 let next = stream::iter(written).buffer_unordered(WRITES_MAX).collect().await;
-                let again = if memory.has_more_removals { INTERVAL_MIN } else { interval };
-                done(memory, next, Some(again))
+                done(memory, next, Some(if has_more_removals { INTERVAL_MIN } else { interval }))
             }
             Err(unreached) => {
                 memory.known = None;
@@ -187,87 +169,57 @@ impl Users {
         }
     }
 
-    /// Plans the users, and applies their changes to the brokers.
+    /// Reconciles the brokers with the users whose resource and Secrets could be read.
     async fn control(
         &self,
         key: &Key,
         link: &Link,
         memory: &mut Memory,
         tasks: &[Task],
-        common: &Arc<Common>,
-    ) -> Result<Vec<Outcome>, Unreachable> {
-        let Memory { connection, known: memory, has_more_removals, .. } = memory;
+        common: Common,
+    ) -> Result<Reconciled, Unreachable> {
+        let Memory { connection, known, read_at, .. } = memory;
         let admin = connection.open(&link.access).await?;
-        let worked = async {
-            let kept = memory.take().filter(|(read_at, _)| read_at.elapsed() < KNOWN_MAX);
-            let (read_at, mut known) = match kept {
-                Some(kept) => kept,
-                None => (Instant::now(), KnownUsers::read(admin).await?),
-            };
-            let planned = stream::iter(tasks).map(|task| plan(task, &known, Arc::clone(common)));
-            let mut plans: Vec<UserPlan> = planned.buffered(COMPUTED_MAX).collect().await;
-            let mut changes = self.removals(key, &known, &common.controller);
-            let is_full = changes.len() == REMOVALS_MAX;
-            for (task, plan) in tasks.iter().zip(&mut plans) {
-                let change = std::mem::take(&mut plan.change);
-                if change != UserChange::default() {
-                    let (created, deleted) = (change.create.len(), change.delete.len());
-                    let (password, quotas) = (change.password.is_some(), !change.quotas.is_empty());
-                    let user = format_args!("{}/{}", key.0, task.user.name());
-                    tracing::info!(%user, rules_created = created, rules_deleted = deleted, password, quotas, "change a user");
-                    changes.insert(task.user.name().to_owned(), change);
-                }
-            }
-            let refused = if changes.is_empty() { Refused::new() } else { known.change(admin, &changes).await? };
-            *has_more_removals = is_full && refused.len() < REMOVALS_MAX;
-            *memory = Some((read_at, known)).filter(|_| refused.is_empty());
-            Ok::<_, ClientError>((plans, refused))
-        };
-        let worked = worked.await;
-        match worked {
-            Ok((plans, mut refused)) => {
-                connection.answered();
-                let outcome = |(task, plan): (&Task, UserPlan)| match refused.remove(task.user.name()) {
-                    Some(error) => Outcome::Refused(error),
-                    None => Outcome::Planned(Box::new(plan)),
-                };
-                let outcomes = tasks.iter().zip(plans).map(outcome).collect();
-                for (name, error) in refused {
-                    tracing::warn!(namespace = key.0, cluster = key.1, user = name, %error, "failed to delete a user without a KafkaUser");
-                }
-                Ok(outcomes)
-            }
-            Err(error) => Err(connection.failed(&error)),
+        if known.is_none() || read_at.is_none_or(|at| KNOWN_MAX <= at.elapsed()) {
+            (*known, *read_at) = (None, Some(Instant::now()));
         }
-    }
-
-    /// Returns the changes that delete the rules, quotas and passwords of users without a KafkaUser.
-    fn removals(&self, key: &Key, known: &KnownUsers, controller: &UserController) -> BTreeMap<String, UserChange> {
-        let members = lock(&self.members).names(key);
-        let strays = known.names().into_iter().filter(|name| !members.contains(*name) && controller.forgets(name));
-        let strays = strays.filter_map(|name| Some((name, known.removal(name, controller)?)));
-        let removals = strays.take(REMOVALS_MAX).map(|(name, change)| {
-            tracing::info!(namespace = key.0, cluster = key.1, user = name, "delete a user without a KafkaUser");
-            (name.to_owned(), change)
+        let readable = tasks.iter().filter(|task| task.compact.is_within_depth_limit());
+        let readable = readable.filter_map(|task| {
+            Some(users::Task { secrets: task.secrets.as_ref().ok()?.clone(), user: task.user.clone() })
         });
-        removals.collect()
+        let on_removal = |user: &str| {
+            tracing::info!(namespace = key.0, cluster = key.1, user, "delete a user without a KafkaUser");
+        };
+        let members = || lock(&self.members).names(key);
+        let reconciled = users::reconcile(admin, known, common, readable, members, on_removal).await;
+        reconciled.inspect(|_| connection.answered()).map_err(|error| connection.failed(&error))
     }
 
-    /// Writes the outcome for a user. Returns its name and the delay until it is due again.
-    async fn conclude(&self, task: Task, outcome: Outcome, interval: Duration, began: Instant) -> (String, Duration) {
+    /// Writes the verdict for a user; an unreadable user has none. Returns its name and the delay until it is due again.
+    async fn conclude(
+        &self,
+        task: Task,
+        verdict: Option<Result<UserPlan, ClientError>>,
+        interval: Duration,
+        began: Instant,
+    ) -> (String, Duration) {
         let _permit = self.context.writes.acquire().await;
         let user = &task.user;
-        let done = match (task.secrets, outcome) {
+        let done = match (task.secrets, verdict) {
             (Err(error), _) => {
                 let written = report::denied(&self.context.client, user.into(), &error).await;
                 written.and(Err(error))
             }
-            (Ok(_), Outcome::Refused(error)) => {
+            (Ok(_), Some(Err(error))) => {
                 let status = user_failed(user, &error.to_string(), now());
                 let written = report::status(&self.context.client, user.into(), &status).await;
                 written.and(Err(error).attempt(|| format!("update the user {}", user.name())))
             }
-            (Ok([secret, _]), Outcome::Planned(plan)) => self.write(user, &plan, secret.as_ref()).await,
+            (Ok([secret, _]), Some(Ok(plan))) => self.write(user, &plan, secret.as_ref()).await,
+            (Ok(_), None) => {
+                let status = Some(user_failed(user, "spec is nested too deeply to be read", now()));
+                self.write(user, &UserPlan { status, ..UserPlan::default() }, None).await
+            }
         };
         let next = self.context.settled(Kind::KafkaUser, user.namespace(), user.name(), began.elapsed(), done);
         (user.name().to_owned(), next.unwrap_or_else(Some).unwrap_or(interval))
@@ -357,31 +309,6 @@ impl Users {
         });
         stream::iter(told).buffer_unordered(WRITES_MAX).collect().await
     }
-}
-
-/// Plans a user on another thread, since signing a certificate takes milliseconds. An unreadable user gets only a
-/// status.
-async fn plan(task: &Task, known: &KnownUsers, common: Arc<Common>) -> UserPlan {
-    let name = task.user.name();
-    if !task.compact.is_within_depth_limit() {
-        let status = user_failed(&task.user, "spec is nested too deeply to be read", now());
-        return UserPlan { status: Some(status), ..UserPlan::default() };
-    }
-    let Ok([secret, own_password]) = task.secrets.as_ref().cloned() else { return UserPlan::default() };
-    let (user, rules, quotas) = (task.user.clone(), known.rules(name).cloned(), known.quotas(name).cloned());
-    let has_password = known.has_password(name).map_err(str::to_owned);
-    let planned = tokio::task::spawn_blocking(move || {
-        let observed = ObservedUser {
-            secret: secret.as_ref(),
-            own_password: own_password.as_ref(),
-            rules: rules.as_ref(),
-            quotas: quotas.as_ref(),
-            has_password: has_password.as_ref().copied().map_err(String::as_str),
-        };
-        let Common { controller, clients_ca, settings } = &*common;
-        plan_user(&user, observed, &Inputs { controller, clients_ca, settings, fresh: Fresh::RANDOM }, now())
-    });
-    planned.await.expect("planning does not panic")
 }
 
 #[cfg(test)]

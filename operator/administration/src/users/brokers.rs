@@ -27,7 +27,7 @@ const QUOTAS_MAX: usize = RULES_MAX / 4;
 
 /// How many users of a cluster have their credentials computed concurrently. Each takes milliseconds on a thread that
 /// also does DNS lookups, so the queue has to stay short.
-pub const COMPUTED_MAX: usize = 4;
+pub(super) const COMPUTED_MAX: usize = 4;
 
 /// The SCRAM mechanism that the operator manages. Credentials for other mechanisms are left alone.
 const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
@@ -51,7 +51,7 @@ impl KnownUsers {
     ///
     /// # Errors
     /// When the brokers do not respond.
-    pub async fn read(admin: &mut Admin) -> Result<KnownUsers, ClientError> {
+    pub(super) async fn read(admin: &mut Admin) -> Result<KnownUsers, ClientError> {
         let rules = match admin.acls(&ALL).await {
             Ok(found) => Some(by_name(found)),
             Err(error) if is_unserved(&error, ErrorCode::SecurityDisabled) => None,
@@ -76,24 +76,24 @@ impl KnownUsers {
     }
 
     /// Returns the ACLs of a user, under any of its principal names; `None` if the brokers have no authorizer.
-    pub fn rules(&self, name: &str) -> Option<&BTreeSet<Rule>> {
+    pub(super) fn rules(&self, name: &str) -> Option<&BTreeSet<Rule>> {
         const NONE: &BTreeSet<Rule> = &BTreeSet::new();
         self.rules.as_ref().map(|rules| rules.get(name).unwrap_or(NONE))
     }
 
     /// Returns whether a user has a password on the brokers; an error if they do not support passwords.
-    pub fn has_password(&self, name: &str) -> Result<bool, &str> {
+    pub(super) fn has_password(&self, name: &str) -> Result<bool, &str> {
         self.passwords.as_ref().map(|names| names.contains(name)).map_err(String::as_str)
     }
 
     /// Returns the quotas of a user, under any of its principal names; `None` if the brokers do not support quotas.
-    pub fn quotas(&self, name: &str) -> Option<&UserQuotas> {
+    pub(super) fn quotas(&self, name: &str) -> Option<&UserQuotas> {
         const NONE: &UserQuotas = &UserQuotas::new();
         self.quotas.as_ref().map(|quotas| quotas.get(name).unwrap_or(NONE))
     }
 
     /// Returns the names of all users.
-    pub fn names(&self) -> BTreeSet<&str> {
+    pub(super) fn names(&self) -> BTreeSet<&str> {
         let with_rules = self.rules.iter().flat_map(BTreeMap::keys);
         let with_quotas = self.quotas.iter().flat_map(BTreeMap::keys);
         with_rules.chain(with_quotas).chain(self.passwords.iter().flatten()).map(String::as_str).collect()
@@ -101,7 +101,7 @@ impl KnownUsers {
 
     /// Returns the change that removes a user from the brokers, or `None` if nothing is left to remove. Keeps the ACLs
     /// if the operator does not manage them.
-    pub fn removal(&self, name: &str, controller: &UserController) -> Option<UserChange> {
+    pub(super) fn removal(&self, name: &str, controller: &UserController) -> Option<UserChange> {
         let password = (self.has_password(name) == Ok(true)).then_some(PasswordChange::Delete);
         let delete = self.rules(name).filter(|_| controller.manages_acls).cloned().unwrap_or_default();
         let removed = self.quotas(name).into_iter().flatten();
@@ -115,7 +115,7 @@ impl KnownUsers {
     ///
     /// # Errors
     /// When the brokers do not respond. Some changes may have been applied, so the users must be read again.
-    pub async fn change(
+    pub(super) async fn change(
         &mut self,
         admin: &mut Admin,
         changes: &BTreeMap<String, UserChange>,
