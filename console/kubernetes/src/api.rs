@@ -69,8 +69,10 @@ impl ApiServer {
     /// Reads the object afresh, because a watch may lag, and writes on the condition that it stays as it was read.
     async fn attempt(&self, change: &Change, dry_run: bool) -> kube::Result<Result<bool, ChangeError>> {
         let resource = change.kind.map_or_else(|| document::core("Pod"), document::custom);
-        let (api, field_manager) =
-            (document::api(&self.client, Some(&change.namespace), &resource), Some(FIELD_MANAGER.to_owned()));
+        let (api, field_manager) = (
+            ottla_watch::api::<Document>(&self.client, Some(&change.namespace), &resource),
+            Some(FIELD_MANAGER.to_owned()),
+        );
         let mut patch = match &change.edit {
             Edit::Create => {
                 api.create(&PostParams { dry_run, field_manager }, &Document::new(change.manifest().clone())).await?;
@@ -122,7 +124,10 @@ impl ApiServer {
         // An ended pod keeps its address in its status, although another one may have it by now.
         let running = ListParams::default().fields(&format!("status.podIP={address},status.phase=Running")).match_any();
         for namespace in &self.namespaces {
-            match document::api(&self.client, namespace.as_deref(), &document::core("Pod")).list(&running).await {
+            match ottla_watch::api::<Document>(&self.client, namespace.as_deref(), &document::core("Pod"))
+                .list(&running)
+                .await
+            {
                 // The address of a machine may stand for any of its pods, after address translation.
                 Ok(found) => match found.items.iter().find(|pod| pod.value["spec"]["hostNetwork"] != true) {
                     Some(pod) => return Some(Pod::read(&pod.value)),

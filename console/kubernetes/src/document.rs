@@ -3,9 +3,9 @@
 
 use std::borrow::Cow;
 
-use kube::api::{Api, ApiResource, GroupVersionKind, ObjectMeta};
+use kube::Resource;
+use kube::api::{ApiResource, GroupVersionKind, ObjectMeta};
 use kube::core::DynamicResourceScope;
-use kube::{Client, Resource};
 use ottla_crds::Kind;
 use ottla_crds::shallow::Content;
 use serde::{Deserialize, Serialize, Serializer};
@@ -44,14 +44,6 @@ pub(crate) fn custom(kind: Kind) -> ApiResource {
 /// Returns a kind of the core API whose plural is regular.
 pub(crate) fn core(kind: &str) -> ApiResource {
     ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", kind))
-}
-
-/// Returns the API of a kind in one namespace, or in all.
-pub(crate) fn api(client: &Client, namespace: Option<&str>, resource: &ApiResource) -> Api<Document> {
-    match namespace {
-        Some(namespace) => Api::namespaced_with(client.clone(), namespace, resource),
-        None => Api::all_with(client.clone(), resource),
-    }
 }
 
 impl From<Content> for Document {

@@ -8,7 +8,6 @@
 //! and `api` writes changes and looks up pods.
 
 mod api;
-mod backoff;
 mod discovery;
 mod document;
 pub mod local;

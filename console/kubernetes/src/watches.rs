@@ -14,11 +14,11 @@ use kube::runtime::watcher::{self, Config, Event};
 use ottla_console_cluster::kubernetes::{Item, Kind};
 use ottla_crds::{GROUP, STORED_VERSION};
 use ottla_plan::names;
+use ottla_watch::Growing;
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::api::ApiServer;
-use crate::backoff::Growing;
 use crate::discovery::{self, Policy, Publications};
 use crate::document::{self, Document};
 use crate::store::{Clusters, Contents, Items, Store};
@@ -78,7 +78,7 @@ pub async fn watch_with(
     let mut sources = sources(&settings.secret, client.default_namespace(), &namespaces);
     let mut clusters = Clusters::new(store.clone(), Some(ApiServer::new(client.clone(), namespaces)));
     let start = |number: usize, source: &Source| {
-        let api = document::api(&client, source.namespace.as_deref(), &source.resource);
+        let api = ottla_watch::api::<Document>(&client, source.namespace.as_deref(), &source.resource);
         let config = source.config.clone();
         let watches = anew_after_errors(move || watcher::watcher(api.clone(), config.clone()));
         watches.backoff(Growing::default()).map(move |news| (number, news)).boxed()

@@ -40,10 +40,7 @@ where
 
 /// Returns the API for the custom resources of a kind that is known only at run time.
 pub(crate) fn of_kind(client: &Client, namespace: Option<&str>, kind: Kind) -> Api<CompactAny> {
-    match namespace {
-        Some(namespace) => Api::namespaced_with(client.clone(), namespace, &kind),
-        None => Api::all_with(client.clone(), &kind),
-    }
+    ottla_watch::api(client, namespace, &kind)
 }
 
 /// Returns the parameters of a patch that is not a server-side apply.

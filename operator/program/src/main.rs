@@ -11,7 +11,6 @@
 //! [`apply`] and [`report`]. [`run`] starts everything.
 
 mod apply;
-mod backoff;
 mod balancer;
 mod binding;
 mod clusters;

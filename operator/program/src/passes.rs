@@ -13,9 +13,9 @@ use kube::runtime::watcher::Event;
 use kube::runtime::{WatchStreamExt, watcher};
 use ottla_crds::Kind;
 use ottla_crds::resource::Marker;
+use ottla_watch::Growing;
 use tokio::time::{Instant, sleep_until};
 
-use crate::backoff::Growing;
 use crate::clusters::{Clusters, Key, Link};
 use crate::compact::CompactResource;
 use crate::context::Context;

@@ -11,8 +11,8 @@ use futures::{FutureExt, StreamExt, TryStreamExt, future, stream};
 use kube::runtime::watcher::{Config, Event};
 use kube::runtime::{WatchStreamExt, watcher};
 use ottla_crds::Kind;
+use ottla_watch::Growing;
 
-use crate::backoff::Growing;
 use crate::compact::CompactAny;
 use crate::context::Context;
 use crate::metrics::Present;

@@ -14,8 +14,8 @@ use kube::runtime::{WatchStreamExt, watcher as watch};
 use kube::{Client, Resource, ResourceExt};
 use ottla_crds::Kind;
 use ottla_plan::{ObjectKind, names};
+use ottla_watch::Growing;
 
-use crate::backoff::Growing;
 use crate::compact::{CompactKafka, CompactPool};
 use crate::context::Context;
 use crate::kubernetes;
@@ -78,11 +78,7 @@ fn owned(
     writer: Writer<CompactObject>,
     failures: &Failures,
 ) -> impl Stream<Item = Result<CompactObject, watcher::Error>> + Send + use<> {
-    let resource = kubernetes::resource(kind);
-    let api: Api<CompactObject> = match namespace {
-        Some(namespace) => Api::namespaced_with(client.clone(), namespace, &resource),
-        None => Api::all_with(client.clone(), &resource),
-    };
+    let api: Api<CompactObject> = ottla_watch::api(client, namespace, &kubernetes::resource(kind));
     let ours = format!("{}={}", names::MANAGED_BY, names::OPERATOR);
     let config = Config::default().labels(&ours).page_size(OBJECTS_PER_PAGE).timeout(WATCH_SECONDS);
     cached(watch(api, config), writer, failures.clone())

@@ -1,18 +1,32 @@
-//! The delay before a failed watch starts again.
+//! The parts of a Kubernetes watch that the operator and the console share: its scope, and the delay before it starts
+//! again after a failure.
 
 use std::time::Duration;
 
+use kube::core::DynamicResourceScope;
 use kube::runtime::utils::Backoff;
 use kube::runtime::watcher::DefaultBackoff;
+use kube::{Api, Client, Resource};
 use tokio::time::Instant;
 
 /// A watch that has run this long without an error counts as healthy, and its next delay is the shortest again.
 const HEALTHY: Duration = Duration::from_secs(30);
 
+/// Returns the API of a kind that is known only at run time, in one namespace or in all.
+pub fn api<K>(client: &Client, namespace: Option<&str>, kind: &K::DynamicType) -> Api<K>
+where
+    K: Resource<Scope = DynamicResourceScope>,
+{
+    match namespace {
+        Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
+        None => Api::all_with(client.clone(), kind),
+    }
+}
+
 /// kube's default backoff, reset by time instead of by events. A watch emits an event before every list, even one that
 /// fails, so the default never grows.
 #[derive(Default)]
-pub(crate) struct Growing {
+pub struct Growing {
     delays: DefaultBackoff,
     resumed_at: Option<Instant>,
 }
