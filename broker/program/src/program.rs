@@ -1,13 +1,12 @@
 //! The program `ottla-broker`: reads its options, starts the runtime and waits for a signal to stop. Other programs can
 //! embed it under their own name.
 
-use std::fs::File;
-use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use ottla_logging::termination;
 use rustix::fs::Mode;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit, umask};
 use tokio::signal::unix::{SignalKind, signal};
@@ -28,7 +27,7 @@ pub fn run(options: &Options) -> ExitCode {
         Some(options::Command::Format(how)) => format::run(how).map(|lines| print(&lines)),
         Some(options::Command::RandomUuid) => format::random_uuid().map(|id| print(&[id])),
         Some(options::Command::Volume(which)) => volume::describe(which).map(|lines| print(&lines)),
-        None => serve(&options.serve).inspect_err(tell_kubernetes),
+        None => serve(&options.serve).inspect_err(|error| termination::write(&format!("{error:#}"))),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
@@ -50,14 +49,6 @@ fn print(lines: &[String]) {
 #[expect(clippy::print_stderr, reason = "a command's complaint")]
 fn print_error(error: &anyhow::Error) {
     eprintln!("ottla-broker: {error:#}");
-}
-
-/// Puts an error into the pod's status, where the operator reads it. Outside a pod, the file does not exist.
-fn tell_kubernetes(error: &anyhow::Error) {
-    if let Ok(mut file) = File::options().write(true).open("/dev/termination-log") {
-        // The error is printed too.
-        let _ = write!(file, "{error:#}");
-    }
 }
 
 /// Limits the number of malloc arenas to that of the processors.

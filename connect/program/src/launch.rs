@@ -18,10 +18,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use ottla_logging::termination;
 
 use self::jvm::{Environment, Heap};
 use crate::distribution::{self, CLASS_ARCHIVE, Libraries};
-use crate::{stdin, termination};
+use crate::stdin;
 
 pub(crate) const MAIN_CLASS: &str = "org.apache.kafka.connect.cli.ConnectDistributed";
 pub(crate) const DEFAULT_LOGGING: &str = include_str!("../java/log4j2.properties");

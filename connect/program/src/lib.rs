@@ -8,13 +8,13 @@ pub mod distribution;
 mod launch;
 mod plugins;
 mod stdin;
-mod termination;
 mod training;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use ottla_logging::termination;
 
 /// The command line of `ottla-connect`.
 #[derive(Debug, clap::Args)]

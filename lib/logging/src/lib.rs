@@ -3,10 +3,11 @@
 //! All three write the same JSON fields, which docs/observe/logs.md lists. Deliberately not here: where the levels come from,
 //! and Log4j's files (`ottla_config::log4j`).
 //!
-//! Reading order: [`Log`], `filter` (which events are written), [`FollowedFile`].
+//! Reading order: [`Log`], `filter` (which events are written), [`FollowedFile`], [`termination`] (a container's final message).
 
 mod filter;
 mod followed_file;
+pub mod termination;
 
 use std::fmt;
 use std::sync::Arc;

@@ -7,12 +7,13 @@ use std::path::PathBuf;
 const BYTES_MAX: usize = 4000;
 
 /// Returns the file for the message. There is none outside a pod, unless `OTTLA_TERMINATION_LOG` names one.
-pub(crate) fn file() -> Option<PathBuf> {
+pub fn file() -> Option<PathBuf> {
     let named = std::env::var_os("OTTLA_TERMINATION_LOG").map(PathBuf::from);
     named.or_else(|| Some(PathBuf::from("/dev/termination-log")).filter(|file| file.exists()))
 }
 
-pub(crate) fn write(message: &str) {
+/// Writes the start of the message, if there is a file for it.
+pub fn write(message: &str) {
     if let Some(file) = file()
         && let Err(error) = fs::write(&file, &message[..message.floor_char_boundary(BYTES_MAX)])
     {
