@@ -244,11 +244,6 @@ impl Resource for WorkerResource {
     }
 }
 
-/// Escapes the control characters of a text that may come from a manifest, so that it stays one line.
-pub(crate) fn shown(text: &str) -> String {
-    one_line(text).into_owned()
-}
-
 /// Returns the file and line of a resource's fault as an addition to a message, if they are known.
 pub(crate) fn place_of(view: &View, resource: &dyn Resource) -> String {
     view.places.get(&resource.title()).map(|place| format!(" ({place})")).unwrap_or_default()
@@ -261,7 +256,7 @@ pub(crate) fn readiness<R: Resource>(resource: &R) -> (String, Option<String>) {
     if find("Ready").is_some() {
         return ("Ready".to_owned(), None);
     }
-    let text = |value: &Value| value.as_str().map(shown);
+    let text = |value: &Value| value.as_str().map(|text| one_line(text).into_owned());
     // Topics use Kubernetes' `Ready=False`; others use Strimzi's `NotReady`, which is `Unknown` while they only need time.
     let refused = conditions.iter().find(|one| one["type"] == "Ready" && one["status"] == "False");
     let unready = conditions.iter().find(|one| one["type"] == "NotReady" && one["status"] != "False");
@@ -292,7 +287,7 @@ pub(crate) fn warnings(view: &View) -> Vec<String> {
 fn warnings_of<R: Resource>(resource: &R) -> Vec<String> {
     let warnings = conditions(resource).iter().filter(|condition| condition["type"] == "Warning");
     let texts = warnings.filter_map(|condition| condition["message"].as_str());
-    texts.map(|text| format!("warning about {}: {}", resource.name_and_status().0, shown(text))).collect()
+    texts.map(|text| format!("warning about {}: {}", resource.name_and_status().0, one_line(text))).collect()
 }
 
 /// Returns the bootstrap address of each listener of a cluster.
@@ -310,7 +305,7 @@ pub(crate) fn listeners(kafka: &Kafka) -> Vec<[String; 3]> {
             Some(other) => format!("login with {other}"),
         };
         let security = format!("{}, {login}", listener.protocol);
-        Some([&listener.name, &listener.bootstrap?, &security].map(|text| shown(text)))
+        Some([&listener.name, &listener.bootstrap?, &security].map(|text| one_line(text).into_owned()))
     };
     ClientListener::all(kafka).into_iter().filter_map(describe).collect()
 }
@@ -336,7 +331,7 @@ pub(crate) fn node<'v>(view: &'v View, name: &str) -> Result<&'v Node> {
     match matching.find(|nodes| !nodes.is_empty()).unwrap_or_default().as_slice() {
         [node] => Ok(node),
         [] if view.nodes.is_empty() => bail!("there never was a node here"),
-        [] => bail!("there is no node {}: there are {}", shown(name), names(&Vec::from_iter(&view.nodes))),
+        [] => bail!("there is no node {}: there are {}", one_line(name), names(&Vec::from_iter(&view.nodes))),
         several => bail!("{name} may mean several nodes, so name one of them: {}", names(several)),
     }
 }

@@ -9,8 +9,8 @@ use ottla_crds::Kind;
 use ottla_local::{View, folder};
 use serde_json::{Value, json};
 
-use crate::clusters::{self, shown};
-use crate::print::print_line;
+use crate::clusters;
+use crate::print::{one_line, print_line};
 use crate::status::table;
 
 /// The short names of kinds that have no [`Kind::short_name`], or a second one.
@@ -81,7 +81,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let is_missing = |one: &&(&str, Option<&str>)| !documents.iter().any(|document| is_asked(document, **one));
     if let Some((kinds, name)) = asked.iter().find(is_missing) {
         let asked = name.map_or_else(|| (*kinds).to_owned(), |name| format!("{kinds} {name}"));
-        bail!("there is no {}: `ottla get -o name` lists everything", shown(&asked));
+        bail!("there is no {}: `ottla get -o name` lists everything", one_line(&asked));
     }
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let name = |document: &Value| {
@@ -91,7 +91,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         (Format::Yaml, ..) => documents.iter().for_each(|document| print_line(&format!("---\n{}", yaml(document)))),
         (Format::Json, [(_, Some(_))], [document]) => print_line(&format!("{document:#}")),
         (Format::Json, ..) => print_line(&format!("{:#}", list(documents))),
-        (Format::Name, ..) => documents.iter().for_each(|document| print_line(&shown(&name(document)))),
+        (Format::Name, ..) => documents.iter().for_each(|document| print_line(&one_line(&name(document)))),
         (Format::Wide, ..) => {
             let ready = |document: &Value| {
                 let conditions = &document["status"];

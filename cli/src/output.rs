@@ -7,6 +7,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use clap::{Args, ValueEnum};
 use comfy_table::presets;
 use indicatif::{ProgressBar, ProgressStyle};
+pub(crate) use ottla_advice::count;
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
@@ -142,11 +143,6 @@ pub(crate) fn bytes(bytes: Option<&[u8]>) -> Value {
 /// Returns node ids as a cell.
 pub(crate) fn nodes(ids: &[NodeId]) -> Value {
     ids.iter().map(|id| id.0).collect()
-}
-
-/// Returns `1 topic` or `2 topics`.
-pub(crate) fn count(number: usize, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
 /// What a progress bar counts.

@@ -13,10 +13,10 @@ use ottla_local::View;
 use ottla_observer::{Observer, conditions, gap, now};
 use serde_json::{Value, json};
 
-use crate::clusters::{self, Resource, Target, addresses, listeners, place_of, readiness, shown};
+use crate::clusters::{self, Resource, Target, addresses, listeners, place_of, readiness};
 use crate::help::Examples;
 use crate::output::Output;
-use crate::print::print_line;
+use crate::print::{one_line, print_line};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Show how the cluster is doing", "ottla status"),
@@ -62,7 +62,7 @@ pub(crate) fn run(state: &Path, Arguments { target, output }: &Arguments) -> Res
         let mut kafka = kafka.clone();
         for condition in kafka.status["conditions"].as_array_mut().into_iter().flatten() {
             if let Some(Value::String(message)) = condition.get_mut("message") {
-                *message = shown(message);
+                *message = one_line(message).into_owned();
             }
         }
         let advice = inspect_local(state, &kafka, true).to_string();
@@ -207,7 +207,7 @@ fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
         let troubles = view.nodes.iter().filter_map(|node| Some((&node.name, node.trouble.as_ref()?)));
         problem_reports.extend(troubles.map(|(name, trouble)| format!("{name}: {trouble}")));
     }
-    problem_reports.extend(view.complaints.iter().map(|complaint| shown(complaint)));
+    problem_reports.extend(view.complaints.iter().map(|complaint| one_line(complaint).into_owned()));
     let warnings = clusters::warnings(view);
     [problem_reports, warnings].into_iter().filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n")).collect()
 }
@@ -216,7 +216,7 @@ fn problem_reports(view: &View, is_running: bool) -> Vec<String> {
 pub(crate) fn table<const N: usize>(heads: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
     crate::output::aligned(
         heads.map(str::to_owned).into(),
-        rows.map(|row| row.iter().map(|text| shown(text)).collect()),
+        rows.map(|row| row.iter().map(|text| one_line(text).into_owned()).collect()),
     )
 }
 

@@ -3,15 +3,11 @@
 use ottla_advice::access::read_limit;
 
 /// Returns a setting's value as a number if it has a unit that fits the key. Brokers judge all other values.
-pub(crate) fn plain(key: &str, value: String) -> String {
+pub(crate) fn plain(key: &str, value: &str) -> String {
     let text = value.trim();
-    let number = match key.rsplit('.').next() {
-        _ if text.parse::<f64>().is_ok() => None,
-        Some("ms") => Some(ottla_text::duration::in_setting(key, &value)),
-        Some("bytes") => read_limit(text).map(|bytes| format!("{bytes:.0}")),
-        _ => None,
-    };
-    number.unwrap_or(value)
+    // A plain number stays as it is, because a float would round a large one.
+    let bytes = read_limit(text).filter(|_| key.ends_with(".bytes") && text.parse::<f64>().is_err());
+    bytes.map_or_else(|| ottla_text::duration::in_setting(key, value), |bytes| format!("{bytes:.0}"))
 }
 
 #[cfg(test)]
@@ -27,7 +23,7 @@ mod tests {
             ("retention.bytes", "9223372036854775807", "9223372036854775807"),
             ("log.retention.hours", "7d", "7d"),
         ] {
-            assert_eq!(super::plain(key, value.to_owned()), expected);
+            assert_eq!(super::plain(key, value), expected);
         }
     }
 }

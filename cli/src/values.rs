@@ -97,7 +97,7 @@ pub(crate) fn settings(lists: &[String]) -> Result<BTreeMap<String, String>> {
     }
     let unbracketed =
         |value: String| value.strip_prefix('[').and_then(|v| v.strip_suffix(']')).map_or(value.clone(), Into::into);
-    Ok(settings.into_iter().map(|(key, value)| (key.clone(), crate::units::plain(&key, unbracketed(value)))).collect())
+    Ok(settings.into_iter().map(|(key, value)| (key.clone(), crate::units::plain(&key, &unbracketed(value)))).collect())
 }
 
 /// Reads a time, or a duration that stands for so long ago. Without a zone it is in UTC, as in Kafka's scripts.

@@ -9,9 +9,9 @@ use ottla_local::{View, folder};
 use ottla_plan::hibernation::{HIBERNATED, HIBERNATING, WAKING};
 use ottla_plan::topics::topic_name;
 
-use crate::clusters::{self, Resource, listeners, place_of, readiness, shown};
+use crate::clusters::{self, Resource, listeners, place_of, readiness};
 use crate::output::count;
-use crate::print::{print_error, print_line};
+use crate::print::{one_line, print_error, print_line};
 
 /// The time for which a node must be failing before it is reported.
 const FAILING_MIN: Duration = Duration::from_secs(2);
@@ -79,7 +79,7 @@ impl Reporter {
             && progress != self.progress
             && PROGRESS_INTERVAL < self.last_output.elapsed()
         {
-            print_error(&format!("  … {}", shown(line)));
+            print_error(&format!("  … {}", one_line(line)));
             (self.progress, self.last_output) = (progress.clone(), Instant::now());
         }
         let (view, is_new) = watch.poll()?;
@@ -253,5 +253,5 @@ fn failures(view: &View) -> Vec<String> {
         let why = why?;
         Some(format!("{} is not ready ({word}): {why}{}", resource.name_and_status().0, place_of(view, resource)))
     });
-    unready.chain(view.complaints.iter().map(|complaint| shown(complaint))).collect()
+    unready.chain(view.complaints.iter().map(|complaint| one_line(complaint).into_owned())).collect()
 }
