@@ -130,7 +130,7 @@ fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mu
         ApiKey::AddOffsetsToTxn => transaction::add_offsets::handle(apis, context, &read(context, reader)?),
         ApiKey::EndTxn => transaction::end::handle(apis, context, &read(context, reader)?),
         ApiKey::WriteTxnMarkers => transaction::write_markers::handle(apis, context, &read(context, reader)?, budget),
-        ApiKey::TxnOffsetCommit => group::txn_offset_commit::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::TxnOffsetCommit => transaction::offset_commit::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::DescribeTransactions => transaction::describe::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::ListTransactions => transaction::list::handle(apis, context, &read(context, reader)?, budget),
         ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs => preflight::handle(apis, context, body),

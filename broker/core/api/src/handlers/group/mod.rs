@@ -18,7 +18,6 @@ pub(crate) mod offset_fetch;
 pub(crate) mod share;
 pub(crate) mod streams;
 pub(crate) mod sync;
-pub(crate) mod txn_offset_commit;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -35,7 +34,7 @@ use ottla_wire::{Array, Budget, ErrorCode, WireError};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, topics};
 
 /// A coordinator's reply, or why there is none: `NotCoordinator`, `CoordinatorLoadInProgress`, …
-type GroupReply = Result<Reply, ErrorCode>;
+pub(crate) type GroupReply = Result<Reply, ErrorCode>;
 
 impl<F: Files> Apis<F> {
     /// Sends a request to a group's coordinator, and answers with its reply.
@@ -66,7 +65,7 @@ impl<F: Files> Apis<F> {
 
 /// Returns a function that maps a group to its partition of `__consumer_offsets`, or to `None` while that topic does
 /// not exist.
-fn partitions(image: &Image) -> impl Fn(&GroupId) -> Option<PartitionIndex> + Send + use<> {
+pub(crate) fn partitions(image: &Image) -> impl Fn(&GroupId) -> Option<PartitionIndex> + Send + use<> {
     let count = image.topics.by_text(OFFSETS_TOPIC).and_then(|topic| i32::try_from(topic.partitions.len()).ok());
     let count = count.filter(|count| 0 < *count);
     move |group| count.map(|count| coordinator_partition(group.as_str(), count))

@@ -20,7 +20,7 @@ const GROUP_NOT_FOUND: i16 = 9;
 
 /// A topic of the request, with the errors that are known without the coordinator.
 #[derive(Clone, Debug)]
-pub(super) struct Topic {
+pub(crate) struct Topic {
     name: String,
     id: Uuid,
     /// Each partition with its error. For those without one, the coordinator replies in the same order.
@@ -28,7 +28,7 @@ pub(super) struct Topic {
 }
 
 /// The offsets of an OffsetCommit or a TxnOffsetCommit, while they are read and checked.
-pub(super) struct Offsets {
+pub(crate) struct Offsets {
     /// The reason why all are refused, if any.
     allowed: Result<(), ErrorCode>,
     /// Whether topics are identified by id.
@@ -38,12 +38,12 @@ pub(super) struct Offsets {
 }
 
 impl Offsets {
-    pub(super) fn new(allowed: Result<(), ErrorCode>, by_id: bool) -> Offsets {
+    pub(crate) fn new(allowed: Result<(), ErrorCode>, by_id: bool) -> Offsets {
         Offsets { allowed, by_id, topics: Vec::new(), accepted: Vec::new() }
     }
 
     /// Adds the offsets of one topic.
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         context: &Context<'_>,
         name: &str,
@@ -71,7 +71,7 @@ impl Offsets {
     }
 
     /// Returns the topics for the answer, and the offsets for the coordinator.
-    pub(super) fn finish(self) -> (Vec<Topic>, Vec<(Partition, Commit)>) {
+    pub(crate) fn finish(self) -> (Vec<Topic>, Vec<(Partition, Commit)>) {
         (self.topics, self.accepted)
     }
 }
@@ -121,7 +121,7 @@ fn retention(millis: i64) -> Option<Duration> {
 }
 
 /// Returns the name and the id of each topic, and the code of each of its partitions.
-pub(super) fn codes(
+pub(crate) fn codes(
     topics: Vec<Topic>,
     reply: GroupReply,
 ) -> impl Iterator<Item = (String, Uuid, Vec<(PartitionIndex, ErrorCode)>)> {

@@ -1,7 +1,5 @@
 //! The transaction APIs. Each handler authorizes its request, calls the node's transaction coordinator, and builds the
 //! response.
-//!
-//! TxnOffsetCommit goes to the group coordinator, so it is in `group`.
 
 pub(crate) mod add_offsets;
 pub(crate) mod add_partitions;
@@ -9,6 +7,7 @@ pub(crate) mod describe;
 pub(crate) mod end;
 pub(crate) mod init_producer_id;
 pub(crate) mod list;
+pub(crate) mod offset_commit;
 pub(crate) mod write_markers;
 
 use std::sync::Arc;
@@ -42,7 +41,7 @@ impl<F: Files> Apis<F> {
 }
 
 /// Checks that the peer may perform the operation on a transactional id.
-pub(crate) fn may(context: &Context<'_>, operation: Operation, id: &str) -> Result<(), ErrorCode> {
+fn may(context: &Context<'_>, operation: Operation, id: &str) -> Result<(), ErrorCode> {
     let is_allowed = context.allows(operation, Resource::TransactionalId(id));
     if is_allowed { Ok(()) } else { Err(ErrorCode::TransactionalIdAuthorizationFailed) }
 }

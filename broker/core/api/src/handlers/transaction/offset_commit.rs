@@ -11,10 +11,10 @@ use ottla_vocabulary::{GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, T
 use ottla_wire::txn_offset_commit_response::{TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic};
 use ottla_wire::{Budget, ErrorCode, TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
-use super::offset_commit::{Offsets, Topic, codes};
-use super::{GroupReply, may, partitions};
+use super::may;
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
-use crate::handlers::transaction;
+use crate::handlers::group::offset_commit::{Offsets, Topic, codes};
+use crate::handlers::group::{self, GroupReply, partitions};
 
 /// The first version whose clients can handle COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
 const LOAD_IN_PROGRESS: i16 = 2;
@@ -31,8 +31,8 @@ pub(crate) fn handle<F: Files>(
     request: &TxnOffsetCommitRequest<'_>,
     budget: &mut Budget,
 ) -> Answered<F> {
-    let allowed = transaction::may(context, Operation::Write, &request.transactional_id)
-        .and_then(|()| may(context, Operation::Read, &request.group_id));
+    let allowed = may(context, Operation::Write, &request.transactional_id)
+        .and_then(|()| group::may(context, Operation::Read, &request.group_id));
     let mut read = Offsets::new(allowed, BY_ID <= context.version());
     for topic in &request.topics {
         let commits = topic.partitions.iter().map(|partition| {
