@@ -53,11 +53,6 @@ impl Kind {
         })
     }
 
-    /// Returns the connector whose tasks have this class.
-    pub fn of_task_class(name: &str) -> Option<Kind> {
-        Kind::ALL.into_iter().find(|kind| kind.task_class() == name.trim())
-    }
-
     /// Returns the settings of this connector.
     pub fn definitions(self) -> impl Iterator<Item = &'static Definition> {
         DEFINITIONS.iter().filter(move |definition| definition.kinds.contains(&self))

@@ -1,6 +1,7 @@
 //! Responses, and the error codes of Confluent's API. Clients act on the codes; the messages are for people, and start
 //! with Confluent's words where tools are known to search for them.
 
+pub(crate) use ottla_formats::excerpt;
 use serde::Serialize;
 use serde_json::json;
 
@@ -124,14 +125,5 @@ impl Failure {
 impl From<Failure> for Response {
     fn from(failure: Failure) -> Response {
         Response { is_miss: failure.is_miss, ..Response::error(failure.code, &failure.message) }
-    }
-}
-
-/// Returns the start of an untrusted text, short enough for a message.
-pub(crate) fn excerpt(text: &str) -> String {
-    const CHARACTERS_MAX: usize = 200;
-    match text.char_indices().nth(CHARACTERS_MAX) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text.to_owned(),
     }
 }

@@ -31,7 +31,7 @@ mod json;
 mod protobuf;
 
 pub use data::{Codec, Datum};
-pub use error::Error;
+pub use error::{Error, excerpt};
 pub use limits::{Budget, Limit, Limits};
 pub use reason::{Policy, Reason};
 pub use schema::{Dependency, Format, Output, Schema, Validation};

@@ -60,16 +60,6 @@ impl Index {
 }
 
 impl<T> Index<T> {
-    /// Returns the subjects that use an id in any context, with their context prefixes. A subject may be repeated.
-    pub fn subjects_of_id(&self, id: i32) -> impl Iterator<Item = &str> {
-        self.contexts.values().filter_map(move |ids| ids.by_id.get(&id)).flatten().map(|(subject, _)| &**subject)
-    }
-
-    /// Returns the subjects that use a GUID in any context, with their context prefixes. A subject may be repeated.
-    pub fn subjects_of_guid(&self, guid: Guid) -> impl Iterator<Item = &str> {
-        self.contexts.values().filter_map(move |ids| ids.by_guid.get(&guid)).flatten().map(|(subject, _)| &**subject)
-    }
-
     /// Returns the subjects and version numbers that use an id of a context, in ascending order.
     pub fn uses_of_id(&self, context: &str, id: i32) -> impl Iterator<Item = (&str, i32)> + Clone + use<'_, T> {
         as_uses(self.contexts.get(context).and_then(|ids| ids.by_id.get(&id)))

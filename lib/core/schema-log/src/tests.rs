@@ -1,6 +1,6 @@
 //! Logs as other registries write them, and the records that we write.
 
-use crate::subject::{qualify, resolve, split};
+use crate::subject::{context, qualify, resolve, split};
 use crate::{Guid, Index, Level, Metadata, Mode, Record, Reference, Registration, Schema, State};
 
 /// Replays `key value` lines into a state and an index, checks that they agree, and returns why records were skipped.
@@ -21,8 +21,8 @@ fn versions<T>(index: &Index<T>) -> Vec<String> {
     let mut lines = Vec::new();
     for subject in index.subjects("") {
         for (number, version) in index.versions(subject) {
-            assert!(index.subjects_of_id(version.id).any(|user| user == subject));
-            assert!(index.subjects_of_guid(version.guid).any(|user| user == subject));
+            assert!(index.uses_of_id(context(subject), version.id).any(|used| used == (subject, number)));
+            assert!(index.uses_of_guid(context(subject), version.guid).any(|used| used == (subject, number)));
             lines.push(format!("{subject}/{number}={}{}", version.id, if version.deleted { "!" } else { "" }));
         }
     }

@@ -31,14 +31,6 @@ pub fn read_at_most(path: impl AsRef<Path>, bytes_max: u64) -> Result<String> {
     Ok(decode(&bytes(File::open(path)?, bytes_max)?)?.into_owned())
 }
 
-/// Like [`read`], for a stream such as standard input.
-///
-/// # Errors
-/// See [`read`].
-pub fn read_from(input: impl Read) -> Result<String> {
-    Ok(decode(&bytes(input, FILE_BYTES_MAX)?)?.into_owned())
-}
-
 /// Returns the text of a file that holds one secret, as [`decode_secret`] reads it. Warns of a mark that stays in it.
 ///
 /// # Errors

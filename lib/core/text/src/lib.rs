@@ -21,6 +21,6 @@ pub mod table;
 pub mod time;
 
 pub use encoding::{decode, decode_secret, unmarked};
-pub use file::{FILE_BYTES_MAX, read, read_at_most, read_from, read_secret};
+pub use file::{FILE_BYTES_MAX, read, read_at_most, read_secret};
 pub use java::properties_in_ascii;
 pub use lines::Lines;
