@@ -1,353 +1,143 @@
-//! The ACLs, passwords and quotas of users on the brokers. Three requests read all users of a cluster, and changes are
-//! sent in batches.
+//! Reconciles a batch of users with their resources: reads the brokers' users, plans each user, and sends all changes
+//! together. It also deletes users that exist on the brokers but have no KafkaUser.
+//!
+//! Callers supply the Secrets. Once the brokers have accepted a user's change, they write its Secret and then its status.
+
+mod brokers;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use ottla_authorization::{Filter, Permission, Rule};
-use ottla_client::admin::acls::{ALL, exactly};
-use ottla_client::admin::credentials::NewCredential;
-use ottla_client::admin::quotas::{QuotaEntity, USER, user_entity};
-use ottla_client::{Admin, ClientError, Effect};
-use ottla_plan::Access;
+use futures::{StreamExt, stream};
+use ottla_client::{Admin, ClientError};
+use ottla_crds::KafkaUser;
 use ottla_plan::model::UserController;
-use ottla_plan::question::ObservedLogin;
-use ottla_plan::quotas::{self, QuotaChanges, Quotas};
-use ottla_plan::users::{PasswordChange, UserChange, UserQuotas, name_of};
-use ottla_vocabulary::{ScramMechanism, Secret};
-use ottla_wire::ErrorCode;
+use ottla_plan::users::{ClientsCa, Fresh, Inputs, ObservedUser, UserChange, UserPlan, plan_user};
+use ottla_plan::{Object, Settings};
+use ottla_vocabulary::Timestamp;
 
-use crate::connection::{connect, connect_for_plan};
+use self::brokers::COMPUTED_MAX;
+pub use self::brokers::{KnownUsers, Refused};
+pub(crate) use self::brokers::{change_one, login};
 
-/// The most rules created or deleted by one request. The controller writes a request's records as one batch, which
-/// Kafka limits to 10,000 records.
-const RULES_MAX: usize = 1000;
+/// The most users deleted in one pass, so that a long list of them does not delay the users that are due.
+pub const REMOVALS_MAX: usize = 500;
 
-/// The most user names whose quotas one request changes. Each takes up to four records of the same batch.
-const QUOTAS_MAX: usize = RULES_MAX / 4;
-
-/// How many users of a cluster have their credentials computed concurrently. Each takes milliseconds on a thread that
-/// also does DNS lookups, so the queue has to stay short.
-pub const COMPUTED_MAX: usize = 4;
-
-/// The SCRAM mechanism that the operator manages. Credentials for other mechanisms are left alone.
-const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
-
-/// The users on a cluster's brokers, by KafkaUser name. Omits rules for principals that cannot have a KafkaUser.
-#[derive(Debug)]
-pub struct KnownUsers {
-    /// `None` if the brokers have no authorizer.
-    rules: Option<BTreeMap<String, BTreeSet<Rule>>>,
-    /// The users with a password; an error if brokers do not support passwords.
-    passwords: Result<BTreeSet<String>, String>,
-    /// `None` if the brokers do not support quotas.
-    quotas: Option<BTreeMap<String, UserQuotas>>,
+/// A due user.
+pub struct Task {
+    /// The resource.
+    pub user: KafkaUser,
+    /// The two Secrets that [`ottla_plan::users::secrets`] names, if they exist.
+    pub secrets: [Option<Object>; 2],
 }
 
-/// The users whose changes the brokers rejected, with the errors.
-pub type Refused = BTreeMap<String, ClientError>;
-
-impl KnownUsers {
-    /// Reads all users from the brokers.
-    ///
-    /// # Errors
-    /// When the brokers do not respond.
-    pub async fn read(admin: &mut Admin) -> Result<KnownUsers, ClientError> {
-        let rules = match admin.acls(&ALL).await {
-            Ok(found) => Some(by_name(found)),
-            Err(error) if is_unserved(&error, ErrorCode::SecurityDisabled) => None,
-            Err(error) => return Err(error),
-        };
-        let passwords = match admin.scram_credentials().await {
-            Ok(found) => {
-                Ok(found.into_iter().filter(|(_, has)| has.contains(&MECHANISM)).map(|(name, _)| name).collect())
-            }
-            Err(ClientError::NoCommonVersion { .. }) => {
-                Err("they do not serve DescribeUserScramCredentials".to_owned())
-            }
-            Err(error) if is_unserved(&error, ErrorCode::UnsupportedVersion) => Err(error.to_string()),
-            Err(error) => return Err(error),
-        };
-        let quotas = match admin.quotas().await {
-            Ok(found) => Some(quotas_by_name(found)),
-            Err(error) if is_unserved(&error, ErrorCode::UnsupportedVersion) => None,
-            Err(error) => return Err(error),
-        };
-        Ok(KnownUsers { rules, passwords, quotas })
-    }
-
-    /// Returns the ACLs of a user, under any of its principal names; `None` if the brokers have no authorizer.
-    pub fn rules(&self, name: &str) -> Option<&BTreeSet<Rule>> {
-        const NONE: &BTreeSet<Rule> = &BTreeSet::new();
-        self.rules.as_ref().map(|rules| rules.get(name).unwrap_or(NONE))
-    }
-
-    /// Returns whether a user has a password on the brokers; an error if they do not support passwords.
-    pub fn has_password(&self, name: &str) -> Result<bool, &str> {
-        self.passwords.as_ref().map(|names| names.contains(name)).map_err(String::as_str)
-    }
-
-    /// Returns the quotas of a user, under any of its principal names; `None` if the brokers do not support quotas.
-    pub fn quotas(&self, name: &str) -> Option<&UserQuotas> {
-        const NONE: &UserQuotas = &UserQuotas::new();
-        self.quotas.as_ref().map(|quotas| quotas.get(name).unwrap_or(NONE))
-    }
-
-    /// Returns the names of all users.
-    pub fn names(&self) -> BTreeSet<&str> {
-        let with_rules = self.rules.iter().flat_map(BTreeMap::keys);
-        let with_quotas = self.quotas.iter().flat_map(BTreeMap::keys);
-        with_rules.chain(with_quotas).chain(self.passwords.iter().flatten()).map(String::as_str).collect()
-    }
-
-    /// Returns the change that removes a user from the brokers, or `None` if nothing is left to remove. Keeps the ACLs
-    /// if the operator does not manage them.
-    pub fn removal(&self, name: &str, controller: &UserController) -> Option<UserChange> {
-        let password = (self.has_password(name) == Ok(true)).then_some(PasswordChange::Delete);
-        let delete = self.rules(name).filter(|_| controller.manages_acls).cloned().unwrap_or_default();
-        let removed = self.quotas(name).into_iter().flatten();
-        let removed = removed.map(|(username, present)| (username.clone(), quotas::changes(present, &Quotas::new())));
-        let change = UserChange { create: BTreeSet::new(), delete, password, quotas: removed.collect() };
-        (change != UserChange::default()).then_some(change)
-    }
-
-    /// Applies changes to users. A rejected change does not affect other users. The rejected user still loses revoked
-    /// rights, and gains none that neither its old nor its new rules grant (decision 0040).
-    ///
-    /// # Errors
-    /// When the brokers do not respond. Some changes may have been applied, so the users must be read again.
-    pub async fn change(
-        &mut self,
-        admin: &mut Admin,
-        changes: &BTreeMap<String, UserChange>,
-    ) -> Result<Refused, ClientError> {
-        let mut refused = Refused::new();
-        // Quotas come first, so that a user is limited before it gains rights or a password.
-        self.change_quotas(admin, changes, &mut refused).await?;
-        // Create new rules before deleting old ones, so that a right that both grant is never interrupted.
-        let denials = select(changes, Permission::Deny, |_, change| Some(&change.create));
-        self.create(admin, &denials, &mut refused).await?;
-        let grants =
-            select(changes, Permission::Allow, |name, change| (!refused.contains_key(name)).then_some(&change.create));
-        self.create(admin, &grants, &mut refused).await?;
-        let revoked = select(changes, Permission::Allow, |_, change| Some(&change.delete));
-        self.delete(admin, &revoked, &mut refused).await?;
-        let lifted =
-            select(changes, Permission::Deny, |name, change| (!refused.contains_key(name)).then_some(&change.delete));
-        self.delete(admin, &lifted, &mut refused).await?;
-        let of_passwords = self.change_passwords(admin, changes, &refused).await?;
-        refused.extend(of_passwords);
-        Ok(refused)
-    }
-
-    async fn change_quotas(
-        &mut self,
-        admin: &mut Admin,
-        changes: &BTreeMap<String, UserChange>,
-        refused: &mut Refused,
-    ) -> Result<(), ClientError> {
-        let all = changes.iter().flat_map(|(name, change)| change.quotas.iter().map(move |quotas| (name, quotas)));
-        for part in all.collect::<Vec<_>>().chunks(QUOTAS_MAX) {
-            let entries = part.iter().map(|(_, (username, quotas))| (user_entity(Some(username)), (*quotas).clone()));
-            let entries = entries.collect();
-            let mut errors = admin.alter_quotas(&entries, Effect::Apply).await?;
-            for (name, (username, quotas)) in part {
-                match errors.remove(&user_entity(Some(username))) {
-                    None => self.note_quotas(name, username, quotas),
-                    Some(error) if error.is_retriable() => return Err(error),
-                    Some(error) => drop(refused.insert((*name).clone(), error)),
-                }
-            }
-        }
-        Ok(())
-    }
-
-    fn note_quotas(&mut self, name: &str, username: &str, changes: &QuotaChanges) {
-        let Some(known) = &mut self.quotas else { return };
-        let of_user = known.entry(name.to_owned()).or_default();
-        let quotas = of_user.entry(username.to_owned()).or_default();
-        for (key, value) in changes {
-            match value {
-                Some(value) => quotas.insert(key.clone(), *value),
-                None => quotas.remove(key),
-            };
-        }
-        of_user.retain(|_, quotas| !quotas.is_empty());
-        if of_user.is_empty() {
-            known.remove(name);
-        }
-    }
-
-    async fn create(
-        &mut self,
-        admin: &mut Admin,
-        rules: &[(&String, &Rule)],
-        refused: &mut Refused,
-    ) -> Result<(), ClientError> {
-        for part in rules.chunks(RULES_MAX) {
-            let new: Vec<Rule> = part.iter().map(|(_, rule)| (*rule).clone()).collect();
-            for ((name, rule), answer) in part.iter().zip(admin.create_acls(&new).await?) {
-                match answer {
-                    Ok(()) => self.note(name, |rules| rules.insert((*rule).clone())),
-                    // Stop here, so that the old rules stay until a retry has created the new ones.
-                    Err(error) if error.is_retriable() => return Err(error),
-                    Err(error) => drop(refused.insert((*name).clone(), error)),
-                }
-            }
-        }
-        Ok(())
-    }
-
-    async fn delete(
-        &mut self,
-        admin: &mut Admin,
-        rules: &[(&String, &Rule)],
-        refused: &mut Refused,
-    ) -> Result<(), ClientError> {
-        for part in rules.chunks(RULES_MAX) {
-            let old: Vec<_> = part.iter().map(|(_, rule)| exactly(rule)).collect();
-            for ((name, rule), answer) in part.iter().zip(admin.delete_acls(&old).await?) {
-                match answer {
-                    Ok(()) => self.note(name, |rules| rules.remove(*rule)),
-                    Err(error) => drop(refused.insert((*name).clone(), error)),
-                }
-            }
-        }
-        Ok(())
-    }
-
-    async fn change_passwords(
-        &mut self,
-        admin: &mut Admin,
-        changes: &BTreeMap<String, UserChange>,
-        refused: &Refused,
-    ) -> Result<Refused, ClientError> {
-        let (mut set, mut delete) = (Vec::new(), Vec::new());
-        for (name, change) in changes {
-            match &change.password {
-                // The Secret of a refused user is not written, so its clients would not learn the new password.
-                Some(PasswordChange::Set { .. }) if refused.contains_key(name) => {}
-                Some(PasswordChange::Set { password, salt }) => {
-                    set.push((name, password, salt));
-                }
-                Some(PasswordChange::Delete) => delete.push((name.as_str(), MECHANISM)),
-                None => {}
-            }
-        }
-        if set.is_empty() && delete.is_empty() {
-            return Ok(Refused::new());
-        }
-        let set = derive(&set).await;
-        let mut answers = admin.alter_scram_credentials(&set, &delete).await?;
-        let is_gone =
-            |error: &ClientError| matches!(error, ClientError::Refused { code: ErrorCode::ResourceNotFound, .. });
-        for (name, _) in &delete {
-            // Already deleted by someone else.
-            if answers.get(*name).is_some_and(|answer| answer.as_ref().is_err_and(is_gone)) {
-                answers.insert((*name).to_owned(), Ok(()));
-            }
-        }
-        if let Ok(known) = &mut self.passwords {
-            let deleted: BTreeSet<&str> = delete.iter().map(|(name, _)| *name).collect();
-            for (name, _) in answers.iter().filter(|(_, answer)| answer.is_ok()) {
-                if deleted.contains(name.as_str()) {
-                    known.remove(name)
-                } else {
-                    known.insert(name.clone())
-                };
-            }
-        }
-        Ok(answers.into_iter().filter_map(|(name, answer)| Some((name, answer.err()?))).collect())
-    }
-
-    fn note(&mut self, name: &str, change: impl FnOnce(&mut BTreeSet<Rule>) -> bool) {
-        if let Some(rules) = &mut self.rules {
-            let of_user = rules.entry(name.to_owned()).or_default();
-            change(of_user);
-            if of_user.is_empty() {
-                rules.remove(name);
-            }
-        }
-    }
+/// The inputs that all users of a cluster share.
+pub struct Common {
+    /// The cluster's settings for users.
+    pub controller: UserController,
+    /// The CA that issues certificates.
+    pub clients_ca: ClientsCa,
+    /// The operator's settings.
+    pub settings: Settings,
+    /// The clock.
+    pub now: fn() -> Timestamp,
 }
 
-/// Reads one user, without the rules of all others.
-pub(crate) async fn login(access: &Access, name: &str, with_rules: bool) -> Result<ObservedLogin, ClientError> {
-    let mut admin = connect_for_plan(access).await?;
-    let has_password = admin.scram_credentials().await?.get(name).is_some_and(|has| has.contains(&MECHANISM));
-    if !with_rules {
-        return Ok(ObservedLogin { rules: None, has_password });
-    }
-    let rules = match admin.acls(&Filter { principal: Some(format!("User:{name}")), ..ALL }).await {
-        Ok(found) => Some(found.into_iter().collect()),
-        Err(error) if is_unserved(&error, ErrorCode::SecurityDisabled) => None,
-        Err(error) => return Err(error),
+/// The result of a pass.
+pub struct Reconciled {
+    /// For each task's user by name, the plan whose Secret and status are left to write, or the error with which the
+    /// brokers rejected its change.
+    pub verdicts: BTreeMap<String, Result<UserPlan, ClientError>>,
+    /// The users without a KafkaUser that the brokers refused to delete.
+    pub not_removed: Refused,
+    /// True if the pass reached [`REMOVALS_MAX`], so that the next one should start early.
+    pub has_more_removals: bool,
+}
+
+/// Plans the users of `tasks`, and applies their changes to the brokers.
+///
+/// `known` caches the brokers' users between passes: it is read if it is empty, and emptied if it may be wrong. `members`
+/// returns the names of all KafkaUsers of the cluster, due or not. It is called after the planning, so that a resource
+/// that has arrived meanwhile keeps its user. `on_removal` is told each other user before that is deleted.
+///
+/// # Errors
+/// When the brokers do not respond. Some changes may have been applied.
+pub async fn reconcile(
+    admin: &mut Admin,
+    known: &mut Option<KnownUsers>,
+    common: Common,
+    tasks: impl Iterator<Item = Task>,
+    members: impl FnOnce() -> BTreeSet<String>,
+    on_removal: impl Fn(&str),
+) -> Result<Reconciled, ClientError> {
+    let mut users = match known.take() {
+        Some(users) => users,
+        None => KnownUsers::read(admin).await?,
     };
-    Ok(ObservedLogin { rules, has_password })
-}
-
-/// Changes one user.
-pub(crate) async fn change_one(access: &Access, name: &str, change: &UserChange) -> Result<(), ClientError> {
-    let mut admin = connect(access).await?;
-    let mut known = KnownUsers { rules: None, passwords: Ok(BTreeSet::new()), quotas: None };
-    let refused = known.change(&mut admin, &BTreeMap::from([(name.to_owned(), change.clone())])).await?;
-    refused.into_values().next().map_or(Ok(()), Err)
-}
-
-/// Derives credentials from names, passwords and salts, on several threads.
-async fn derive(passwords: &[(&String, &Secret, &String)]) -> Vec<NewCredential> {
-    let mut credentials = Vec::new();
-    for part in passwords.chunks(COMPUTED_MAX) {
-        let mut running = Vec::new();
-        for &(name, password, salt) in part {
-            let (name, password, salt) = (name.clone(), password.clone(), salt.clone().into_bytes());
-            running.push(tokio::task::spawn_blocking(move || NewCredential::new(&name, MECHANISM, &password, salt)));
-        }
-        for credential in running {
-            credentials.push(credential.await.expect("hashing a password does not panic"));
+    let common = Arc::new(common);
+    let planned = stream::iter(tasks).map(|task| plan(task, &users, Arc::clone(&common)));
+    let mut plans: Vec<Planned> = planned.buffered(COMPUTED_MAX).collect().await;
+    let mut changes = removals(&users, &members(), &common.controller);
+    changes.keys().for_each(|name| on_removal(name));
+    let is_full = changes.len() == REMOVALS_MAX;
+    for Planned { namespace, name, plan } in &mut plans {
+        let change = std::mem::take(&mut plan.change);
+        if change != UserChange::default() {
+            tracing::info!(
+                target: "ottla_operator::user",
+                user = %format_args!("{namespace}/{name}"),
+                rules_created = change.create.len(),
+                rules_deleted = change.delete.len(),
+                password = change.password.is_some(),
+                quotas = !change.quotas.is_empty(),
+                "change a user"
+            );
+            changes.insert(name.clone(), change);
         }
     }
-    credentials
+    let mut refused = if changes.is_empty() { Refused::new() } else { users.change(admin, &changes).await? };
+    let has_more_removals = is_full && refused.len() < REMOVALS_MAX;
+    *known = refused.is_empty().then_some(users);
+    let verdicts = plans.into_iter().map(|Planned { name, plan, .. }| {
+        let verdict = refused.remove(&name).map_or(Ok(plan), Err);
+        (name, verdict)
+    });
+    Ok(Reconciled { verdicts: verdicts.collect(), not_removed: refused, has_more_removals })
 }
 
-/// Returns the rules that have `permission` in one `part` of each change, with the names of their users.
-fn select<'a>(
-    changes: &'a BTreeMap<String, UserChange>,
-    permission: Permission,
-    part: impl Fn(&str, &'a UserChange) -> Option<&'a BTreeSet<Rule>>,
-) -> Vec<(&'a String, &'a Rule)> {
-    let rules = changes
-        .iter()
-        .flat_map(|(name, change)| part(name, change).into_iter().flatten().map(move |rule| (name, rule)));
-    rules.filter(|(_, rule)| rule.permission == permission).collect()
+/// A user's plan, without its resource and Secrets.
+struct Planned {
+    namespace: String,
+    name: String,
+    plan: UserPlan,
 }
 
-fn by_name(found: Vec<Rule>) -> BTreeMap<String, BTreeSet<Rule>> {
-    let mut rules: BTreeMap<String, BTreeSet<Rule>> = BTreeMap::new();
-    for rule in found {
-        if let Some(name) = name_of(&rule.principal).map(str::to_owned) {
-            rules.entry(name).or_default().insert(rule);
-        }
-    }
-    rules
+/// Plans a user on another thread, since signing a certificate takes milliseconds.
+async fn plan(task: Task, known: &KnownUsers, common: Arc<Common>) -> Planned {
+    let Task { user, secrets: [secret, own_password] } = task;
+    let (namespace, name) = (user.namespace().to_owned(), user.name().to_owned());
+    let (rules, quotas) = (known.rules(&name).cloned(), known.quotas(&name).cloned());
+    let has_password = known.has_password(&name).map_err(str::to_owned);
+    let planned = tokio::task::spawn_blocking(move || {
+        let observed = ObservedUser {
+            secret: secret.as_ref(),
+            own_password: own_password.as_ref(),
+            rules: rules.as_ref(),
+            quotas: quotas.as_ref(),
+            has_password: has_password.as_ref().copied().map_err(String::as_str),
+        };
+        let Common { controller, clients_ca, settings, now } = &*common;
+        plan_user(&user, observed, &Inputs { controller, clients_ca, settings, fresh: Fresh::RANDOM }, now())
+    });
+    Planned { namespace, name, plan: planned.await.expect("planning does not panic") }
 }
 
-/// Returns the quotas of single users. Defaults, and quotas that also name a client id, belong to no KafkaUser.
-fn quotas_by_name(found: BTreeMap<QuotaEntity, Quotas>) -> BTreeMap<String, UserQuotas> {
-    let mut quotas: BTreeMap<String, UserQuotas> = BTreeMap::new();
-    for (mut entity, values) in found {
-        let Some(username) = entity.remove(USER).flatten().filter(|_| entity.is_empty()) else { continue };
-        if let Some(name) = name_of(&username) {
-            quotas.entry(name.to_owned()).or_default().insert(username, values);
-        }
-    }
-    quotas
-}
-
-/// Returns whether the brokers do not support a request: they responded with `code`, or do not advertise the API.
-fn is_unserved(error: &ClientError, code: ErrorCode) -> bool {
-    match error {
-        ClientError::NoCommonVersion { .. } => true,
-        ClientError::Refused { code: found, .. } => *found == code,
-        _ => false,
-    }
+/// Returns the changes that delete the rules, quotas and passwords of users without a KafkaUser.
+fn removals(
+    known: &KnownUsers,
+    members: &BTreeSet<String>,
+    controller: &UserController,
+) -> BTreeMap<String, UserChange> {
+    let strays = known.names().into_iter().filter(|name| !members.contains(*name) && controller.forgets(name));
+    strays.filter_map(|name| Some((name.to_owned(), known.removal(name, controller)?))).take(REMOVALS_MAX).collect()
 }

@@ -1,0 +1,172 @@
+//! The entry point for all Kafka requests to a node, and the dispatch tables that decode a request for its handler.
+//!
+//! A request passes its client's quotas (`throttle`) and the external policy (`policy`), where these apply. The tables
+//! here have the APIs that are answered from the context alone or by the node; those of the controller have their own.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_vocabulary::Now;
+use ottla_waiting::MaybeReady;
+use ottla_wire::ApiKey;
+
+use super::hand_over::hand_over;
+use super::{policy, preflight, throttle};
+use crate::call::{Answer, Answered, Apis, Body, Context, DescriptorOf, Failure, Handled, Peer, now, read, receive};
+use crate::handlers::{
+    acls, alter_replica_log_dirs, api_versions, configs, delegation_tokens, delete_records, describe_cluster,
+    describe_log_dirs, describe_producers, describe_topic_partitions, envelope, fetch, find_coordinator, group,
+    list_offsets, metadata, offset_for_leader_epoch, produce, queue, quotas, sasl, scram_credentials, share_state,
+    telemetry, transaction,
+};
+
+impl<F: Files> Apis<F> {
+    /// Handles one request. Returns a future if the request has to wait; dropping the future cancels the request.
+    pub fn handle(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> MaybeReady<Answer<DescriptorOf<F>>> {
+        self.handle_pipelined(now, peer, frame).answer
+    }
+
+    /// Like [`Apis::handle`], for a shell that can work on several requests of a connection at once.
+    pub fn handle_pipelined(self: &Arc<Self>, now: Now, peer: &Peer, frame: &[u8]) -> Handled<DescriptorOf<F>> {
+        self.node.count_request();
+        let known = self.known();
+        match receive(now, peer, known.view(self), frame) {
+            Ok((context, body)) if known.image.quotas.is_empty() => authorized(self, &context, body),
+            Ok((context, body)) => {
+                throttle::charged(self, context, body, |context, body| authorized(self, context, body))
+            }
+            Err(close) => MaybeReady::Now(Answer::Close(close)).into(),
+        }
+    }
+}
+
+/// Answers a request, consulting the policy if one applies to the peer.
+fn authorized<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Handled<DescriptorOf<F>> {
+    let authorization = &context.view.config.authorization;
+    let is_super_user = || authorization.iter().any(|config| config.super_users.contains(&context.peer.principal));
+    match &apis.hooks.policy {
+        Some(policy) if !is_super_user() => policy::until_ruled(apis, policy, context, &body, answer),
+        _ => answer(apis, context, body),
+    }
+}
+
+fn answer<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, body: Body<'a>) -> Handled<DescriptorOf<F>> {
+    dispatch(apis, context, body)
+        .unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(context.head))).into())
+}
+
+/// Dispatches the APIs that are answered from the context alone, and Produce, which alone may overlap with the next
+/// request. Passes all others to [`dispatch_to_node`].
+fn dispatch<'a, F: Files>(
+    apis: &Arc<Apis<F>>,
+    context: &Context<'a>,
+    mut body: Body<'a>,
+) -> Result<Handled<DescriptorOf<F>>, Failure> {
+    if let Some(refusal) = delegation_tokens::refusal(context) {
+        return refusal.map(now::<F>).map(Handled::from);
+    }
+    let Body { reader, budget, .. } = &mut body;
+    let encoded = match context.head.api {
+        ApiKey::ApiVersions => api_versions::handle(apis, context, reader),
+        ApiKey::DescribeCluster => {
+            describe_cluster::handle(context, &read(context, reader)?, apis.node.controller.leader())
+        }
+        ApiKey::DescribeTopicPartitions => describe_topic_partitions::handle(context, &read(context, reader)?, budget),
+        ApiKey::DescribeAcls => acls::describe::handle(context, &read(context, reader)?),
+        ApiKey::DescribeConfigs => configs::describe::handle(context, &read(context, reader)?, budget),
+        ApiKey::ListConfigResources => configs::list::handle(context, &read(context, reader)?, budget),
+        ApiKey::DescribeUserScramCredentials => scram_credentials::describe(context, &read(context, reader)?, budget),
+        ApiKey::DescribeClientQuotas => quotas::describe(context, &read(context, reader)?),
+        ApiKey::DescribeDelegationToken => delegation_tokens::describe(context, &read(context, reader)?, budget),
+        ApiKey::SaslHandshake => sasl::refuse_handshake(context, &read(context, reader)?),
+        ApiKey::SaslAuthenticate => sasl::refuse_authenticate(context, &read(context, reader)?),
+        ApiKey::Produce => return produce::handle(apis, context, &read(context, reader)?, budget),
+        _ => return dispatch_to_node(apis, context, body).map(Handled::from),
+    };
+    encoded.map(now::<F>).map(Handled::from)
+}
+
+/// Dispatches the APIs that call the node, and hands all others to the controller.
+fn dispatch_to_node<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
+    let Body { reader, budget, .. } = &mut body;
+    match context.head.api {
+        ApiKey::Metadata => metadata::handle(apis, context, &read(context, reader)?, budget, Apis::handle),
+        ApiKey::FindCoordinator => find_coordinator::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::OffsetCommit => group::offset_commit::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::OffsetFetch => group::offset_fetch::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::JoinGroup => group::join::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::Heartbeat => group::heartbeat::handle(apis, context, &read(context, reader)?),
+        ApiKey::LeaveGroup => group::leave::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::SyncGroup => group::sync::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ConsumerGroupHeartbeat => {
+            group::consumer_heartbeat::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::ConsumerGroupDescribe => {
+            group::consumer_describe::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::DescribeGroups => group::describe::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ListGroups => group::list::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::DeleteGroups => group::delete::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::OffsetDelete => group::offset_delete::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::Fetch if context.is_at_controller() => {
+            fetch::handle_metadata(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::Fetch => fetch::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ShareFetch => queue::fetch::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ShareAcknowledge => queue::acknowledge::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::GetTelemetrySubscriptions => telemetry::subscribe(apis, context, &read(context, reader)?),
+        ApiKey::PushTelemetry => telemetry::push(apis, context, &read(context, reader)?),
+        ApiKey::Envelope => envelope::handle(apis, context, &read(context, reader)?, Apis::handle),
+        ApiKey::ListOffsets => list_offsets::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::DeleteRecords => delete_records::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::OffsetForLeaderEpoch => offset_for_leader_epoch::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::DescribeProducers => describe_producers::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::AlterReplicaLogDirs => alter_replica_log_dirs::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::DescribeLogDirs => describe_log_dirs::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::InitProducerId => transaction::init_producer_id::handle(apis, context, &read(context, reader)?),
+        ApiKey::AddPartitionsToTxn => {
+            transaction::add_partitions::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::AddOffsetsToTxn => transaction::add_offsets::handle(apis, context, &read(context, reader)?),
+        ApiKey::EndTxn => transaction::end::handle(apis, context, &read(context, reader)?),
+        ApiKey::WriteTxnMarkers => transaction::write_markers::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::TxnOffsetCommit => transaction::offset_commit::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::DescribeTransactions => transaction::describe::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ListTransactions => transaction::list::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs => preflight::handle(apis, context, body),
+        _ => dispatch_newer_groups(apis, context, body),
+    }
+}
+
+/// Continues [`dispatch_to_node`] with the APIs that coordinate share and streams groups.
+fn dispatch_newer_groups<'a, F: Files>(apis: &Arc<Apis<F>>, context: &Context<'a>, mut body: Body<'a>) -> Answered<F> {
+    let Body { reader, budget, .. } = &mut body;
+    match context.head.api {
+        ApiKey::ShareGroupHeartbeat => group::share::heartbeat::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::ShareGroupDescribe => group::share::describe::handle(apis, context, &read(context, reader)?, budget),
+        ApiKey::DescribeShareGroupOffsets => {
+            group::share::describe_offsets::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::AlterShareGroupOffsets => {
+            group::share::alter_offsets::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::DeleteShareGroupOffsets => {
+            group::share::delete_offsets::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::StreamsGroupHeartbeat => {
+            group::streams::heartbeat::handle(apis, context, &read(context, reader)?, budget, Apis::handle)
+        }
+        ApiKey::StreamsGroupDescribe => {
+            group::streams::describe::handle(apis, context, &read(context, reader)?, budget)
+        }
+        ApiKey::StreamsGroupTopologyDescriptionUpdate => {
+            group::streams::refuse_description(context, &read(context, reader)?).map(now::<F>)
+        }
+        ApiKey::InitializeShareGroupState => share_state::initialize(apis, context, &read(context, reader)?, budget),
+        ApiKey::ReadShareGroupState => share_state::read(apis, context, &read(context, reader)?, budget),
+        ApiKey::WriteShareGroupState => share_state::write(apis, context, &read(context, reader)?, budget),
+        ApiKey::DeleteShareGroupState => share_state::delete(apis, context, &read(context, reader)?, budget),
+        ApiKey::ReadShareGroupStateSummary => share_state::summarize(apis, context, &read(context, reader)?, budget),
+        _ => hand_over(apis, context, body),
+    }
+}
