@@ -33,7 +33,6 @@ pub struct Response {
 #[expect(missing_docs, reason = "docs/integrate/registry.md has the table of error codes")]
 pub enum Code {
     BadRequest = 400,
-    Unauthorized = 401,
     NotFound = 404,
     MethodNotAllowed = 405,
     NotAcceptable = 406,

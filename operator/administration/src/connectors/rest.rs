@@ -66,15 +66,6 @@ impl RestApi {
         self.parse(self.send(Method::GET, "/connectors", None).await?)
     }
 
-    /// Returns the status of every connector that has one, by name, in one call.
-    ///
-    /// # Errors
-    /// See [`RestApi::plugins`].
-    pub async fn statuses(&self) -> Result<Map<String, Value>, RestError> {
-        let all: Map<String, Value> = self.parse(self.send(Method::GET, "/connectors?expand=status", None).await?)?;
-        Ok(all.into_iter().filter_map(|(name, mut one)| Some((name, one.get_mut("status")?.take()))).collect())
-    }
-
     /// Returns every connector by name, each with its `status` and, under `info`, its configuration.
     ///
     /// # Errors

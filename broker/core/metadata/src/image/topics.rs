@@ -24,11 +24,6 @@ impl Topic {
     pub fn partition(&self, index: PartitionIndex) -> Option<&Arc<Partition>> {
         self.partitions.get(&index)
     }
-
-    /// Returns the replication factor. Like Kafka, it uses that of the first partition.
-    pub fn replication_factor(&self) -> usize {
-        self.partitions.first_key_value().map_or(0, |(_, partition)| partition.replicas.len())
-    }
 }
 
 /// All topics. A clone is a cheap snapshot.
