@@ -25,7 +25,6 @@ pub(crate) struct Image {
     pub(crate) as_of: Timestamp,
     /// Rises whenever a topic or a group appears, so that visitors' rights are asked for again.
     pub(crate) names_version: u64,
-    pub(crate) cluster_id: String,
     /// The operations that the console's own user may perform on the cluster.
     pub(crate) operations: Operations,
     pub(crate) brokers: Vec<Broker>,

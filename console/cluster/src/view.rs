@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_advice::{ClusterFacts, Finding, Kind, PartitionName, Report, Seen, Severity, inspect_cluster};
 use ottla_client::admin::members::{MetadataLog, Reassignment};
-use ottla_vocabulary::{NodeId, Timestamp};
+use ottla_vocabulary::NodeId;
 use serde::Serialize;
 use ts_rs::TS;
 
@@ -55,11 +55,6 @@ pub struct Traffic {
 }
 
 impl View {
-    /// Returns the time at which the image was read.
-    pub fn as_of(&self) -> Timestamp {
-        self.image.as_of
-    }
-
     /// Returns the age of the image, for a response.
     pub fn freshness(&self) -> Freshness {
         Freshness { as_of: self.image.as_of.into(), problem: self.problem.clone() }
@@ -68,11 +63,6 @@ impl View {
     /// Returns why the image is stale, if the reason is hibernation.
     pub fn hibernation(&self) -> Option<Problem> {
         self.problem.as_ref().and_then(|_| self.cluster.hibernation())
-    }
-
-    /// Returns the cluster's id.
-    pub fn cluster_id(&self) -> &str {
-        &self.image.cluster_id
     }
 
     /// Returns what the visitor may do with the cluster.

@@ -35,17 +35,17 @@ impl Brokers {
         Brokers { any, settings, connections: BTreeMap::new(), silent: Failures::new() }
     }
 
-    /// Looks up the running brokers. Returns the cluster's id, and the operations that this user may perform on it.
-    pub(crate) async fn look_up(&mut self) -> Result<(String, Operations), ClientError> {
+    /// Looks up the running brokers. Returns the operations that this user may perform on the cluster.
+    pub(crate) async fn look_up(&mut self) -> Result<Operations, ClientError> {
         let request = DescribeClusterRequest { include_cluster_authorized_operations: true, ..Default::default() };
-        let (id, operations, addresses) = self.any.call(i16::MAX, &request, read_cluster).await?;
+        let (operations, addresses) = self.any.call(i16::MAX, &request, read_cluster).await?;
         self.any.learn(&Vec::from_iter(addresses.values().cloned()));
         self.connections.retain(|id, kept| addresses.get(id).is_some_and(|one| kept.addresses() == [&**one]));
         for (id, address) in addresses {
             self.connections.entry(id).or_insert_with(|| Connection::new(vec![address], self.settings.clone()));
         }
         self.silent.clear();
-        Ok((id, operations))
+        Ok(operations)
     }
 
     /// Returns the addresses of the running brokers, first those that answer.
@@ -120,9 +120,9 @@ impl Brokers {
     }
 }
 
-fn read_cluster(answer: &Answer<'_>) -> Result<(String, Operations, BTreeMap<NodeId, String>), ClientError> {
+fn read_cluster(answer: &Answer<'_>) -> Result<(Operations, BTreeMap<NodeId, String>), ClientError> {
     let response: DescribeClusterResponse<'_> = answer.read()?;
     check("DescribeCluster", response.error_code, response.error_message.as_deref())?;
     let addresses = response.brokers.iter().map(|one| (NodeId(one.broker_id), address(&one.host, one.port))).collect();
-    Ok((response.cluster_id.to_string(), response.cluster_authorized_operations.into(), addresses))
+    Ok((response.cluster_authorized_operations.into(), addresses))
 }

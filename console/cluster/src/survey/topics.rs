@@ -26,7 +26,7 @@ pub(super) type Place = (usize, i32);
 
 /// Reads the running brokers and the topics. Figures that are read later in the round start as those of `before`.
 pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Image) -> Result<(), ClientError> {
-    (image.cluster_id, image.operations) = brokers.look_up().await?;
+    image.operations = brokers.look_up().await?;
     let (topics, failures) = brokers.ask_topics(|response| read_topics(response, before)).await?;
     image.facts.gaps.extend(failures.first().map(|failure| gap("some topics", failure)));
     image.topics = topics;

@@ -96,7 +96,7 @@ impl Visitor {
     async fn ask(&self, image: &Image) -> Result<Sight, ClientError> {
         let Connection { bootstrap, settings } = self.connection();
         let mut brokers = Brokers::new(&bootstrap, Settings { timeout: TIMEOUT, ..settings });
-        let (_, cluster) = brokers.look_up().await?;
+        let cluster = brokers.look_up().await?;
         *self.learned.lock() = brokers.ids().into_iter().filter_map(|id| brokers.address(id)).collect();
         let topics = brokers.ask_topics(read_topics).await?;
         // Somebody who may describe the cluster is listed all groups, but may not see their offsets for that reason.
