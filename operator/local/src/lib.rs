@@ -39,7 +39,7 @@ pub use supervisor::{Input, LocalError, Options, run};
 pub use view::View;
 
 /// Returns the wall-clock time.
-fn now() -> Timestamp {
+pub fn now() -> Timestamp {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }

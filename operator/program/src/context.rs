@@ -8,7 +8,7 @@ use kube::Client;
 use kube::runtime::controller::Action;
 use kube::runtime::events::{Recorder, Reporter};
 use ottla_crds::Kind;
-use ottla_vocabulary::Timestamp;
+pub(crate) use ottla_local::now;
 use tokio::sync::Semaphore;
 
 use crate::balancer::Balancers;
@@ -151,10 +151,4 @@ impl Context {
     pub(crate) fn gone(&self, kind: Kind, namespace: &str, name: &str) {
         self.retries.settled(&format!("{} {namespace}/{name}", kind.name()));
     }
-}
-
-/// Returns the wall-clock time.
-pub(crate) fn now() -> Timestamp {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }
