@@ -4,16 +4,16 @@
 //! does not keep a probe waiting.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use hyper::{Method, StatusCode, Uri};
 use ottla_probes::{Failure, OneAtATime, Response, Server, line};
 use tokio::net::TcpListener;
 
-use crate::limits::Limits;
 use crate::server::Stop;
 
 /// There are few probes and scrapers.
-const CONNECTIONS_MAX: usize = 32;
+const SERVER: Server = Server { connections_max: 32, idle_time_max: Duration::from_secs(10), log };
 
 /// The source of the responses. A process that responds at all is healthy: a restart would not bring its brokers back.
 pub trait Probes: Send + Sync + 'static {
@@ -29,10 +29,9 @@ pub trait Probes: Send + Sync + 'static {
 
 /// Serves the management port until the future is dropped. Once `stop` is requested, the process is reported as not ready.
 pub async fn serve(socket: TcpListener, stop: Stop, probes: Arc<impl Probes>) {
-    let server = Server { connections_max: CONNECTIONS_MAX, idle_time_max: Limits::default().idle_time_max, log };
     let scrapes = OneAtATime::default();
     let handler = move |method, uri| respond(Arc::clone(&probes), stop.is_requested(), scrapes.clone(), method, uri);
-    server.serve(socket, handler).await;
+    SERVER.serve(socket, handler).await;
 }
 
 async fn respond(
