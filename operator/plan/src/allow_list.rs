@@ -13,13 +13,14 @@ const NOTHING: &str = "none";
 
 /// Returns the value of the setting. Invalid entries are kept, for the caller's check of the value.
 pub fn setting(entries: &[String], process: Process) -> String {
-    let replace = |entry: &String| {
+    let replace = |entry: &str| {
         let pattern = AllowList::parse(entry).err().and_then(|_| KeyPattern::new(entry.trim()).ok());
-        let Some(pattern) = pattern else { return entry.clone() };
+        let Some(pattern) = pattern else { return entry.to_owned() };
         let names: Vec<String> = AllowList::names(process).into_iter().filter(|name| pattern.matches(name)).collect();
         if names.is_empty() { NOTHING.to_owned() } else { names.join(",") }
     };
-    entries.iter().map(replace).collect::<Vec<_>>().join(",")
+    // The reporter splits the joined list at every comma.
+    entries.iter().flat_map(|entry| entry.split(',')).map(replace).collect::<Vec<_>>().join(",")
 }
 
 #[cfg(test)]
@@ -31,7 +32,7 @@ mod tests {
         let of_bridge = |entry: &str| setting(&["a.*".to_owned(), entry.to_owned()], Process::Bridge);
         let commits = "kafka_consumer_consumer_coordinator_metrics_commit";
         assert_eq!(of_bridge("(?!.*latency).*_commit.*"), format!("a.*,{commits}"));
-        assert_eq!(of_bridge("(?=x)y"), "a.*,none");
+        assert_eq!(of_bridge("b, (?=x)y"), "a.*,b,none");
         assert_eq!(of_bridge(".*_commit.*"), "a.*,.*_commit.*");
         assert_eq!(of_bridge("b["), "a.*,b[");
     }
