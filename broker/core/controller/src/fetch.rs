@@ -10,13 +10,16 @@ use ottla_config::BrokerConfig;
 use ottla_metadata::SnapshotId;
 use ottla_peers::network::Address;
 use ottla_peers::{PeerAnswer, PeerError};
-use ottla_quorum::{Event, FetchAnswer, LogEnd, LogView, Refusal, Role};
-use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Now, Offset};
+use ottla_quorum::{EpochState, Event, FetchAnswer, LogEnd, LogView, Refusal, Role};
+use ottla_records::BatchHeader;
+use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, Now, Offset};
 use ottla_waiting::{Work, before};
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use ottla_wire::fetch_response::PartitionData;
 use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
 
 use crate::fetch_snapshot::SnapshotNotFetched;
+use crate::history::{Comparison, compare};
 use crate::metadata_log::{METADATA_TOPIC, METADATA_TOPIC_ID};
 use crate::outbox::epoch_state_of;
 use crate::thread::TURNS_ONLY;
@@ -34,6 +37,9 @@ pub(crate) struct Fetch {
     pub(crate) to: Address,
     pub(crate) end: LogEnd,
     pub(crate) epoch: LeaderEpoch,
+    /// Set if the fetch asks for our last committed batch, to compare it with the leader's.
+    compared: Option<BatchHeader>,
+    began: Instant,
     request: FetchRequest<'static>,
 }
 
@@ -49,6 +55,8 @@ pub(crate) enum Wanted {
 /// What to do after a response.
 pub(crate) enum Next {
     Fetch,
+    /// Fetch from the same address, whose node has passed the comparison.
+    Resume,
     /// Fetch a snapshot, because the leader's log begins later.
     Snapshot(SnapshotId),
     /// Retry after this time.
@@ -58,11 +66,15 @@ pub(crate) enum Next {
 impl<F: Files> ControllerThread<F> {
     /// Fetches until the controller has stopped.
     pub async fn keep_fetching(self: Arc<Self>) {
-        // Number of consecutive failures.
-        let mut failures = 0;
+        // The number of consecutive failures, and whether the last request was one.
+        let (mut failures, mut has_failed) = (0, false);
         loop {
             let seen = self.tail.read(|tail| tail.epoch_state);
-            let wanted = self.submit(move |controller, config, _| controller.next_fetch(config, failures)).await;
+            let wanted = self.submit(move |controller, config, now| {
+                controller.followed_at = controller.followed_at.filter(|_| !has_failed);
+                controller.next_fetch(config, failures, now)
+            });
+            let wanted = wanted.await;
             let changed = self.tail.until(TURNS_ONLY, |tail, _| (tail.epoch_state != seen).then_some(()));
             let fetch = match wanted {
                 Some(Wanted::Fetch(fetch)) => fetch,
@@ -78,7 +90,11 @@ impl<F: Files> ControllerThread<F> {
             };
             // A fetch from a hanging leader is abandoned as soon as another leader is known.
             let Some(next) = before(changed, self.fetch(*fetch)).await else { continue };
-            failures = if let Next::RetryAfter(_) = next { failures + 1 } else { 0 };
+            (failures, has_failed) = match next {
+                Next::RetryAfter(_) => (failures + 1, true),
+                Next::Resume => (failures, false),
+                Next::Fetch | Next::Snapshot(_) => (0, false),
+            };
             if let Next::RetryAfter(time) = next {
                 self.disks.sleep(time).await;
             }
@@ -124,7 +140,7 @@ impl<F: Files> ControllerThread<F> {
 
 impl<F: Files> Controller<F> {
     /// Returns the next fetch. After failures, an observer asks other nodes for the leader.
-    pub(crate) fn next_fetch(&mut self, config: &BrokerConfig, failures: usize) -> Wanted {
+    pub(crate) fn next_fetch(&mut self, config: &BrokerConfig, failures: usize, now: Now) -> Wanted {
         let votes = self.quorum.is_voter();
         if self.failure.is_some() || self.quorum.is_leader() {
             return Wanted::Nothing;
@@ -143,11 +159,13 @@ impl<F: Files> Controller<F> {
         };
         let Some(to) = leader.or_else(|| self.discovery_target(config, failures)) else { return Wanted::Nothing };
         let (end, epoch, own) = (self.log.end(), self.quorum.epoch(), self.quorum.own_key());
+        let compared = self.batch_to_compare(config, now.instant);
+        let from = compared.map_or(end, |batch| LogEnd::new(batch.partition_leader_epoch, batch.base_offset));
         let partition = FetchPartition {
             partition: 0,
             current_leader_epoch: epoch.0,
-            fetch_offset: end.offset.0,
-            last_fetched_epoch: end.epoch.0,
+            fetch_offset: from.offset.0,
+            last_fetched_epoch: from.epoch.0,
             partition_max_bytes: i32::MAX,
             replica_directory_id: own.directory,
             high_watermark: self.quorum.high_watermark().unwrap_or(Offset::NONE).0,
@@ -166,7 +184,7 @@ impl<F: Files> Controller<F> {
             topics: vec![topic].into(),
             ..FetchRequest::default()
         };
-        Wanted::Fetch(Box::new(Fetch { to, end, epoch, request }))
+        Wanted::Fetch(Box::new(Fetch { to, end, epoch, compared, began: now.instant, request }))
     }
 
     /// Returns a node that may know the leader, a different one for each attempt.
@@ -209,8 +227,50 @@ impl<F: Files> Controller<F> {
             && self.quorum.epoch() == epoch_state.epoch
             && self.log.end() == fetch.end
             && refusal.is_none();
-        if follows
-            && let Some(Records::Bytes(records)) = partition_data.records.filter(|records| !records.is_empty())
+        if refusal == Some(Refusal::UnknownLeaderEpoch) {
+            self.on_older_epoch(config, &fetch.to, epoch_state, now.instant);
+        }
+        match fetch.compared {
+            Some(own) if follows => self.on_compared(config, compare(&own, &partition_data), epoch_state, now),
+            None if follows => {
+                (self.followed_at, self.outdated_leader) = (Some(fetch.began), None);
+                self.on_records(config, &partition_data, epoch_state, now)
+            }
+            _ => {
+                let known = (self.quorum.epoch(), self.quorum.leader());
+                let answer = FetchAnswer { epoch_state, refusal, high_watermark: None, diverging: None };
+                self.on_event(config, Event::FetchAnswer(answer), now);
+                // Nodes that do not lead respond immediately, so wait before asking again unless a leader was learned.
+                let is_new = known != (self.quorum.epoch(), self.quorum.leader());
+                if refusal.is_some() && !is_new { Next::RetryAfter(config.quorum.retry_backoff) } else { Next::Fetch }
+            }
+        }
+    }
+
+    /// Handles the leader's response to a fetch of our last committed batch.
+    fn on_compared(&mut self, config: &BrokerConfig, found: Comparison, epoch_state: EpochState, now: Now) -> Next {
+        match found {
+            Comparison::Passed => {
+                let alive = FetchAnswer { epoch_state, refusal: None, high_watermark: None, diverging: None };
+                self.on_event(config, Event::FetchAnswer(alive), now);
+                self.followed_at = Some(now.instant);
+                return Next::Resume;
+            }
+            Comparison::Failed => drop(self.diverge()),
+            Comparison::Repeat => {}
+        }
+        Next::RetryAfter(config.quorum.retry_backoff)
+    }
+
+    /// Handles the leader's response to a fetch from our log end.
+    fn on_records(
+        &mut self,
+        config: &BrokerConfig,
+        partition_data: &PartitionData<'_>,
+        epoch_state: EpochState,
+        now: Now,
+    ) -> Next {
+        if let Some(Records::Bytes(records)) = partition_data.records.filter(|records| !records.is_empty())
             && let Err(error) = self.append_fetched(config, records, now)
         {
             tracing::error!("append to the metadata log: {error}");
@@ -222,28 +282,21 @@ impl<F: Files> Controller<F> {
         let high_watermark = Offset(partition_data.high_watermark);
         // A leader reports a high watermark only once it knows everything that is committed. The local log may be far
         // behind it.
-        if follows && Offset::ZERO <= high_watermark {
+        if Offset::ZERO <= high_watermark {
             self.first_high_watermark.get_or_insert(high_watermark);
         }
         // The leader's high watermark is valid here only if the logs agree.
-        let high_watermark =
-            Some(high_watermark).filter(|offset| follows && !needs_snapshot && Offset::ZERO <= *offset);
-        let diverging = partition_data.diverging_epoch;
+        let high_watermark = Some(high_watermark).filter(|offset| !needs_snapshot && Offset::ZERO <= *offset);
+        let diverging = &partition_data.diverging_epoch;
         let diverging = LogEnd::new(LeaderEpoch(diverging.epoch), Offset(diverging.end_offset));
         let answer = FetchAnswer {
             epoch_state,
-            refusal,
+            refusal: None,
             high_watermark,
             diverging: Some(diverging).filter(|diverging| LeaderEpoch(0) <= diverging.epoch),
         };
-        let known = (self.quorum.epoch(), self.quorum.leader());
         self.on_event(config, Event::FetchAnswer(answer), now);
-        if follows && needs_snapshot {
-            return Next::Snapshot(SnapshotId { end, epoch });
-        }
-        // Nodes that do not lead respond immediately, so wait before asking again unless a leader was learned.
-        let is_new = known != (self.quorum.epoch(), self.quorum.leader());
-        if refusal.is_some() && !is_new { Next::RetryAfter(config.quorum.retry_backoff) } else { Next::Fetch }
+        if needs_snapshot { Next::Snapshot(SnapshotId { end, epoch }) } else { Next::Fetch }
     }
 
     /// Appends fetched records. A disk error stops this controller, unless it is transient.
@@ -290,16 +343,10 @@ impl<F: Files> Controller<F> {
         &mut self,
         config: &BrokerConfig,
         id: SnapshotId,
+        bytes: &[u8],
         now: Now,
     ) -> Result<(), MetadataLogError> {
-        if id.end < self.log.high_watermark() {
-            return Err(MetadataLogError::Damaged(
-                self.log.folder().to_owned(),
-                "the leader's snapshot ends before the high watermark".into(),
-            ));
-        }
-        let bytes = self.log.read_snapshot(id)?.unwrap_or_default();
-        let read = ottla_metadata::snapshot::read_quorum(&bytes);
+        let read = ottla_metadata::snapshot::read_quorum(bytes);
         let quorum =
             read.map_err(|error| MetadataLogError::Damaged(self.log.folder().to_owned(), error.to_string()))?;
         self.log.continue_after(id, now)?;

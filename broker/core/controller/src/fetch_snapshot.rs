@@ -80,14 +80,15 @@ impl<F: Files> ControllerThread<F> {
         // One job does both steps, so they complete even if this future is dropped because the leader changed.
         let this = Arc::clone(self);
         let finishing = self.disks.later(METADATA_DISK, Work::Upkeep, move || {
-            file.verify()?;
+            let bytes = file.verify()?;
             let taken = this.act(|controller, config, now| {
                 // Another leader's log may differ, and records fetched from it may be committed by now.
                 if !controller.follows_in(epoch) {
                     return Err(SnapshotNotFetched::Outdated);
                 }
+                controller.check_snapshot(id, &bytes)?;
                 file.finish()?;
-                Ok(controller.on_snapshot_fetched(config, id, now)?)
+                Ok(controller.on_snapshot_fetched(config, id, &bytes, now)?)
             });
             taken.unwrap_or(Err(SnapshotNotFetched::Stopped))
         });

@@ -100,7 +100,11 @@ impl<F: Files> Controller<F> {
             return None; // a failed controller must not vote or acknowledge
         }
         let draw = self.entropy.draw() as u32;
+        let asks_for_vote = matches!(event, Event::VoteRequest(_));
         let actions = self.quorum.step(now, draw, &self.log, event);
+        if asks_for_vote {
+            self.explain_abstention();
+        }
         self.perform(config, actions, now).unwrap_or_else(|error| {
             self.fail(&error.to_string());
             None
@@ -130,12 +134,16 @@ impl<F: Files> Controller<F> {
                     if self.quorum.is_leader() {
                         self.first_high_watermark.get_or_insert(offset);
                     }
+                    if self.has_caught_up() {
+                        self.log.evidence.clear_marks();
+                    }
                     if let Some(leading) = &mut self.leading {
                         leading.uncommitted.on_commit(offset, now.instant, &mut self.counts);
                     }
                 }
                 Action::LeaderChanged(epoch_state) => {
                     self.round = round; // earlier requests to other voters are obsolete
+                    self.followed_at = None;
                     tracing::info!(epoch = epoch_state.epoch.0, leader = ?epoch_state.leader.map(|leader| leader.0), "the metadata quorum changed");
                     if !self.quorum.is_leader() {
                         self.last_leader = epoch_state.leader.or(self.last_leader);
@@ -155,6 +163,7 @@ impl<F: Files> Controller<F> {
 
     /// Truncates records that the leader does not have. They were never committed, so no client has seen them.
     fn truncate(&mut self, config: &BrokerConfig, end: Offset, now: Now) -> Result<(), MetadataLogError> {
+        self.check_truncation(end)?;
         tracing::info!(end = end.0, "truncating the metadata log to match the leader");
         self.log.truncate(end, now)?;
         if self.voters.truncate(end) {
@@ -196,7 +205,7 @@ impl<F: Files> Controller<F> {
 
     /// Makes this controller active. On an empty log it first appends the bootstrap records.
     fn activate(&mut self, config: &BrokerConfig, now: Now) -> Result<(), MetadataLogError> {
-        let state = self.replay_all()?;
+        let state = self.replay_until(self.log.end_offset())?;
         let in_transaction = state.open_transaction().is_some();
         let kraft_version = self.voters.latest().kraft_version;
         let mut sessions = Sessions::begin(state.image(), config.session.session_timeout, now.instant);
@@ -232,16 +241,16 @@ impl<F: Files> Controller<F> {
         Ok(())
     }
 
-    /// Returns the state of the whole log, including uncommitted records. Continues from the image that this node has
-    /// already replayed.
-    fn replay_all(&mut self) -> Result<Metadata, MetadataLogError> {
+    /// Returns the state of the log up to `end`, committed or not. Continues from the image that this node has already
+    /// replayed.
+    pub(crate) fn replay_until(&mut self, end: Offset) -> Result<Metadata, MetadataLogError> {
         let mut state = Metadata::from(self.view.image().as_ref().clone());
         if let Some(id) = self.log.latest_snapshot_id().filter(|id| state.image().end < id.end) {
             let bytes = self.log.read_snapshot(id)?.unwrap_or_default();
             let read = ottla_metadata::snapshot::read_snapshot(id, &bytes);
             state = read.map_err(|error| MetadataLogError::Damaged(self.log.folder().to_owned(), error.to_string()))?.0;
         }
-        self.log.replay(&mut state, self.log.end_offset(), &mut |_, _| {})?;
+        self.log.replay(&mut state, end, &mut |_, _| {})?;
         Ok(state)
     }
 
@@ -253,7 +262,9 @@ impl<F: Files> Controller<F> {
     }
 
     pub(crate) fn fail(&mut self, why: &str) {
-        tracing::error!("the metadata log can no longer be written: {why}");
+        if self.failure.as_deref() != Some(why) {
+            tracing::error!("the metadata log can no longer be written: {why}");
+        }
         self.failure.get_or_insert_with(|| why.to_owned());
         self.deactivate();
     }

@@ -11,15 +11,18 @@
 //!
 //! Reading order: `lead` (the quorum's actions), `append` (writing decisions), `brokers` and `queries` (incoming
 //! requests), `outbox`, `fetch` and `fetch_snapshot` (outgoing requests), `voters`, `membership` and `static_quorum`
-//! (the voter set), `thread`, `metadata_log` and `snapshot` (files). The rest of the node uses `open`, `replay` (committed records) and
-//! `client` (requests to the active controller), through which `register` and `join` announce this controller.
+//! (the voter set), `history` (leaders that lack committed records), `thread`, `metadata_log`, `evidence` and `snapshot`
+//! (files). The rest of the node uses `open`, `replay` (committed records) and `client` (requests to the active controller),
+//! through which `register` and `join` announce this controller.
 
 mod append;
 mod brokers;
 mod client;
 mod create_topics;
+mod evidence;
 mod fetch;
 mod fetch_snapshot;
+mod history;
 mod join;
 mod lead;
 mod membership;
@@ -56,6 +59,7 @@ use ottla_wire::ErrorCode;
 
 pub use self::brokers::Replied;
 pub use self::client::OWN_TIMEOUT;
+use self::history::OutdatedLeader;
 pub use self::membership::VoterChange;
 use self::metadata_log::MetadataLog;
 pub use self::metadata_log::{METADATA_TOPIC, METADATA_TOPIC_ID, MetadataLogError, metadata_partition};
@@ -107,6 +111,10 @@ pub struct Controller<F: Files> {
     reported_leader: Option<(NodeId, Address)>,
     /// The last known leader.
     last_leader: Option<NodeId>,
+    /// When the latest fetch from a leader with our history began; `None` after an interruption.
+    followed_at: Option<Instant>,
+    outdated_leader: Option<OutdatedLeader>,
+    has_explained_abstention: bool,
     /// The connection of each broker's latest heartbeat.
     connections: BTreeMap<SocketAddr, NodeId>,
     /// A flush is in progress.
@@ -174,7 +182,12 @@ impl<F: Files> Controller<F> {
             fetch: config.quorum.fetch_timeout,
             election_backoff_max: config.quorum.election_backoff_max,
         };
-        let (stored, electorate) = (log.election_state()?, voters.latest().voters.clone());
+        // A broker forgets the epoch of a leader with another history, which restored controllers may never reach.
+        let stored = log.election_state()?.filter(|_| config.roles.controller || !log.evidence.is_diverged());
+        let electorate = voters.latest().voters.clone();
+        if config.roles.controller && log.end_offset() == Offset::ZERO && !electorate.is_only(&key) {
+            log.evidence.mark_new()?;
+        }
         let (quorum, actions) = Quorum::open(own, timeouts, electorate, stored, now, entropy.draw() as u32, &log);
         let mut controller = Controller {
             cluster_id,
@@ -194,6 +207,9 @@ impl<F: Files> Controller<F> {
             outbox: Vec::new(),
             round: 0,
             reported_leader: None,
+            followed_at: None,
+            outdated_leader: None,
+            has_explained_abstention: false,
             connections: BTreeMap::new(),
             flushing: false,
             unflushed: false,

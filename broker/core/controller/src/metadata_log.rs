@@ -10,13 +10,15 @@ use ottla_commit_log::{
     AppendError, FileError, Files, FlushOutcome, FlushWork, Log, LogDirectory, LogFile, LogSettings, NewBatch, Origin,
     ReadLimits, SpanOf,
 };
+use ottla_config::ottla::ACCEPT_METADATA_LOSS;
 pub use ottla_metadata::METADATA_TOPIC;
 use ottla_metadata::log::{Control, LogError, read_controls, replay_batch};
 use ottla_metadata::{Metadata, SnapshotId};
 use ottla_quorum::{ElectionState, LogEnd, LogView};
-use ottla_records::{BatchView, Decompressor, batches};
+use ottla_records::{BatchHeader, BatchView, Decompressor, batches};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
 
+use crate::evidence::Evidence;
 use crate::snapshot_file::{SnapshotFile, is_unfinished, remove_unfinished};
 
 /// The file that holds the quorum's persistent election state.
@@ -52,6 +54,13 @@ pub enum MetadataLogError {
     /// Committed records cannot be read.
     #[error("cannot read the committed records in {}", .0.display())]
     Unreadable(PathBuf),
+    /// The leader lacks some of the committed records before this offset.
+    #[error(
+        "the active controller lacks metadata that this node has seen committed (up to offset {0}), so controllers must have \
+         started on empty or older disks. This node's metadata and partitions are untouched. Restore the controllers' disks, \
+         or set {ACCEPT_METADATA_LOSS}=true to give up that metadata and the topics that the controllers do not know"
+    )]
+    Diverged(Offset),
 }
 
 /// The metadata log and its snapshots.
@@ -66,6 +75,9 @@ pub(crate) struct MetadataLog<F: Files> {
     fetched: Option<SnapshotId>,
     /// The bytes appended since the latest snapshot. After a restart it starts at the size of the log.
     bytes_since_snapshot: u64,
+    /// The highest known high watermark, also of earlier processes. The log's own starts low, until a leader confirms it.
+    committed: LogEnd,
+    pub(crate) evidence: Evidence<F>,
 }
 
 impl<F: Files> MetadataLog<F> {
@@ -107,7 +119,17 @@ impl<F: Files> MetadataLog<F> {
         // Fetches and vote requests report the log end, which must therefore survive a power failure.
         log.flush()?;
         let bytes_since_snapshot = log.bytes();
-        Ok(MetadataLog { files: files.clone(), folder, log, snapshots, fetched: None, bytes_since_snapshot })
+        let evidence = Evidence::open(files, &folder, |name| names.iter().any(|entry| entry.name == name));
+        let (files, committed) = (files.clone(), LogEnd::default());
+        let mut log =
+            MetadataLog { files, folder, log, snapshots, fetched: None, bytes_since_snapshot, committed, evidence };
+        // A broker does not sync its log, so a power failure may have taken committed records.
+        if let Some(stored) =
+            log.evidence.read_committed().filter(|stored| log.end_of(stored.epoch).epoch == stored.epoch)
+        {
+            log.committed = stored.min(log.end_of(stored.epoch));
+        }
+        Ok(log)
     }
 
     pub(crate) fn latest_snapshot_id(&self) -> Option<SnapshotId> {
@@ -180,6 +202,29 @@ impl<F: Files> MetadataLog<F> {
 
     pub(crate) fn advance_high_watermark(&mut self, offset: Offset) {
         self.log.advance_high_watermark(offset);
+        if self.committed.offset < offset
+            && let Some(epoch) = self.log.epochs().epoch_of(Offset(offset.0 - 1))
+        {
+            self.committed = LogEnd::new(epoch, offset);
+            self.evidence.write_committed(self.committed);
+        }
+    }
+
+    /// Returns the end of the records that this node has ever known to be committed.
+    pub(crate) fn committed(&self) -> LogEnd {
+        self.committed.max(self.latest_snapshot().unwrap_or_default())
+    }
+
+    /// Reads the header of the last of those records' batches. Returns `None` if only a snapshot has it.
+    pub(crate) fn last_committed_batch(&mut self) -> Result<Option<BatchHeader>, MetadataLogError> {
+        let end = self.committed().offset;
+        if end <= self.start_offset() {
+            return Ok(None);
+        }
+        let Some(span) = self.read(Offset(end.0 - 1), end, 1)? else { return Ok(None) };
+        let bytes = span.read()?;
+        let batch = batches(&bytes).next().and_then(Result::ok).filter(|batch| batch.check_crc().is_ok());
+        Ok(batch.map(|batch| *batch.header()))
     }
 
     /// Returns the offset up to which the log is durable.
@@ -391,6 +436,10 @@ impl<F: Files> LogView for MetadataLog<F> {
 
     fn latest_snapshot(&self) -> Option<LogEnd> {
         self.snapshots.last().map(log_end)
+    }
+
+    fn is_new(&self) -> bool {
+        self.evidence.is_new()
     }
 }
 

@@ -4,15 +4,19 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_commit_log::files::read_whole;
-use ottla_commit_log::{Files, LogDirectory, LogSettings};
+use ottla_commit_log::layout::stray_folder;
+use ottla_commit_log::{FileError, Files, LogDirectory, LogSettings};
 use ottla_config::BrokerConfig;
+use ottla_config::ottla::ACCEPT_METADATA_LOSS;
+use ottla_metadata::SnapshotId;
 use ottla_metadata::decide::Record;
 use ottla_peers::{ClusterView, Peers};
 use ottla_quorum::ReplicaKey;
 use ottla_vocabulary::Uuid;
 use ottla_waiting::{Disks, Entropy};
 
-use crate::metadata_log::MetadataLog;
+use crate::evidence::has_diverged;
+use crate::metadata_log::{MetadataLog, metadata_partition};
 use crate::{Controller, ControllerSetup, ControllerThread, MetadataLogError};
 
 impl<F: Files> ControllerThread<F> {
@@ -30,6 +34,12 @@ impl<F: Files> ControllerThread<F> {
     ) -> Result<Arc<ControllerThread<F>>, MetadataLogError> {
         let (config, now) = (view.config(), disks.runtime().now());
         let directory_id = directory.meta().and_then(|meta| meta.directory_id).unwrap_or(Uuid::ZERO);
+        if config.ottla.accepts_metadata_loss {
+            tracing::warn!(
+                "{ACCEPT_METADATA_LOSS} lets an emptied controller erase topics; remove it once this node runs"
+            );
+            set_diverged_log_aside(files, directory.path(), entropy.uuid())?;
+        }
         let setup = ControllerSetup {
             config: &config,
             cluster_id: view.identity.cluster_id.clone(),
@@ -41,6 +51,25 @@ impl<F: Files> ControllerThread<F> {
         };
         Ok(ControllerThread::new(Controller::open(setup, now)?, view, peers, disks))
     }
+}
+
+/// Renames a log that has diverged from its leader's as a stray, and leaves the folder as it was after formatting.
+fn set_diverged_log_aside<F: Files>(files: &F, directory: &Path, unique: Uuid) -> Result<(), FileError> {
+    let partition = metadata_partition();
+    let (folder, stray) = (directory.join(partition.to_string()), directory.join(stray_folder(&partition, unique)));
+    if !has_diverged(files, &folder)? {
+        return Ok(());
+    }
+    tracing::warn!(to = %stray.display(), "renaming the metadata log, whose committed records the controllers have lost");
+    files.rename(&folder, &stray)?;
+    files.create_folder(&folder)?;
+    files.sync_folder(directory)?;
+    // The bootstrap snapshot names the initial voters.
+    let bootstrap = SnapshotId::BOOTSTRAP.file_name();
+    if files.facts(&stray.join(&bootstrap))?.is_some() {
+        files.rename(&stray.join(&bootstrap), &folder.join(&bootstrap))?;
+    }
+    Ok(())
 }
 
 /// The bootstrap file that Kafka before 4.4 wrote next to the metadata log, and a sanity limit for its size.

@@ -51,12 +51,13 @@ impl<F: Files> SnapshotFile<F> {
         Ok(())
     }
 
-    /// Verifies the bytes that were written. Once a snapshot has its final name it replaces the log, and a node cannot
-    /// start from a corrupt one.
-    pub(crate) fn verify(&self) -> Result<(), MetadataLogError> {
+    /// Verifies and returns the bytes that were written. Once a snapshot has its final name it replaces the log, and a
+    /// node cannot start from a corrupt one.
+    pub(crate) fn verify(&self) -> Result<Vec<u8>, MetadataLogError> {
         let path = self.folder.join(self.id.file_name() + UNFINISHED);
         let bytes = read_whole(&self.files, &path, SNAPSHOT_BYTES_MAX)?.unwrap_or_default();
-        verify_snapshot(&bytes).map_err(|error| MetadataLogError::Damaged(path, error.to_string()))
+        verify_snapshot(&bytes).map_err(|error| MetadataLogError::Damaged(path, error.to_string()))?;
+        Ok(bytes)
     }
 
     /// Syncs the snapshot and renames it to its final name.

@@ -82,6 +82,7 @@ impl From<MetadataLogError> for BootError {
             MetadataLogError::File(error) => BootError::File(error),
             MetadataLogError::Damaged(path, why) => BootError::Damaged(path, why),
             MetadataLogError::Unreadable(path) => BootError::Unreadable(path),
+            MetadataLogError::Diverged(_) => BootError::MetadataLog(error.to_string()),
         }
     }
 }

@@ -45,7 +45,8 @@ pub enum Action {
     AppendEpochStart(EpochStart),
     /// The log is committed up to this offset.
     AdvanceHighWatermark(Offset),
-    /// Truncate the log to this offset, because the leader does not have the later records.
+    /// Truncate the log to this offset, because the leader does not have the later records. If one of them is
+    /// committed, the quorum has lost data, and the replica must stop instead.
     Truncate(Offset),
     /// The leader has changed, or is now unknown. If this node was the leader, it drops its state.
     LeaderChanged(EpochState),

@@ -38,6 +38,12 @@ pub trait LogView {
 
     /// Returns the newest snapshot, not counting the bootstrap snapshot 0-0.
     fn latest_snapshot(&self) -> Option<LogEnd>;
+
+    /// Returns whether the log began empty and has never caught up with a leader. Its replica may have lost a disk, and
+    /// with it records that it had acknowledged.
+    fn is_new(&self) -> bool {
+        false
+    }
 }
 
 /// How a follower's log relates to the leader's at its fetch offset.

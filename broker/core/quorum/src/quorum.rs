@@ -1,11 +1,14 @@
 //! The state machine of one replica: construction, accessors, the step function, and the rules that steps share. Event
-//! handlers are in `events`, and role changes in `transitions`.
+//! handlers are in `events`, role changes in `transitions`, and the votes of a replica with a new log in `new_voter`.
 //!
 //! A step takes an event, the time, a random number for election timeouts and a view of the log, and returns actions.
 //! The rules are named as in KIP-595, 853 and 996. Where Kafka 4.4's code differs from a KIP, we follow the code.
 
 mod events;
+mod new_voter;
 mod transitions;
+
+use std::collections::BTreeMap;
 
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, Now, Offset};
 
@@ -52,6 +55,8 @@ pub struct Quorum {
     role: Role,
     high_watermark: Option<Offset>,
     synced: Offset,
+    /// The log ends in the latest vote requests of the other voters. They are recorded only while our log is new.
+    reported_ends: BTreeMap<NodeId, LogEnd>,
 }
 
 /// The inputs of one step other than the event, and its actions.
@@ -84,6 +89,7 @@ impl Quorum {
             role: waiting(None, stored.voted),
             high_watermark: None,
             synced: log.end().offset,
+            reported_ends: BTreeMap::new(),
         };
         let mut step = Step { now, draw, log, actions: Vec::new() };
         let key = quorum.own.key;

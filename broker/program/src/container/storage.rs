@@ -84,9 +84,7 @@ pub(crate) fn format(environment: &Environment, config: &BrokerConfig) -> Result
         return Ok(Vec::new());
     }
     if !config.roles.broker && only_voter(config).is_ok() {
-        tracing::warn!(
-            "founding a cluster; brokers with the data of an earlier one of this id will set their partitions aside"
-        );
+        tracing::warn!("founding a cluster; brokers with the data of an earlier one of this id will refuse to join it");
     }
     let (voters, users) = (voters(environment, config)?, credentials::scram_users(environment, config)?);
     let how = Format { cluster_id, voters, features: Vec::new(), users, ignore_formatted: true };
@@ -154,10 +152,6 @@ fn voters(environment: &Environment, config: &BrokerConfig) -> Result<InitialVot
         return Ok(InitialVoters::Unknown);
     }
     if let Some(named) = environment.get("KAFKA_INITIAL_CONTROLLERS") {
-        tracing::warn!(
-            "founding the quorum; remove KAFKA_INITIAL_CONTROLLERS once it runs, or a controller that loses its disk can \
-             erase committed metadata"
-        );
         return Ok(InitialVoters::Named(named.split(',').map(voter).collect::<Result<_>>()?));
     }
     if only_voter(config).is_ok() {

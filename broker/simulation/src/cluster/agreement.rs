@@ -36,6 +36,8 @@ pub(super) struct Agreement {
     lossy: BTreeMap<i32, bool>,
     /// Set once all replicas are in sync, until a node may lose records.
     pub(super) is_whole_since_last_loss: bool,
+    /// Set after a fault that the invariants do not allow for.
+    pub(super) is_void: bool,
 }
 
 impl Agreement {
@@ -49,6 +51,7 @@ impl Agreement {
             partitions: BTreeMap::new(),
             lossy: BTreeMap::new(),
             is_whole_since_last_loss: true,
+            is_void: false,
         }
     }
 
@@ -122,6 +125,9 @@ impl Agreement {
     /// # Errors
     /// If a node contradicts another node or the history.
     pub(super) fn check(&mut self, members: &[Member]) -> Kept {
+        if self.is_void {
+            return Ok(());
+        }
         for member in members {
             self.check_node(member)?;
             // Once the node runs again, the controller knows about its unclean shutdown.

@@ -43,6 +43,8 @@ pub(super) struct Member {
     pub(super) id: i32,
     properties: String,
     config: BrokerConfig,
+    /// The voters with which its first disk was formatted.
+    initial_voters: InitialVoters,
     pub(super) disk: SimulatedDisk,
     pub(super) store: Option<SimulatedStore>,
     used_percents: Option<[u64; 2]>,
@@ -65,6 +67,15 @@ impl Cluster {
     /// Makes the [`DIRECTORIES`] of a node report that they are this full, from its next start on.
     pub fn set_used_percents(&mut self, place: usize, percents: [u64; 2]) {
         self.members[place].used_percents = Some(percents);
+    }
+
+    /// Kills a process and formats a new disk exactly like its first, as a container does. Committed records may be lost
+    /// then, so the nodes are not compared from here on.
+    pub fn format_again(&mut self, place: usize) {
+        self.lose_disk(place);
+        self.agreement.is_void = true;
+        let member = &mut self.members[place];
+        member.disk = formatted(&member.config, member.initial_voters.clone(), &[], &mut self.random, self.now);
     }
 }
 
@@ -112,11 +123,12 @@ pub(super) fn all(
                 _ if is_controller => voters.clone(),
                 _ => InitialVoters::Unknown,
             };
-            let disk = formatted(&config, voters, features, random, now);
+            let disk = formatted(&config, voters.clone(), features, random, now);
             Member {
                 id,
                 properties,
                 config,
+                initial_voters: voters,
                 disk,
                 runtime,
                 store: None,

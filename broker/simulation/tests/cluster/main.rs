@@ -12,6 +12,7 @@ mod forwarding;
 mod history;
 mod interruptions;
 mod lanes;
+mod lost_controllers;
 mod lost_disks;
 mod moves;
 mod mutants;

@@ -16,7 +16,7 @@ use ottla_wire::{
 };
 
 /// Creates a topic through this node. Returns `None` on a timeout.
-fn create(cluster: &mut Cluster, place: usize, name: &str) -> Kept<Option<ErrorCode>> {
+pub(crate) fn create(cluster: &mut Cluster, place: usize, name: &str) -> Kept<Option<ErrorCode>> {
     let topic =
         CreatableTopic { name: name.into(), num_partitions: 1, replication_factor: 1, ..CreatableTopic::default() };
     let request = CreateTopicsRequest { topics: vec![topic].into(), timeout_ms: 5000, validate_only: false };
@@ -25,7 +25,7 @@ fn create(cluster: &mut Cluster, place: usize, name: &str) -> Kept<Option<ErrorC
     Ok(response.topics.iter().next().map(|topic| ErrorCode::from_code(topic.error_code)))
 }
 
-fn started(layout: Layout, seed: u64) -> Cluster {
+pub(crate) fn started(layout: Layout, seed: u64) -> Cluster {
     let mut cluster = Cluster::new(layout, seed);
     cluster.start_all();
     let serve = |cluster: &Cluster| (0..cluster.len()).all(|place| cluster.serves(place));

@@ -42,8 +42,12 @@ pub struct OttlaConfig {
     pub lag: Option<LagConfig>,
     /// The settings of schema validation.
     pub schemas: SchemaConfig,
+    /// `ottla.accept.metadata.loss`: whether a node gives up committed metadata that the controllers have lost.
+    pub accepts_metadata_loss: bool,
 }
 
+/// The key of [`OttlaConfig::accepts_metadata_loss`].
+pub const ACCEPT_METADATA_LOSS: &str = "ottla.accept.metadata.loss";
 /// The key of [`OttlaConfig::log_format`].
 pub const LOG_FORMAT: &str = "ottla.log.format";
 /// The key of [`OttlaConfig::log_levels`].
@@ -81,6 +85,14 @@ pub const KEYS: &[(&str, &str, &str, &str)] = &[
         "compat",
         "Which topic keys turn [schema validation](../../integrate/schema-validation.md) on: none, only Redpanda's, or also Confluent's. It can be \
          changed dynamically.",
+    ),
+    (
+        ACCEPT_METADATA_LOSS,
+        "true, false",
+        "false",
+        "Whether a node that has stopped because the controllers lack committed metadata gives that metadata up at its next start. \
+         Its copy of the metadata log and the partitions that the controllers do not know are renamed to `*-stray`. Remove the key \
+         afterwards.",
     ),
     (
         emptied::KEY,
@@ -246,6 +258,11 @@ impl OttlaConfig {
             None | Some("text") => {}
             Some("json") => config.log_format = LogFormat::Json,
             Some(other) => refuse(LOG_FORMAT, other),
+        }
+        match file.get(ACCEPT_METADATA_LOSS).map(|text| text.trim().to_lowercase()).as_deref() {
+            None | Some("false") => {}
+            Some("true") => config.accepts_metadata_loss = true,
+            Some(other) => refuse(ACCEPT_METADATA_LOSS, other),
         }
         // Like super.users, these cannot be changed by a request.
         let mut principals = |key: &str, text: &str| {

@@ -78,3 +78,24 @@ fn a_fetched_snapshot_is_verified_and_a_failed_one_leaves_no_file() {
     log.abandon_snapshot();
     assert_eq!(unfinished(&log), 0);
 }
+
+#[test]
+fn the_committed_offset_survives_a_restart_unless_its_file_or_its_records_are_damaged() {
+    let folder = tempfile::tempdir().unwrap();
+    let reopen = || open(folder.path(), LogSettings::default());
+    let mut log = reopen();
+    log.append_replicated(&[0, 1, 2].map(batch).concat(), Now::default(), &mut |_, _| {}).unwrap();
+    log.advance_high_watermark(Offset(2));
+    let file = log.folder().join("ottla-committed");
+    drop(log);
+    let mut log = reopen();
+    assert_eq!((log.committed(), log.high_watermark()), (LogEnd::new(LeaderEpoch(1), Offset(2)), Offset::ZERO));
+    assert_eq!(log.last_committed_batch().unwrap().unwrap().base_offset, Offset(1));
+    log.truncate(Offset(1), Now::default()).unwrap();
+    drop(log);
+    assert_eq!(reopen().committed().offset, Offset(1));
+    let mut bytes = std::fs::read(&file).unwrap();
+    bytes[7] ^= 1;
+    std::fs::write(&file, bytes).unwrap();
+    assert_eq!(reopen().committed(), LogEnd::default());
+}

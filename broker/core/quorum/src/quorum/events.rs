@@ -88,7 +88,9 @@ impl Quorum {
         if request.voter.is_some_and(|voter| !voter.matches(&self.own.key)) {
             return self.answer_vote(step, false, Some(Refusal::InvalidVoterKey));
         }
-        let granted = self.role.may_grant(request.candidate, step.log.end() <= request.last, request.pre_vote);
+        self.note_log_end(step.log, request.candidate.id, request.last);
+        let is_up_to_date = step.log.end() <= request.last && self.may_elect(step.log, request.last);
+        let granted = self.role.may_grant(request.candidate, is_up_to_date, request.pre_vote);
         if granted && !request.pre_vote {
             self.record_vote(step, request.candidate);
         }
@@ -99,10 +101,11 @@ impl Quorum {
         if self.on_epoch_state(step, answer.epoch_state, answer.refusal) || answer.refusal.is_some() {
             return;
         }
+        let may_stand = self.may_elect(step.log, step.log.end());
         match &mut self.role {
             Role::Prospective(role) => {
                 role.votes.count(from, answer.granted);
-                match (role.votes.is_won(), role.votes.is_lost()) {
+                match (may_stand && role.votes.is_won(), role.votes.is_lost()) {
                     (true, _) => self.become_candidate(step),
                     (_, true) => self.give_up_pre_vote(step),
                     _ => {}
@@ -209,12 +212,6 @@ impl Quorum {
         }
         if let Some(diverging) = answer.diverging {
             let cut = truncation(step.log, diverging);
-            assert!(
-                self.high_watermark.is_none_or(|committed| committed <= cut),
-                "what is committed is never cut off: {:?} is, and {:?} says {diverging:?}, which would leave {cut:?}",
-                self.high_watermark,
-                answer.epoch_state
-            );
             self.synced = synced.min(cut);
             return step.actions.push(Action::Truncate(cut));
         }
