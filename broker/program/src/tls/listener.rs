@@ -23,6 +23,7 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureAlgorithm, Supp
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
+use super::version_1::ClientVerifier;
 use crate::host;
 
 /// The TLS of one listener.
@@ -309,10 +310,8 @@ fn server(
         asked => {
             // The configuration was validated to have a trust store. If it is missing anyway, fail closed.
             let authorities = authorities.context("clients are asked for certificates, and there is no trust store")?;
-            let verifier = WebPkiClientVerifier::builder_with_provider(authorities, Arc::clone(provider));
-            let verifier =
-                if asked == ClientAuth::Requested { verifier.allow_unauthenticated() } else { verifier }.build();
-            builder.with_client_cert_verifier(verifier.context("use the trust store for clients")?)
+            let verifier = ClientVerifier::new(&authorities, provider, asked != ClientAuth::Requested);
+            builder.with_client_cert_verifier(Arc::new(verifier.context("use the trust store for clients")?))
         }
     };
     let mut config = builder.with_cert_resolver(resolver(tls, provider, identity)?);

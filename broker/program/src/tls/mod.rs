@@ -5,7 +5,7 @@
 //! connecting to other nodes (`peers`).
 //!
 //! Reading order: [`Stores`] holds all listeners, and `listener` is one of them. `explain` turns TLS errors into advice.
-//! The stores themselves are read by `ottla_keystores`.
+//! `version_1` verifies old client certificates. The stores themselves are read by `ottla_keystores`.
 
 mod explain;
 mod listener;
@@ -15,6 +15,7 @@ mod store_tests;
 #[cfg(test)]
 pub(crate) mod tests;
 mod turns;
+mod version_1;
 #[cfg(test)]
 mod version_tests;
 
