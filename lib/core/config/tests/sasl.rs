@@ -152,12 +152,18 @@ fn gssapi_serves_the_principal_of_its_jaas_entry() {
     }
     for (principal, more, expected) in [
         ("kafka/a", ";", "of the form service/host@REALM, got kafka/a"),
-        ("kafka/a@R", "serviceName=http;", "jaas.config must name the service of the principal kafka/a@R, got http"),
-        ("kafka/a@R", ";\nsasl.kerberos.service.name=http", "sasl.kerberos.service.name must name the service"),
         ("kafka/a@R", ";\nsasl.kerberos.principal.to.local.rules=RULE:[1:$2]", "`RULE:[1:$2]` may only use $0 to $1"),
     ] {
         let refusal = load(&gssapi(principal, more)).expect_err(more);
         assert!(refusal.contains(expected), "{refusal}");
+    }
+    for more in ["serviceName=http;", ";\nsasl.kerberos.service.name=http"] {
+        let (config, warnings) = load(&gssapi("kafka/a@R", more)).expect(more);
+        assert_eq!(
+            config.sasl["SECURE"].mechanisms[&SaslMechanism::Gssapi].kerberos.as_ref().unwrap().service,
+            "kafka"
+        );
+        assert!(warnings[0].to_string().contains("http has no effect: clients must ask for kafka"), "{warnings:?}");
     }
     let (_, warnings) = load(&gssapi("kafka/a@R", "useTicketCache=true;")).unwrap();
     assert!(warnings[0].to_string().contains("the option useTicketCache has no effect"), "{warnings:?}");

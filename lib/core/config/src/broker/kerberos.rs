@@ -71,10 +71,9 @@ impl Keys<'_> {
         let configured = self.shown(SERVICE_NAME);
         for (key, name) in [(SERVICE_NAME, &*configured), (&jaas_key, option("serviceName").unwrap_or_default())] {
             if !name.is_empty() && name != service {
-                self.refuse(
-                    key,
-                    &format!("must name the service of the principal {principal}, got {name}; use {service}"),
-                );
+                // Kafka uses this name only to log in to other brokers.
+                let why = format!("clients must ask for {service}, the service of the principal {principal}");
+                self.warn(key, format!("the service name {name} has no effect: {why}"));
             }
         }
         for (name, value) in &module?.options {
