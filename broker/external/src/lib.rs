@@ -176,6 +176,7 @@ impl Services {
             let url = match &prepared.config.method {
                 Method::Jwks(jwks) => jwks.url.url.clone(),
                 Method::Introspection(introspection) => introspection.url.url.clone(),
+                Method::Unsigned(_) => String::new(),
             };
             let [accepted, rejected] = *prepared.timings.lock();
             Validations { listener: listener.clone(), mechanism: *mechanism, url, accepted, rejected }

@@ -76,6 +76,7 @@ pub(crate) struct Validator {
 enum Source {
     Signature(Arc<SigningKeys>),
     Introspection(Box<IntrospectionConfig>),
+    Unsigned(ottla_config::broker::oauth::ScopeRule),
 }
 
 impl Validator {
@@ -89,6 +90,7 @@ impl Validator {
                 Source::Signature(SigningKeys::start(jwks, connector.client(&config.http)?, tasks).await?)
             }
             Method::Introspection(introspection) => Source::Introspection(Box::new(introspection.clone())),
+            Method::Unsigned(scopes) => Source::Unsigned(scopes.clone()),
         };
         let read_timeout = config.http.read_timeout.min(RESPONSE_MAX);
         let http = connector.client(&HttpConfig { read_timeout, ..config.http.clone() })?;
@@ -110,6 +112,7 @@ impl Validator {
             Source::Introspection(config) => {
                 (self.introspect(config, token).await?, &["token_type"][..], config.user_info.as_ref())
             }
+            Source::Unsigned(scopes) => (jwt::unsigned_claims(token, scopes)?, &[][..], None),
         };
         let expires = claims::check(&self.rules, &claims, type_claims, now)?;
         let mut user = claims::user(&self.rules, &claims);

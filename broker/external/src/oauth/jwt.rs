@@ -6,6 +6,7 @@
 use aws_lc_rs::signature::{self, RsaPublicKeyComponents, UnparsedPublicKey, VerificationAlgorithm};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use ottla_config::broker::oauth::ScopeRule;
 use serde_json::Value;
 
 use super::Rejection;
@@ -136,6 +137,22 @@ impl Key {
                 key.verify(parameters, message, signature).is_ok()
             }
         }
+    }
+}
+
+/// Returns the claims of a token with the algorithm `none`, which prove nothing. Like Kafka, refuses a signed token.
+pub(crate) fn unsigned_claims(token: &str, scopes: &ScopeRule) -> Result<Value, Rejection> {
+    // Kafka also takes the standard alphabet of Base64, with padding.
+    let token = token.replace('+', "-").replace('/', "_").replace('=', "");
+    let parts = token.strip_suffix('.').and_then(|parts| parts.split_once('.'));
+    let parts = parts.filter(|(header, _)| object(header).is_some_and(|header| header["alg"] == "none"));
+    let claims = parts.and_then(|(_, claims)| object(claims));
+    let claims = claims.ok_or_else(|| Rejection::invalid("the token is not an unsigned JWT"))?;
+    let given = &claims[&scopes.claim];
+    let given = given.as_array().map_or(std::slice::from_ref(given), Vec::as_slice);
+    match scopes.required.iter().find(|scope| !given.iter().any(|one| one == *scope)) {
+        Some(scope) => Err(Rejection::invalid(format!("the token lacks the scope {scope}"))),
+        None => Ok(claims),
     }
 }
 

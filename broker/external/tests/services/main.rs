@@ -8,6 +8,7 @@ mod keycloak;
 mod oauth;
 mod opa;
 mod policies;
+mod unsigned;
 
 use ottla_config::{BrokerConfig, Properties};
 use ottla_external::oauth::Rejection;

@@ -92,7 +92,9 @@ fn drop_repeated(entries: &mut Vec<String>) {
 /// rejects a class that is not on its class path. Continuing without it could leave a cluster unprotected.
 pub(crate) fn known_classes(key: &Key) -> Vec<&'static str> {
     let others: &[&str] = match key.name {
-        oauth::HANDLER => &[oauth::KAFKA_HANDLER, oauth::STRIMZI_HANDLER, oauth::PLAIN_HANDLER],
+        oauth::HANDLER => {
+            &[oauth::KAFKA_HANDLER, oauth::UNSECURED_HANDLER, oauth::STRIMZI_HANDLER, oauth::PLAIN_HANDLER]
+        }
         "principal.builder.class" => &["io.strimzi.kafka.oauth.server.OAuthKafkaPrincipalBuilder"],
         "sasl.oauthbearer.jwt.validator.class" => &["org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator"],
         _ => &[],

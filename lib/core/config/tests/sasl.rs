@@ -1,5 +1,6 @@
 //! Tests the SASL settings of listeners: who may log in, the node's own account, and which settings prevent startup.
 
+use ottla_config::broker::oauth::{KAFKA_HANDLER, Method, UNSECURED_HANDLER};
 use ottla_config::broker::sasl::SaslConfig;
 use ottla_config::broker::tls::ClientAuth;
 use ottla_config::{BrokerConfig, Properties, Warnings};
@@ -220,4 +221,44 @@ fn passwords_and_mechanisms_change_while_a_broker_runs() {
     ];
     let (changed, _) = config.with_dynamic(Properties::new(), own.into_iter().collect()).expect("it can change");
     assert!(changed.sasl["SECURE"].mechanisms[&SaslMechanism::Plain].passwords.contains_key("alice"));
+}
+
+#[test]
+fn unsigned_tokens_are_accepted_only_if_the_file_asks_for_them() {
+    let jaas = |options: &str| {
+        format!(
+            "listener.name.secure.oauthbearer.sasl.jaas.config=\
+             org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required {options};\n"
+        )
+    };
+    let handler =
+        |class: &str| format!("listener.name.secure.oauthbearer.sasl.server.callback.handler.class={class}\n");
+    let (login, keys) =
+        (jaas("unsecuredLoginStringClaim_sub=a"), "sasl.oauthbearer.jwks.endpoint.url=https://a/keys\n");
+    let claims = "sasl.oauthbearer.expected.issuer=a\nsasl.oauthbearer.expected.audience=a\n";
+    for (more, is_unsigned) in [
+        (login.clone(), Some(true)),
+        (jaas("unsecuredValidatorRequiredScope=a"), Some(true)),
+        (handler(UNSECURED_HANDLER), Some(true)),
+        (format!("{login}{keys}"), Some(false)),
+        (format!("{login}listener.name.secure.oauthbearer.{keys}"), Some(false)),
+        (
+            jaas("unsecuredLoginStringClaim_sub=a oauth.jwks.endpoint.uri='https://a' oauth.check.issuer=false"),
+            Some(false),
+        ),
+        (format!("{login}{}", handler(KAFKA_HANDLER)), None),
+        (jaas("unsecuredValidatorRequiredScopes=a"), None),
+        (jaas(""), None),
+    ] {
+        let found =
+            load(&format!("sasl.enabled.mechanisms=OAUTHBEARER\n{claims}{more}")).ok().map(|(config, warnings)| {
+                let is_unsigned = matches!(config.oauth().next().unwrap().2.method, Method::Unsigned(_));
+                assert_eq!(warnings.iter().any(|one| one.to_string().contains("ANYONE CAN LOG IN")), is_unsigned);
+                is_unsigned
+            });
+        assert_eq!(found, is_unsigned, "{more}");
+    }
+    let dynamic = Properties::parse("listener.name.secure.sasl.enabled.mechanisms=OAUTHBEARER").unwrap();
+    let refusal = load(&login).unwrap().0.with_dynamic(Properties::new(), dynamic).unwrap_err().to_string();
+    assert!(refusal.contains("may accept unsigned tokens only as the node's file enables them"), "{refusal}");
 }

@@ -1,7 +1,7 @@
 //! How a listener validates OAuth 2 access tokens.
 //!
 //! Two notations lead to the same [`OAuthConfig`]: Kafka's keys `sasl.oauthbearer.*`, and Strimzi's options `oauth.*` in
-//! `sasl.jaas.config`. Without either the node does not start. Kafka's fallback, which accepts unsigned tokens, does not exist.
+//! `sasl.jaas.config`. Without either the node does not start. Kafka falls back to unsigned tokens; here they must be asked for.
 
 use ottla_vocabulary::{Duration, SaslMechanism};
 
@@ -14,6 +14,9 @@ use crate::jaas::LoginModule;
 pub const HANDLER: &str = "sasl.server.callback.handler.class";
 /// Kafka's class for OAUTHBEARER.
 pub const KAFKA_HANDLER: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
+/// Kafka's class for unsigned tokens.
+pub const UNSECURED_HANDLER: &str =
+    "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler";
 /// Strimzi's class for OAUTHBEARER.
 pub const STRIMZI_HANDLER: &str = "io.strimzi.kafka.oauth.server.JaasServerOauthValidatorCallbackHandler";
 /// Strimzi's class for OAuth over PLAIN.
@@ -45,6 +48,17 @@ pub enum Method {
     Jwks(JwksConfig),
     /// By asking the provider (RFC 7662).
     Introspection(IntrospectionConfig),
+    /// Not at all: clients write their own tokens, as in Kafka's set-up for development.
+    Unsigned(ScopeRule),
+}
+
+/// The scopes that an unsigned token must have.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ScopeRule {
+    /// The claim that holds one scope, or a list of them.
+    pub claim: String,
+    /// The required scopes.
+    pub required: Vec<String>,
 }
 
 /// The provider's signing keys.
@@ -124,11 +138,19 @@ impl Keys<'_> {
         let handler = self.of_mechanism(mechanism.name(), HANDLER).map(|(key, class)| (key.to_owned(), class.trim()));
         let mut options = options_of(module, "oauth.");
         let config = match (mechanism, handler) {
+            (SaslMechanism::OAuthBearer, Some((_, UNSECURED_HANDLER))) => self.unsigned(module),
             (SaslMechanism::OAuthBearer, Some((_, KAFKA_HANDLER))) => self.by_kafka_keys(&mut options, module),
-            (SaslMechanism::OAuthBearer, None) if options.is_empty() => self.by_kafka_keys(&mut options, module),
+            (SaslMechanism::OAuthBearer, None) if options.is_empty() => {
+                self.prefer_keys_of(SaslMechanism::OAuthBearer.name(), "sasl.oauthbearer.");
+                // Many set-ups with a provider keep an option `unsecuredLogin…`, which Kafka's default login needs.
+                match self.shown(JWKS_URL).is_empty() && !options_of(module, "unsecured").is_empty() {
+                    true => self.unsigned(module),
+                    false => self.by_kafka_keys(&mut options, module),
+                }
+            }
             (SaslMechanism::OAuthBearer, None | Some((_, STRIMZI_HANDLER)))
             | (SaslMechanism::Plain, Some((_, PLAIN_HANDLER))) => by_strimzi_options(&mut options, mechanism),
-            (_, Some((key, KAFKA_HANDLER | STRIMZI_HANDLER | PLAIN_HANDLER))) => {
+            (_, Some((key, KAFKA_HANDLER | UNSECURED_HANDLER | STRIMZI_HANDLER | PLAIN_HANDLER))) => {
                 self.refuse(&key, &format!("names a class for another mechanism than {mechanism}"));
                 return None;
             }
@@ -150,8 +172,9 @@ impl Keys<'_> {
         self.prefer_keys_of(SaslMechanism::OAuthBearer.name(), "sasl.oauthbearer.");
         let url = match self.shown(JWKS_URL).as_str() {
             "" => Err(format!(
-                "is not set, and listener {} has OAUTHBEARER enabled; set it to the URL of the identity provider's keys \
-                 (unsigned tokens are never accepted)",
+                "is not set, and listener {} has OAUTHBEARER enabled; set it to the URL of the identity provider's keys. \
+                 To accept unsigned tokens from anyone instead, as Kafka does, add unsecuredLoginStringClaim_sub=\"admin\" to \
+                 the mechanism's sasl.jaas.config",
                 self.listener
             )),
             url => ServiceUrl::parse(&self.name(JWKS_URL), url),
@@ -185,6 +208,30 @@ impl Keys<'_> {
         let clock_skew = self.values.seconds("sasl.oauthbearer.clock.skew.seconds");
         let rules = ClaimRules { issuer, audiences, token_type: None, check: None, names, clock_skew };
         OAuthConfig { method: Method::Jwks(jwks), rules, exchange: None, http: self.kafka_http(module) }
+    }
+
+    /// Reads the options of Kafka's validator of unsigned tokens.
+    fn unsigned(&mut self, module: Option<&LoginModule>) -> OAuthConfig {
+        let mut options = options_of(module, "unsecuredValidator");
+        let name = options.text("PrincipalClaimName").unwrap_or_else(|| "sub".to_owned());
+        let claim = options.text("ScopeClaimName").unwrap_or_else(|| "scope".to_owned());
+        let required =
+            options.text("RequiredScope").unwrap_or_default().split_whitespace().map(str::to_owned).collect();
+        let clock_skew = Duration::from_millis(options.number("AllowableClockSkewMs", 0, 0).into());
+        self.report(SaslMechanism::OAuthBearer, options);
+        let (key, listener) = (self.jaas_key(SaslMechanism::OAuthBearer), self.listener);
+        let danger = "ANYONE CAN LOG IN AS ANY USER, including super users. Use this only for development";
+        self.warn(&key, format!("listener {listener} accepts unsigned tokens, so {danger}"));
+        for key in [JWKS_URL, "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.audience"] {
+            if self.values.is_set(key) {
+                self.warn(key, format!("has no effect on the unsigned tokens of listener {listener}"));
+            }
+        }
+        let names = vec![(ClaimPath::named(&name), String::new())];
+        let rules =
+            ClaimRules { issuer: None, audiences: Vec::new(), token_type: None, check: None, names, clock_skew };
+        let method = Method::Unsigned(ScopeRule { claim, required });
+        OAuthConfig { method, rules, exchange: None, http: HttpConfig::default() }
     }
 
     /// Reads the truststore, which Kafka takes from options of the login module.

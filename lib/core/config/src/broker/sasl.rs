@@ -11,7 +11,7 @@ use ottla_vocabulary::{Duration, Login, SaslMechanism};
 use super::kerberos::KerberosConfig;
 use super::keys::{Keys, Uses, read_each};
 use super::listeners::Listeners;
-use super::oauth::OAuthConfig;
+use super::oauth::{Method, OAuthConfig};
 use super::{BrokerConfig, Roles};
 use crate::endpoint::SecurityProtocol;
 use crate::error::{ConfigError, ConfigErrors, Warning, Warnings};
@@ -70,8 +70,16 @@ pub(super) fn read(
 
 /// Rejects dynamic settings that change how a listener of the file validates tokens, or that name a provider which the file
 /// does not use. They would let an administrator of configurations choose which URLs a node calls, and which files it sends there.
+/// Only the file can allow unsigned tokens.
 pub(super) fn check_providers(changed: &BrokerConfig) -> Result<(), ConfigErrors> {
     for (listener, mechanism, oauth) in changed.oauth() {
+        if matches!(oauth.method, Method::Unsigned(_))
+            && !BrokerConfig::load(&changed.layers.file)?.0.oauth().any(|known| known == (listener, mechanism, oauth))
+        {
+            let message =
+                format!("listener {listener} may accept unsigned tokens only as the node's file enables them");
+            return Err(ConfigErrors(vec![ConfigError::new(ENABLED, message)]));
+        }
         let names = changed.layers.broker.iter().map(|(name, _)| name);
         let dynamic: Vec<&str> = names.filter(|name| is_oauth_key(name, listener, mechanism)).collect();
         if dynamic.is_empty() {
