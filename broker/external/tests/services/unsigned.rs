@@ -1,11 +1,14 @@
 //! Tests the unsigned tokens of Kafka's set-up for development.
 
-use base64::Engine;
-use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
-use ottla_test_provider::now;
+use ottla_test_provider::{encode, now};
 use serde_json::json;
 
 use crate::{log_in, start};
+
+/// Converts Base64 for URLs to the standard alphabet, with padding.
+fn standard(text: &str) -> String {
+    text.replace('-', "+").replace('_', "/") + &"=".repeat(text.len().next_multiple_of(4) - text.len())
+}
 
 #[tokio::test]
 async fn an_unsigned_token_needs_a_user_an_expiry_and_the_required_scopes() {
@@ -24,8 +27,8 @@ async fn an_unsigned_token_needs_a_user_an_expiry_and_the_required_scopes() {
         ("none", valid.clone(), "AAAA", false),
         ("RS256", valid.clone(), "", false),
     ] {
-        for engine in [BASE64_URL_SAFE_NO_PAD, BASE64_STANDARD] {
-            let [header, payload] = [&json!({"alg": algorithm}), &claims].map(|part| engine.encode(part.to_string()));
+        for spell in [str::to_owned, standard] {
+            let [header, payload] = [&json!({"alg": algorithm}), &claims].map(|part| spell(&encode(part.to_string())));
             let user = log_in(&services, &format!("{header}.{payload}.{signature}")).await.ok();
             assert_eq!(user.as_deref(), is_accepted.then_some("alice?>"), "{algorithm} {claims} {signature}");
         }
