@@ -1,7 +1,7 @@
 //! `cargo xtask test`: runs every ring of tests, from unit tests to a real Kubernetes. [`quick`] runs those of
 //! the changed crates. docs/internals/testing.md describes the rings.
 //!
-//! A full run keeps all cores busy (docs/decisions/0041-the-time-of-ci.md). It compiles all [`binaries`] once, and then
+//! A full run keeps all cores busy (docs/internals/design/tests.md#the-time-of-ci). It compiles all [`binaries`] once, and then
 //! runs them as [`job`]s in parallel [`lanes`]. It continues after a failure, and ends with a [`report`].
 
 pub mod binaries;

@@ -2,7 +2,7 @@
 //!
 //! Requests take effect and are answered in their order, as Kafka guarantees. The next request is normally read only after
 //! the response, so a peer that sends too fast is held back by TCP. Produces are the exception: a few of them may wait for
-//! their commits together (decision 0053).
+//! their commits together (docs/internals/design/broker.md#produces-overlap).
 
 use std::convert::Infallible;
 use std::net::SocketAddr;

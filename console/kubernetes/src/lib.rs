@@ -2,7 +2,7 @@
 //! reading the state of `ottla up` ([`local::watch`]).
 //!
 //! On Kubernetes the console reads one Secret, its own, into which the operator writes how to reach each cluster and
-//! registry. See decision 0084.
+//! registry. See docs/internals/design/console.md#on-kubernetes.
 //!
 //! Reading order: `discovery` decides what belongs to a cluster, `store` holds the objects, `watches` and `local` fill it,
 //! and `api` writes changes and looks up pods.

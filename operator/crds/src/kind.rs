@@ -3,7 +3,7 @@
 //!
 //! Every API version that any Strimzi release served is served, all with the same schema. So any manifest applies
 //! unchanged, and can be read in any version without losing a field. No conversion or webhook is needed.
-//! `docs/decisions` has the reasoning.
+//! docs/internals/design/planning.md has the reasoning.
 
 use std::sync::LazyLock;
 

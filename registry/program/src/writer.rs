@@ -2,7 +2,7 @@
 //!
 //! Before its first change, a replica takes a new producer epoch and writes a record without effect. From then on the
 //! partition refuses every earlier writer, so what the replica reads up to that record is the whole history. This holds
-//! even if several replicas believe that they lead (docs/decisions/0074-one-writer-without-transactions.md).
+//! even if several replicas believe that they lead (docs/internals/design/http.md#one-writer).
 
 use std::time::Duration;
 

@@ -5,4 +5,5 @@
 //! depends on this one for its tests, so every selection asks for the same. No product depends on it.
 //!
 //! After an update, `cargo test --no-run --verbose` shows whether something is compiled that was `Fresh` for another
-//! package; the feature that makes the difference belongs in the manifest. docs/decisions/0016 says what else was weighed.
+//! package; the feature that makes the difference belongs in the manifest.
+//! docs/internals/design/tests.md#one-set-of-features says what else was weighed.

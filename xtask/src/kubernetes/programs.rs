@@ -2,7 +2,7 @@
 //!
 //! All can be compiled from their Go modules. Each family has its own go.mod and go.sum in `xtask/modules/`, since their
 //! dependencies disagree. Where micromamba is installed, the largest come from conda-forge instead, in seconds
-//! (docs/decisions/0041-the-time-of-ci.md). What Debian has is in [`crate::packages`].
+//! (docs/internals/design/tests.md#the-time-of-ci). What Debian has is in [`crate::packages`].
 
 use std::fmt;
 use std::fs::{self, File};

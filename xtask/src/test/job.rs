@@ -121,7 +121,8 @@ impl Job {
         // With GOGC, Go's programs, from kubectl to the API server, spend less time collecting garbage.
         command.args(words).args(&self.arguments).env("GOGC", "300");
         command.env("RUST_MIN_STACK", super::STACK_BYTES.to_string());
-        // Compiling the images' programs again would take a large part of the run (docs/decisions/0085-trial-images.md).
+        // Compiling the images' programs again would take a large part of the run
+        // (docs/internals/design/tests.md#unoptimized-images).
         if std::env::var_os(build::PROFILE).is_none() {
             command.env(build::PROGRAMS, XTASK.parent().context("this program is in a directory")?);
         }

@@ -1,6 +1,7 @@
 //! Turns a static quorum into a dynamic one, by raising `kraft.version` from 0 to 1.
 //!
-//! The voters stay the same, and gain the directory ids that their fetches named. See decision 0093.
+//! The voters stay the same, and gain the directory ids that their fetches named. See
+//! docs/internals/design/replication.md#voters.
 
 use ottla_commit_log::Files;
 use ottla_config::BrokerConfig;

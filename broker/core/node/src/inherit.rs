@@ -1,4 +1,5 @@
-//! Takes over the partitions that Apache Kafka has tiered, before any log is opened (decision 0096).
+//! Takes over the partitions that Apache Kafka has tiered, before any log is opened
+//! (docs/internals/design/storage.md#segments-that-kafka-has-tiered).
 //!
 //! The topics' settings are of no use here: a log may be opened with metadata from before tiering was enabled.
 

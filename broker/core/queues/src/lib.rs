@@ -1,7 +1,7 @@
 //! Delivers the records of the partitions that this node leads to share groups (KIP-932).
 //!
 //! The decisions are in the crate `delivery`. This crate runs them on the logs of `replicas`, and saves their state with
-//! the share coordinator. See decision 0088.
+//! the share coordinator. See docs/internals/design/coordinators.md#queues.
 //!
 //! Reading order: [`Queues`] holds the sessions, and a `queue` for each group and partition. `fetch` acquires records
 //! from several queues. `upkeep` is the task of one queue, which loads and saves it and expires its locks.

@@ -1,4 +1,5 @@
-//! Tiered storage (KIP-405). The crate `tiering` describes the objects, and decision 0091 explains why this is safe.
+//! Tiered storage (KIP-405). The crate `tiering` describes the objects, and
+//! docs/internals/design/storage.md#tiered-storage explains why this is safe.
 //!
 //! In each round of `upkeep`, leaders `copy` closed segments and delete expired ones, and every replica offloads what
 //! it has seen in the store. Consumers `read` and `search` through the `cache`. A new replica skips to the end of a

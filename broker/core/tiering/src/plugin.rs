@@ -1,5 +1,5 @@
 //! The segments that Kafka wrote with Aiven's plug-in. They stay where they are, and get an [`Index`](crate::Index)
-//! whose chunks are ranges of their bytes (decision 0096).
+//! whose chunks are ranges of their bytes (docs/internals/design/storage.md#segments-that-kafka-has-tiered).
 //!
 //! ```text
 //! <key prefix><topic>-<topic id>/<partition>/<base offset>-<id>.log           the segment, plain or in zstd frames

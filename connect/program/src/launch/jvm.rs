@@ -1,4 +1,5 @@
-//! Decides the JVM's heap, collector and other options from the environment. Decision 0058 has the measurements.
+//! Decides the JVM's heap, collector and other options from the environment. docs/internals/design/connect.md#the-image
+//! has the measurements.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
 //! The DNS name that identifies a node in its certificate: `node-5.ottla-id.<any domain>`. The operator writes it, and
-//! nodes read it. It is never resolved. See decision 0034.
+//! nodes read it. It is never resolved. See docs/internals/design/security.md#node-ids-in-certificates.
 
 use ottla_vocabulary::NodeId;
 

@@ -111,7 +111,7 @@ impl KnownUsers {
     }
 
     /// Applies changes to users. A rejected change does not affect other users. The rejected user still loses revoked
-    /// rights, and gains none that neither its old nor its new rules grant (decision 0040).
+    /// rights, and gains none that neither its old nor its new rules grant (docs/internals/design/planning.md#users).
     ///
     /// # Errors
     /// When the brokers do not respond. Some changes may have been applied, so the users must be read again.

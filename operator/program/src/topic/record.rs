@@ -1,5 +1,6 @@
 //! The record of which topics of a cluster are deleted with their KafkaTopics. It lets the operator delete a topic
-//! whose KafkaTopic was deleted while no operator ran. Decision 0013 explains why this is not a finalizer.
+//! whose KafkaTopic was deleted while no operator ran. docs/internals/design/planning.md#topics-have-no-finalizer
+//! explains why this is not a finalizer.
 //!
 //! The record is stored in ConfigMaps owned by the Kafka resource. Each entry maps the uid of a KafkaTopic to the id
 //! and name of its topic. The id ensures that a different topic of the same name is never deleted. An entry is written

@@ -105,7 +105,7 @@ impl<'a> Context<'a> {
 
     /// Returns whether the peer may send a request on behalf of a node. It needs ClusterAction on the cluster, and a
     /// certificate that names no other node. Super users are no exception, because all nodes are super users. See
-    /// decision 0034.
+    /// docs/internals/design/security.md#node-ids-in-certificates.
     pub(crate) fn allows_as_node(&self, node: NodeId) -> bool {
         // Client listeners may trust other CAs, which must not be able to vouch for node ids or node principals.
         let is_this_node = if self.is_between_nodes() && !self.peer.node_ids.is_empty() {

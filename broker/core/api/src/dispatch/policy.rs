@@ -3,7 +3,7 @@
 //! Handlers check rights synchronously. A right that the policy has not ruled on counts as denied and is recorded as an
 //! open question. If a request ends with open questions, its answer is discarded, the policy is asked, and the request
 //! is handled again. A handler whose side effects must not happen twice calls [`Context::ensure_decided`] before the
-//! first of them. See decision 0038.
+//! first of them. See docs/internals/design/security.md#policies.
 
 use std::sync::Arc;
 

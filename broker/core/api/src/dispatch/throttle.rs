@@ -2,7 +2,7 @@
 //! connection for that long afterwards (KIP-219).
 //!
 //! Request time and produced bytes are charged here, around every API. `fetch` and the APIs that change topics charge
-//! their own quotas, because these decide what the response contains. See decision 0048.
+//! their own quotas, because these decide what the response contains. See docs/internals/design/broker.md#quotas.
 
 use std::future::poll_fn;
 use std::sync::Arc;

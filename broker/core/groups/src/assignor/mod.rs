@@ -1,7 +1,8 @@
 //! The server-side assignors of consumer groups: pure functions from members, subscriptions and topics to a target assignment.
 //!
 //! Both first decide how many partitions each member gets, and then let `place` choose the partitions. The priorities are those of
-//! KIP-848: balance first, then racks (KIP-881), then stickiness. See decision 0045.
+//! KIP-848: balance first, then racks (KIP-881), then stickiness. See
+//! docs/internals/design/coordinators.md#assignors-and-regular-expressions.
 
 mod place;
 mod range;

@@ -161,7 +161,8 @@ impl Draft<'_> {
         }
     }
 
-    /// Returns the time until the next target, or else half the time since the group last changed (decision 0044).
+    /// Returns the time until the next target, or else half the time since the group last changed
+    /// (docs/internals/design/coordinators.md#heartbeats).
     fn heartbeat_interval(&self) -> Duration {
         let quiet_for = self.notes.changed_at.map_or(Duration::MAX, |changed_at| self.now.instant.since(changed_at));
         let wanted = if self.group.needs_target() { self.wait_for_next_target() } else { quiet_for / 2 };

@@ -1,4 +1,5 @@
-//! How fast a group settles with the default settings, in virtual time, and what that costs in heartbeats (decision 0044).
+//! How fast a group settles with the default settings, in virtual time, and what that costs in heartbeats
+//! (docs/internals/design/coordinators.md#heartbeats).
 //!
 //! The members behave like the stock clients: they wait for the interval of the last response, and acknowledge an assignment at once.
 

@@ -1,4 +1,5 @@
-//! The segments that Kafka wrote with Aiven's plug-in: indexing, reading and deleting them (decision 0096).
+//! The segments that Kafka wrote with Aiven's plug-in: indexing, reading and deleting them
+//! (docs/internals/design/storage.md#segments-that-kafka-has-tiered).
 //!
 //! A leader indexes them from the newest to the oldest, because an index also lists the transactions that were aborted
 //! after its segment. All progress is in the store, so the next leader continues there.

@@ -1,7 +1,8 @@
 //! WriteTxnMarkers: ends transactions in partitions that this broker leads.
 //!
 //! The sender is a coordinator, which needs ClusterAction, or an administrator aborting a hanging transaction, who
-//! needs Alter on the cluster (KIP-664). On client listeners only Alter is honoured (decision 0025).
+//! needs Alter on the cluster (KIP-664). On client listeners only Alter is honoured
+//! (docs/internals/design/security.md#rights-of-nodes).
 
 use std::sync::Arc;
 
