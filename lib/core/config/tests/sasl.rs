@@ -240,8 +240,10 @@ fn unsigned_tokens_are_accepted_only_if_the_file_asks_for_them() {
         (login.clone(), Some(true)),
         (jaas("unsecuredValidatorRequiredScope=a"), Some(true)),
         (handler(UNSECURED_HANDLER), Some(true)),
-        (format!("{login}{keys}"), Some(false)),
-        (format!("{login}listener.name.secure.oauthbearer.{keys}"), Some(false)),
+        (format!("{login}{keys}{claims}"), Some(false)),
+        (format!("{login}listener.name.secure.oauthbearer.{keys}{claims}"), Some(false)),
+        (format!("{login}{claims}"), None),
+        (format!("{login}sasl.oauthbearer.jwks.endpoint.url="), None),
         (
             jaas("unsecuredLoginStringClaim_sub=a oauth.jwks.endpoint.uri='https://a' oauth.check.issuer=false"),
             Some(false),
@@ -250,12 +252,11 @@ fn unsigned_tokens_are_accepted_only_if_the_file_asks_for_them() {
         (jaas("unsecuredValidatorRequiredScopes=a"), None),
         (jaas(""), None),
     ] {
-        let found =
-            load(&format!("sasl.enabled.mechanisms=OAUTHBEARER\n{claims}{more}")).ok().map(|(config, warnings)| {
-                let is_unsigned = matches!(config.oauth().next().unwrap().2.method, Method::Unsigned(_));
-                assert_eq!(warnings.iter().any(|one| one.to_string().contains("ANYONE CAN LOG IN")), is_unsigned);
-                is_unsigned
-            });
+        let found = load(&format!("sasl.enabled.mechanisms=OAUTHBEARER\n{more}")).ok().map(|(config, warnings)| {
+            let is_unsigned = matches!(config.oauth().next().unwrap().2.method, Method::Unsigned(_));
+            assert_eq!(warnings.iter().any(|one| one.to_string().contains("ANYONE CAN LOG IN")), is_unsigned);
+            is_unsigned
+        });
         assert_eq!(found, is_unsigned, "{more}");
     }
     let dynamic = Properties::parse("listener.name.secure.sasl.enabled.mechanisms=OAUTHBEARER").unwrap();

@@ -132,6 +132,16 @@ impl OAuthConfig {
     }
 }
 
+/// Any of these keys shows that tokens should come from a provider, even if its URL is empty or misspelled.
+const PROVIDER_KEYS: [&str; 6] = [
+    JWKS_URL,
+    "sasl.oauthbearer.token.endpoint.url",
+    "sasl.oauthbearer.expected.issuer",
+    "sasl.oauthbearer.expected.audience",
+    "sasl.oauthbearer.allow.unverified.issuer",
+    "sasl.oauthbearer.allow.unverified.audience",
+];
+
 impl Keys<'_> {
     /// Reads how a mechanism validates tokens; `None` if it does not use tokens.
     pub(super) fn oauth(&mut self, mechanism: SaslMechanism, module: Option<&LoginModule>) -> Option<OAuthConfig> {
@@ -143,7 +153,8 @@ impl Keys<'_> {
             (SaslMechanism::OAuthBearer, None) if options.is_empty() => {
                 self.prefer_keys_of(SaslMechanism::OAuthBearer.name(), "sasl.oauthbearer.");
                 // Many set-ups with a provider keep an option `unsecuredLogin…`, which Kafka's default login needs.
-                match self.shown(JWKS_URL).is_empty() && !options_of(module, "unsecured").is_empty() {
+                let has_provider = PROVIDER_KEYS.iter().any(|key| self.values.is_set(key));
+                match !has_provider && !options_of(module, "unsecured").is_empty() {
                     true => self.unsigned(module),
                     false => self.by_kafka_keys(&mut options, module),
                 }
@@ -174,7 +185,7 @@ impl Keys<'_> {
             "" => Err(format!(
                 "is not set, and listener {} has OAUTHBEARER enabled; set it to the URL of the identity provider's keys. \
                  To accept unsigned tokens from anyone instead, as Kafka does, add unsecuredLoginStringClaim_sub=\"admin\" to \
-                 the mechanism's sasl.jaas.config",
+                 the mechanism's sasl.jaas.config, and set no key for a provider",
                 self.listener
             )),
             url => ServiceUrl::parse(&self.name(JWKS_URL), url),
