@@ -8,7 +8,6 @@ use ottla_commit_log::layout::stray_folder;
 use ottla_commit_log::{FileError, Files, LogDirectory, LogSettings};
 use ottla_config::BrokerConfig;
 use ottla_config::ottla::ACCEPT_METADATA_LOSS;
-use ottla_metadata::SnapshotId;
 use ottla_metadata::decide::Record;
 use ottla_peers::{ClusterView, Peers};
 use ottla_quorum::ReplicaKey;
@@ -53,7 +52,8 @@ impl<F: Files> ControllerThread<F> {
     }
 }
 
-/// Renames a log that has diverged from its leader's as a stray, and leaves the folder as it was after formatting.
+/// Renames a log that has diverged from its leader's as a stray. The bootstrap snapshot goes with it: if that names
+/// only this node as a voter, the node would found a second quorum instead of finding the leader.
 fn set_diverged_log_aside<F: Files>(files: &F, directory: &Path, unique: Uuid) -> Result<(), FileError> {
     let partition = metadata_partition();
     let (folder, stray) = (directory.join(partition.to_string()), directory.join(stray_folder(&partition, unique)));
@@ -63,13 +63,7 @@ fn set_diverged_log_aside<F: Files>(files: &F, directory: &Path, unique: Uuid) -
     tracing::warn!(to = %stray.display(), "renaming the metadata log, whose committed records the controllers have lost");
     files.rename(&folder, &stray)?;
     files.create_folder(&folder)?;
-    files.sync_folder(directory)?;
-    // The bootstrap snapshot names the initial voters.
-    let bootstrap = SnapshotId::BOOTSTRAP.file_name();
-    if files.facts(&stray.join(&bootstrap))?.is_some() {
-        files.rename(&stray.join(&bootstrap), &folder.join(&bootstrap))?;
-    }
-    Ok(())
+    files.sync_folder(directory)
 }
 
 /// The bootstrap file that Kafka before 4.4 wrote next to the metadata log, and a sanity limit for its size.

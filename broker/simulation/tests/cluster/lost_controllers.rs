@@ -15,13 +15,15 @@ const CONTROLLER: usize = 0;
 const BROKER: usize = 1;
 const OTHER: usize = 2;
 
+const DIVERGED: &str = "/data/__cluster_metadata-0/ottla-diverged";
+
 fn strays(cluster: &Cluster, place: usize) -> Vec<String> {
     let entries = DIRECTORIES.iter().flat_map(|directory| cluster.disk(place).list(Path::new(directory)).unwrap());
     entries.map(|entry| entry.name).filter(|name| name.ends_with("-stray")).collect()
 }
 
 fn has_diverged(cluster: &Cluster, place: usize) -> bool {
-    cluster.disk(place).facts(Path::new("/data/__cluster_metadata-0/ottla-diverged")).unwrap().is_some()
+    cluster.disk(place).facts(Path::new(DIVERGED)).unwrap().is_some()
 }
 
 fn all_serve(cluster: &Cluster) -> bool {
@@ -156,4 +158,20 @@ fn accepting_a_loss_changes_nothing_on_a_node_that_has_seen_none() {
     cluster.start(0);
     assert!(cluster.until(30_000, all_serve).unwrap());
     assert_eq!(strays(&cluster, 0), [""; 0]);
+}
+
+#[test]
+fn a_founder_that_accepts_a_loss_joins_the_others() {
+    for voting in [Voting::Joining, Voting::Named, Voting::Static] {
+        let mut cluster = started(Layout { voting, ..THREE }, 3);
+        assert_eq!(create(&mut cluster, 0, "kept").unwrap(), Some(ErrorCode::None));
+        cluster.pass(10_000).unwrap();
+        cluster.end(0, Death::Kill);
+        cluster.disk(0).create(Path::new(DIVERGED)).unwrap();
+        cluster.configure(0, "ottla.accept.metadata.loss=true");
+        cluster.start(0);
+        assert!(cluster.until(60_000, all_serve).unwrap(), "{voting:?}");
+        assert!(cluster.image(0).unwrap().topics.by_text("kept").is_some(), "{voting:?}");
+        assert_eq!((cluster.active().len(), strays(&cluster, 0).len()), (1, 1), "{voting:?}");
+    }
 }
