@@ -152,6 +152,10 @@ fn voters(environment: &Environment, config: &BrokerConfig) -> Result<InitialVot
         return Ok(InitialVoters::Unknown);
     }
     if let Some(named) = environment.get("KAFKA_INITIAL_CONTROLLERS") {
+        tracing::warn!(
+            "founding the quorum; remove KAFKA_INITIAL_CONTROLLERS before you change the voters, because a controller that \
+             loses its disk would consult only those that it names"
+        );
         return Ok(InitialVoters::Named(named.split(',').map(voter).collect::<Result<_>>()?));
     }
     if only_voter(config).is_ok() {
