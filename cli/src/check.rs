@@ -46,7 +46,7 @@ pub(crate) fn run(Arguments { files, named, strict, objects, output }: &Argument
     let manifests = survey(&[&files[..], named].concat());
     let checked = check(&manifests, &Settings::default())?;
     let planned = checked.plans.iter().flat_map(|planned| &planned.plan.objects).chain(&checked.secrets);
-    let planned = planned.map(ottla_plan::Object::shown);
+    let planned = planned.map(ottla_model::Object::shown);
     match (objects, output.is_json()) {
         (false, false) => checked.remarks.iter().for_each(|remark| print_line(&line(remark))),
         (false, true) => print_line(&format!("{:#}", json!(checked.remarks))),

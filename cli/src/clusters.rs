@@ -11,8 +11,9 @@ use ottla_crds::{CustomResource, Kafka, WorkerResource, resource::Marker};
 use ottla_local::manifests::title;
 use ottla_local::view::Node;
 use ottla_local::{View, folder};
+use ottla_model::names;
 use ottla_plan::binding::ClientListener;
-use ottla_plan::{names, topics::topic_name};
+use ottla_plan::topics::topic_name;
 use serde_json::Value;
 
 use crate::address::{self, Address};

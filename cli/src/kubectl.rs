@@ -4,8 +4,9 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use ottla_model::names;
+use ottla_plan::Settings;
 use ottla_plan::settings::Variables;
-use ottla_plan::{Settings, names};
 use serde_json::{Value, json};
 
 /// kubectl with the user's current context.

@@ -8,8 +8,8 @@ use ottla_client::Admin;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka};
 use ottla_local::View;
+use ottla_model::{names, users};
 use ottla_plan::topics::topic_name;
-use ottla_plan::{names, users};
 use serde_json::Value;
 
 use crate::clusters::{self, readiness};

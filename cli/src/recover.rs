@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
+use ottla_model::names;
 use ottla_plan::recovery::{self, Candidate, Contents, READER_PATH, RECOVERING, ReaderSettings, Recovery};
 use ottla_plan::status::condition;
-use ottla_plan::{names, roll, world};
+use ottla_plan::{roll, world};
 use serde_json::{Value, json};
 
 use crate::help::Examples;

@@ -176,7 +176,7 @@ fn connect_tables(view: &View, is_running: bool) -> Vec<String> {
 /// Returns the tables of the bridges and registries, and of the Schemas.
 fn server_tables(view: &View, is_running: bool) -> Vec<String> {
     let of_run = |word: String| if is_running { word } else { "Stopped".to_owned() };
-    let text = |value: &Value| ottla_plan::document::plain_text(value).unwrap_or_default();
+    let text = |value: &Value| ottla_model::document::plain_text(value).unwrap_or_default();
     let servers = view.servers.iter().map(|one| {
         [one.name().to_owned(), one.kind.name().to_owned(), of_run(readiness(one).0), text(&one.status["url"])]
     });

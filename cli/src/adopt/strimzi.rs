@@ -4,9 +4,10 @@ use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, bail, ensure};
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::adoption::{self, ADOPT, Preview};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Answer, Object, ObjectKind, Question, Settings, World, metrics, names, world};
+use ottla_plan::{Answer, Question, Settings, World, metrics, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::json;
 

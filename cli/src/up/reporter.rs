@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use ottla_crds::WorkerResource;
 use ottla_local::{View, folder};
-use ottla_plan::hibernation::{HIBERNATED, HIBERNATING, WAKING};
+use ottla_model::hibernation::{HIBERNATED, HIBERNATING, WAKING};
 use ottla_plan::topics::topic_name;
 
 use crate::clusters::{self, Resource, listeners, place_of, readiness, shown};

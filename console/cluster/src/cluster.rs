@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use ottla_client::{Admin, Settings};
 use ottla_http::StatusCode;
-use ottla_plan::hibernation::{HIBERNATE, HIBERNATED, HIBERNATING, WAKING};
+use ottla_model::hibernation::{HIBERNATE, HIBERNATED, HIBERNATING, WAKING};
 use ottla_search::MaskRule;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};

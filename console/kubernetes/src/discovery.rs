@@ -6,8 +6,8 @@ use ottla_config::Properties;
 use ottla_connect_plan::names::{Names, REST_PORT};
 use ottla_connect_plan::validate::Address;
 use ottla_console_cluster::kubernetes::{Kind, Resource, Scope};
-use ottla_plan::console::Publication;
-use ottla_plan::names;
+use ottla_model::console::Publication;
+use ottla_model::names;
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 

@@ -21,7 +21,7 @@ use anyhow::{Result, ensure};
 use ottla_config::Properties;
 use ottla_console_cluster::kubernetes::Platform;
 use ottla_http::Keys;
-use ottla_plan::names;
+use ottla_model::names;
 
 pub use self::watches::{watch, watch_with};
 

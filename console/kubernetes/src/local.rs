@@ -10,8 +10,9 @@ use ottla_console_cluster::kubernetes::{Item, Owner};
 use ottla_crds::{Kafka, Kind};
 use ottla_http_plan::RegistryApi;
 use ottla_local::{View, folder};
-use ottla_plan::console::Publication;
-use ottla_plan::{Access, ObjectKind, World, names, world};
+use ottla_model::console::Publication;
+use ottla_model::{ObjectKind, names};
+use ottla_plan::{Access, World, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::json;
 

@@ -13,7 +13,7 @@ use kube::runtime::WatchStreamExt;
 use kube::runtime::watcher::{self, Config, Event};
 use ottla_console_cluster::kubernetes::{Item, Kind};
 use ottla_crds::{GROUP, STORED_VERSION};
-use ottla_plan::names;
+use ottla_model::names;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -11,9 +11,10 @@ use ottla_balancing::automatic::{self, Outcome, Purpose};
 use ottla_balancing::{Cluster, Entries, Event, Gauges, Inputs, Memory, Observed, Pass, Update};
 use ottla_client::Admin;
 use ottla_crds::KafkaRebalance;
+use ottla_model::Object;
+use ottla_model::names::Keys;
 use ottla_plan::cruise_control::Emptied;
-use ottla_plan::names::Keys;
-use ottla_plan::{Object, cruise_control, upkeep, world};
+use ottla_plan::{cruise_control, upkeep, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 

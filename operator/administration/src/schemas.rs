@@ -63,7 +63,7 @@ pub fn is_unanswered(status: &Value) -> bool {
 
 /// Returns whether a Schema with this status waits for its ConfigMap, or for an entry of it.
 pub fn lacks_config_map(status: &Value) -> bool {
-    has_reason(status, ottla_plan::finding::Reason::MissingResource.name())
+    has_reason(status, ottla_model::finding::Reason::MissingResource.name())
 }
 
 fn has_reason(status: &Value, reason: &str) -> bool {

@@ -188,7 +188,7 @@ pub async fn reconcile<R: TopicResource>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ottla_plan::names;
+    use ottla_model::names;
     use serde_json::json;
 
     #[test]

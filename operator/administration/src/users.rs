@@ -8,11 +8,12 @@ use ottla_client::admin::acls::{ALL, exactly};
 use ottla_client::admin::credentials::NewCredential;
 use ottla_client::admin::quotas::{QuotaEntity, USER, user_entity};
 use ottla_client::{Admin, ClientError, Effect};
+use ottla_model::users::name_of;
 use ottla_plan::Access;
 use ottla_plan::model::UserController;
 use ottla_plan::question::ObservedLogin;
 use ottla_plan::quotas::{self, QuotaChanges, Quotas};
-use ottla_plan::users::{PasswordChange, UserChange, UserQuotas, name_of};
+use ottla_plan::users::{PasswordChange, UserChange, UserQuotas};
 use ottla_vocabulary::{ScramMechanism, Secret};
 use ottla_wire::ErrorCode;
 

@@ -3,9 +3,10 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use ottla_balance::{Request, World};
 use ottla_crds::{Kafka, KafkaRebalance, Kind};
+use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::cruise_control::{self, Balancing};
 use ottla_plan::upkeep::{self, Upkeep};
-use ottla_plan::{Access, Object, ObjectKind, Plan, names, validate};
+use ottla_plan::{Access, Plan, validate};
 use serde_json::json;
 
 use crate::spec::matching_topics;

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 
 use ottla_balance::{BrokerLoad, BrokerState, Bytes, Mode, Plan, Provision, Report, Request, Wait, World};
 use ottla_crds::{KafkaRebalance, Kind};
-use ottla_plan::{Object, ObjectKind, fingerprint, names, validate};
+use ottla_model::{Object, ObjectKind, fingerprint, names};
+use ottla_plan::validate;
 use ottla_vocabulary::Timestamp;
 use serde_json::{Map, Value, json};
 

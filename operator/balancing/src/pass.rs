@@ -2,7 +2,7 @@
 
 use ottla_balance::{Signals, Status, Step, World};
 use ottla_crds::KafkaRebalance;
-use ottla_plan::names::Keys;
+use ottla_model::names::Keys;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 

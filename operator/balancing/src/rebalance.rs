@@ -2,8 +2,9 @@
 
 use ottla_balance::{Bytes, Mode, Obstacle, Plan, Status, Wait, World, plan, plan_after};
 use ottla_crds::KafkaRebalance;
-use ottla_plan::finding::{Finding, Reason, Subject};
-use ottla_plan::{fingerprint, names, status};
+use ottla_model::finding::{Finding, Reason, Subject};
+use ottla_model::{fingerprint, names};
+use ottla_plan::status;
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

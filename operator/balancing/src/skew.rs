@@ -4,8 +4,8 @@
 //! asks for something that cannot be done.
 
 use ottla_balance::{Skew, World, plan};
+use ottla_model::names;
 use ottla_plan::cruise_control::SKEW_REASON;
-use ottla_plan::names;
 
 use crate::pass::{Event, Inputs, Pass};
 use crate::{Cluster, Memory, figures};

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use ottla_balance::{Goal, Goals, Mode, Request, RequestError, Strategy, World};
 use ottla_crds::{KafkaRebalance, Kind};
+use ottla_model::document::{Document, Place};
+use ottla_model::finding::{Finding, Findings, Reason, Subject};
 use ottla_plan::cruise_control::{Balancing, why_unsupported};
-use ottla_plan::document::{Document, Place};
-use ottla_plan::finding::{Finding, Findings, Reason, Subject};
 use ottla_plan::settings::KeyPattern;
 use ottla_plan::validate::{check_spec, unread};
 use ottla_vocabulary::{NodeId, TopicName};

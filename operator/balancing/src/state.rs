@@ -1,7 +1,7 @@
 //! The states of a KafkaRebalance, its annotations, and what the two ask for together. The names are Strimzi's.
 
 use ottla_crds::KafkaRebalance;
-use ottla_plan::names;
+use ottla_model::names;
 use serde_json::Value;
 
 /// Annotation that users set on a KafkaRebalance: `approve`, `stop` or `refresh`. It is removed once it is obeyed.

@@ -5,7 +5,7 @@ mod emptied;
 mod rig;
 
 use ottla_balance::ReplicaState;
-use ottla_plan::names;
+use ottla_model::names;
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 

@@ -3,7 +3,8 @@
 //!
 //! The plans of other resources read the record to find conflicts, because they do not see this resource's pods.
 
-use ottla_plan::{ObjectKind, World, world};
+use ottla_model::ObjectKind;
+use ottla_plan::{World, world};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 

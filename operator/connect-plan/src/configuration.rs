@@ -6,9 +6,9 @@ mod properties;
 
 use k8s_openapi::api::core::v1::EnvVar;
 use ottla_metrics::{AllowList, Rules};
-use ottla_plan::finding::{Findings, Reason, Subject};
-use ottla_plan::fingerprint;
-use ottla_plan::names::Keys;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::fingerprint;
+use ottla_model::names::Keys;
 use ottla_plan::platform::Platform;
 use serde_json::{Value, json};
 

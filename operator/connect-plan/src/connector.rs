@@ -22,7 +22,7 @@ mod status;
 mod tests;
 
 use ottla_crds::{KafkaConnector, WorkerResource};
-use ottla_plan::{Object, ObjectKey, ObjectKind};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_vocabulary::{Duration, Timestamp};
 use serde_json::Value;
 

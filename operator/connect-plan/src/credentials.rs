@@ -3,7 +3,7 @@
 //! The files are copies of the user's Secrets, in one Secret that the operator owns. So workers need no rights in the
 //! Kubernetes API, and can restart even if the user's Secret has been deleted. See decision 0055.
 
-use ottla_plan::ObjectKind;
+use ottla_model::ObjectKind;
 use ottla_plan::model::Rack;
 use ottla_plan::platform::Platform;
 use regex_lite::Regex;

@@ -5,9 +5,10 @@
 //! current inputs, `interim` decides about the workers.
 
 use ottla_crds::WorkerResource;
-use ottla_plan::names::{self as shared, Keys};
+use ottla_model::names::{self as shared, Keys};
+use ottla_model::{Object, ObjectKey, ObjectKind, fingerprint};
 use ottla_plan::question::Inquiry;
-use ottla_plan::{Action, Object, ObjectKey, ObjectKind, Settings, Wait, World, fingerprint, parts, roll, world};
+use ottla_plan::{Action, Settings, Wait, World, parts, roll, world};
 use serde_json::{Value, json};
 
 use crate::model::{Build, Output, Runtime, Workers};
@@ -104,7 +105,7 @@ fn start_over(
     let (set, config) = (ObjectKind::StatefulSet.named(names.component()), ObjectKind::ConfigMap.named(names.config()));
     let annotation = |key: &ObjectKey, name: &str| world.get(key).and_then(|body| world::annotation(body, name));
     let [of_resource, of_set] = [resource.annotation(names::FORCE_REBUILD), annotation(&set, names::FORCE_REBUILD)]
-        .map(ottla_plan::names::is_true);
+        .map(ottla_model::names::is_true);
     if !of_resource && !of_set {
         return None;
     }

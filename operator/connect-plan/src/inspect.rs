@@ -1,9 +1,10 @@
 //! Checks the rendered objects against each other and against the world, before anything is written.
 
-use ottla_plan::finding::{Findings, Reason, Subject};
-use ottla_plan::names::{APPLIED, NAME};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::{APPLIED, NAME};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_plan::question::Inquiry;
-use ottla_plan::{Failure, Object, ObjectKey, ObjectKind, World, difference, world};
+use ottla_plan::{Failure, World, difference, world};
 use serde_json::Value;
 
 use crate::trouble::{IMAGE_VOLUMES_NEEDED, NO_IMAGE_VOLUMES, Trouble};

@@ -3,8 +3,9 @@
 //! Usually they get every other change with their present image. If the new spec may not work without the new image, they
 //! are *frozen*: they keep their pod template and their ConfigMap, and only follow `spec.replicas` and their credentials.
 
-use ottla_plan::names::{self as shared, Keys};
-use ottla_plan::{Object, ObjectKind, World, parts, world};
+use ottla_model::names::{self as shared, Keys};
+use ottla_model::{Object, ObjectKind};
+use ottla_plan::{World, parts, world};
 use serde_json::{Value, json};
 
 use crate::model::{Properties, Workers};

@@ -12,8 +12,8 @@ use std::fmt;
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use ottla_crds::Kind;
+use ottla_model::names::Keys;
 use ottla_plan::model::{ContainerTemplate, Metadata, PodTemplate, Probes, Rack, ServiceTemplate};
-use ottla_plan::names::Keys;
 use serde::{Deserialize, Serialize};
 
 pub use connection::{Authentication, Certificates, Connection, OAuth, SecretEntry, TrustedCertificate};

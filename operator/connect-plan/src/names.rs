@@ -1,10 +1,10 @@
 //! The names, labels, paths and ports of workers. They match Strimzi's, because users' scripts select by them and users'
 //! images rely on them.
 //!
-//! Names that brokers use too are in [`ottla_plan::names`].
+//! Names that brokers use too are in [`ottla_model::names`].
 
 use ottla_crds::Kind;
-use ottla_plan::names::{self as shared, Keys};
+use ottla_model::names::{self as shared, Keys};
 
 /// Annotation that users set on a resource or its StatefulSet: build the image again.
 pub const FORCE_REBUILD: &str = "strimzi.io/force-rebuild";

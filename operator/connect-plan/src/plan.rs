@@ -4,15 +4,13 @@
 //! The plan never calls the REST API, so a worker that hangs cannot delay the changes that would repair it.
 
 use ottla_crds::WorkerResource;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{Object, ObjectKind, names as shared};
 use ottla_pki::CryptoError;
-use ottla_plan::finding::{Findings, Reason, Subject};
-use ottla_plan::names as shared;
 use ottla_plan::platform::LOOPBACK;
 use ottla_plan::question::Inquiry;
 use ottla_plan::status::{not_ready, with_failures};
-use ottla_plan::{
-    Action, Object, ObjectKind, Plan, Progress, Settings, Wait, World, difference, racks, relabel, world,
-};
+use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference, racks, relabel, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

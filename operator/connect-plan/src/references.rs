@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use aws_lc_rs::digest::{Context, SHA256};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{EnvVar, KeyToPath, LocalObjectReference, Volume};
-use ottla_plan::finding::{Findings, Reason, Subject};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_plan::question::Inquiry;
-use ottla_plan::{ObjectKey, ObjectKind, names, world};
+use ottla_plan::world;
 use serde_json::Value;
 
 use crate::model::{ConfigMapEntry, Templates};

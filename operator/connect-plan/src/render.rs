@@ -9,8 +9,9 @@ mod pod;
 mod process;
 
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
-use ottla_plan::names::Keys;
-use ottla_plan::{Object, ObjectKind, Settings, parts};
+use ottla_model::names::Keys;
+use ottla_model::{Object, ObjectKind};
+use ottla_plan::{Settings, parts};
 use serde_json::Value;
 
 pub(crate) use self::plugins::{build_account, build_job};

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use ottla_plan::names as shared;
-use ottla_plan::{Action, ObjectKind, world};
+use ottla_model::{ObjectKind, names as shared};
+use ottla_plan::{Action, world};
 use serde_json::Value;
 
 use crate::names;

@@ -5,7 +5,7 @@
 
 use k8s_openapi::jiff;
 use ottla_crds::WorkerResource;
-use ottla_plan::finding::{Findings, Reason, Subject};
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_plan::status::{condition, dated, underway, unready, warnings};
 use ottla_plan::{Action, Plan, Wait, World, world};
 use ottla_vocabulary::Timestamp;
@@ -70,7 +70,7 @@ pub(crate) fn of_workers(report: &Report<'_>) -> Value {
         // Pods that are no longer wanted count until they are gone, because they still hold their group.
         let present = i32::try_from(roll::pods(workers.names(), report.world).len()).unwrap_or(i32::MAX);
         status["replicas"] = json!(workers.replicas.max(present));
-        status["labelSelector"] = json!(ottla_plan::names::selector_text(&workers.names().selector()));
+        status["labelSelector"] = json!(ottla_model::names::selector_text(&workers.names().selector()));
         if workers.kind.is_mirror() {
             status["runtime"] = json!(workers.runtime.name());
         }

@@ -3,7 +3,7 @@
 //! Containers end with a termination message or, failing that, with the end of their log. On a machine, the last lines
 //! of a process are reported as the message of a waiting container.
 
-use ottla_plan::names as shared;
+use ottla_model::names as shared;
 use ottla_plan::world;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;

@@ -24,9 +24,9 @@ pub mod templates;
 pub mod unread;
 
 use ottla_crds::{Kind, WorkerResource};
+use ottla_model::document::{Document, Place};
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_plan::Settings;
-use ottla_plan::document::{Document, Place};
-use ottla_plan::finding::{Findings, Reason, Subject};
 use ottla_plan::model::Probes;
 use ottla_plan::platform::Platform;
 use ottla_plan::validate::{self as shared, annotations, rack, template};
@@ -200,7 +200,7 @@ pub fn check_name(resource: &WorkerResource, findings: &mut Findings) {
     let name = resource.name();
     let suffix_length = Names { kind: resource.kind, resource: "" }.component().len();
     let length_max = COMPONENT_LENGTH_MAX - suffix_length;
-    let is_label = ottla_plan::names::is_valid(name)
+    let is_label = ottla_model::names::is_valid(name)
         && !name.contains('.')
         && name.starts_with(|letter: char| letter.is_ascii_lowercase());
     if !is_label || length_max < name.len() {

@@ -13,10 +13,11 @@ use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec}
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use ottla_crds::Kind;
+use ottla_model::names::Keys;
+use ottla_model::{Object, ObjectKind};
+use ottla_plan::Settings;
 use ottla_plan::model::{ContainerTemplate, Metadata, Probes, Rack};
-use ottla_plan::names::Keys;
 use ottla_plan::parts::{self, mount};
-use ottla_plan::{Object, ObjectKind, Settings};
 
 use crate::model::Templates;
 use crate::names::{self, Names};

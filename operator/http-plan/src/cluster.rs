@@ -6,13 +6,14 @@ mod doubt;
 use ottla_connect_plan::model::{Authentication, Properties, SecretEntry};
 use ottla_connect_plan::validate::WORKERS;
 use ottla_crds::{Kafka, Kind, ServerResource};
+use ottla_model::finding::{Findings, Reason};
+use ottla_model::users::manages_acls;
+use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::binding::ClientListener;
-use ottla_plan::finding::{Findings, Reason};
 use ottla_plan::model::Metadata;
 use ottla_plan::question::Inquiry;
 use ottla_plan::status::condition;
-use ottla_plan::validate::manages_acls;
-use ottla_plan::{Object, ObjectKind, is_up_to_date, names, parts};
+use ottla_plan::{is_up_to_date, parts};
 use serde_json::{Value, json};
 
 use crate::model::{Attachment, Servers};

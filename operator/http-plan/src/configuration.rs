@@ -8,10 +8,10 @@ use ottla_connect_plan::credentials::{self, Credentials};
 use ottla_connect_plan::model::{Properties, Runtime};
 use ottla_connect_plan::references::{Entries, References};
 use ottla_connect_plan::{client, names};
-use ottla_plan::finding::Findings;
-use ottla_plan::names::Keys;
+use ottla_model::finding::Findings;
+use ottla_model::names::Keys;
+use ottla_model::{ObjectKind, fingerprint};
 use ottla_plan::platform::Platform;
-use ottla_plan::{ObjectKind, fingerprint};
 use serde_json::json;
 
 use crate::model::Servers;

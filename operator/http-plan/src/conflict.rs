@@ -5,8 +5,8 @@
 
 use ottla_connect_plan::validate::{Address, WORKERS, precedes};
 use ottla_crds::{Kind, ServerResource};
-use ottla_plan::document::Document;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::document::Document;
+use ottla_model::finding::{Findings, Reason};
 use ottla_plan::status::condition;
 
 use crate::cluster::kafka_of;
@@ -76,7 +76,7 @@ fn storage_of(resource: &ServerResource) -> (String, String) {
 /// Returns bootstrap addresses of the cluster that a spec names. All ports of a Kafka's Service count as one cluster.
 fn brokers(resource: &ServerResource) -> String {
     match kafka_of(resource) {
-        Some(kafka) => format!("{}:0", ottla_plan::names::bootstrap_service(kafka)),
+        Some(kafka) => format!("{}:0", ottla_model::names::bootstrap_service(kafka)),
         None => resource.spec["bootstrapServers"].as_str().unwrap_or_default().to_owned(),
     }
 }

@@ -7,8 +7,8 @@ use ottla_connect_plan::model::{Connection, Logging, Metrics, Properties, Secret
 use ottla_connect_plan::names::Names;
 use ottla_connect_plan::workload::Workload;
 use ottla_crds::Kind;
+use ottla_model::names::Keys;
 use ottla_plan::model::{Probes, Rack};
-use ottla_plan::names::Keys;
 
 /// The name of the management port.
 pub(crate) const MANAGEMENT_PORT_NAME: &str = "rest-api-mgmt";

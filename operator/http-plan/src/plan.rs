@@ -10,13 +10,14 @@ use ottla_connect_plan::trouble::{self, Trouble};
 use ottla_connect_plan::validate::{Address, WORKERS};
 use ottla_connect_plan::{WantedWorker, inspect, roll};
 use ottla_crds::{Kafka, ServerResource};
+use ottla_model::console::{Publication, Publishing};
+use ottla_model::finding::{Findings, Reason};
+use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::CryptoError;
-use ottla_plan::console::{Publication, Publishing};
-use ottla_plan::finding::{Findings, Reason};
 use ottla_plan::question::Inquiry;
 use ottla_plan::roll::why_not_ready;
 use ottla_plan::status::with_failures;
-use ottla_plan::{Action, Object, ObjectKind, Plan, Progress, Settings, Wait, World, difference, names, racks, world};
+use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference, racks, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

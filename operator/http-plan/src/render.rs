@@ -16,10 +16,11 @@ use ottla_connect_plan::credentials::LOCAL_DIRECTORY;
 use ottla_connect_plan::model::Runtime;
 use ottla_connect_plan::workload::{Extras, Health, pod_variable};
 use ottla_connect_plan::{WantedWorker, names};
+use ottla_model::names::{self as shared, Keys};
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::model::Metadata;
-use ottla_plan::names::{self as shared, Keys};
 use ottla_plan::platform::{Machine, Platform, Socket};
-use ottla_plan::{Object, ObjectKind, Settings, World, parts, surroundings};
+use ottla_plan::{Settings, World, parts, surroundings};
 use serde_json::{Value, json};
 
 use crate::configuration::{self, Configuration, POD_IP, PROPERTIES_FILE};

@@ -8,12 +8,13 @@ use ottla_connect_plan::references::References;
 use ottla_connect_plan::status::refusal;
 use ottla_connect_plan::validate::{WORKERS, process};
 use ottla_crds::{Kind, SchemaResource};
-use ottla_plan::document::Document;
-use ottla_plan::finding::{Finding, Findings, Reason};
+use ottla_model::document::Document;
+use ottla_model::finding::{Finding, Findings, Reason};
+use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_plan::question::Inquiry;
 use ottla_plan::status::{condition, unready, warnings, with_conditions};
 use ottla_plan::validate::unread::report_with;
-use ottla_plan::{ObjectKey, ObjectKind, World, names, validate};
+use ottla_plan::{World, validate};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

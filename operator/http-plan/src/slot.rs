@@ -6,7 +6,8 @@
 
 use ottla_connect_plan::names::Names;
 use ottla_connect_plan::roll;
-use ottla_plan::{Object, ObjectKey, ObjectKind, World, names, world};
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
+use ottla_plan::{World, world};
 use serde_json::Value;
 
 use crate::status::has_ended;

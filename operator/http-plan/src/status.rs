@@ -8,9 +8,10 @@ use ottla_connect_plan::status::{UPDATING, conditions_of, fields, holding, liste
 use ottla_connect_plan::trouble::{self, NATIVE_START_MS_MAX, Trouble, passing, stalled};
 use ottla_connect_plan::validate::WORKERS;
 use ottla_crds::ServerResource;
-use ottla_plan::finding::Findings;
+use ottla_model::finding::Findings;
+use ottla_model::{ObjectKind, names};
 use ottla_plan::status::{condition, dated, warnings};
-use ottla_plan::{ObjectKind, Plan, Wait, World, names, world};
+use ottla_plan::{Plan, Wait, World, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

@@ -12,11 +12,12 @@ use ottla_connect_plan::model::Connector;
 use ottla_connect_plan::{Inputs, plan_workers, validate};
 use ottla_crds::{Kafka, Kind, WorkerResource};
 use ottla_http_plan::{kafka_of, plan_servers};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::{CryptoError, PrivateKey, random_password};
-use ottla_plan::finding::{Findings, Reason, Subject};
 use ottla_plan::platform::Platform;
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Answer, Object, ObjectKey, ObjectKind, Plan, Question, Settings, World, plan_kafka};
+use ottla_plan::{Answer, Plan, Question, Settings, World, plan_kafka};
 use serde_json::{Value, json};
 
 use crate::manifests::{Level, Manifests, Remark, title};

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use k8s_openapi::ByteString;
 use ottla_config::Properties;
 use ottla_crds::{Kafka, KafkaUser};
+use ottla_model::{ObjectKind, names};
 use ottla_pki::Role;
 use ottla_plan::binding::ClientListener;
-use ottla_plan::{ObjectKind, names};
 use serde_json::Value;
 
 use crate::files;

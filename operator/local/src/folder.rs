@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use ottla_crds::Kafka;
+use ottla_model::Object;
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};
-use ottla_plan::{Access, Object, World};
+use ottla_plan::{Access, World};
 use rustix::fs::{FlockOperation, flock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;

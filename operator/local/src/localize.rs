@@ -9,8 +9,8 @@ use std::path::Path;
 
 use ottla_connect_plan::connector::Sources;
 use ottla_crds::{Kafka, KafkaConnector, WorkerResource};
+use ottla_model::{ObjectKey, ObjectKind};
 use ottla_plan::platform::Socket;
-use ottla_plan::{ObjectKey, ObjectKind};
 use serde_json::Value;
 
 use crate::state::State;

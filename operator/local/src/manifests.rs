@@ -15,7 +15,7 @@ use ottla_crds::{
     Kafka, KafkaAccess, KafkaConnector, KafkaNodePool, KafkaRebalance, KafkaTopic, KafkaUser, Kind, SchemaResource,
     ServerResource, WorkerResource,
 };
-use ottla_plan::Object;
+use ottla_model::Object;
 use ottla_yaml::Document;
 use serde_json::{Value, from_value};
 
@@ -249,7 +249,7 @@ fn further(errors: usize) -> String {
 fn title_of(document: &Value) -> Option<String> {
     let (kind, metadata) = (document["kind"].as_str()?, &document["metadata"]);
     let namespace = metadata["namespace"].as_str().filter(|name| !name.is_empty()).unwrap_or(DEFAULT_NAMESPACE);
-    let name = ottla_plan::document::plain_text(&metadata["name"]);
+    let name = ottla_model::document::plain_text(&metadata["name"]);
     Some(name.map_or_else(|| kind.to_owned(), |name| title(kind, namespace, &name)))
 }
 

@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::Kind;
-use ottla_plan::{Action, Object, ObjectKey, ObjectKind};
+use ottla_model::{Object, ObjectKey, ObjectKind};
+use ottla_plan::Action;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 

@@ -10,7 +10,8 @@ use ottla_administration::balancer::{Balancer, Store, Write};
 use ottla_balancing::automatic::Purpose;
 use ottla_balancing::{ANNOTATION, Cluster};
 use ottla_crds::{KafkaRebalance, Kind};
-use ottla_plan::{Action, ObjectKind, names, world};
+use ottla_model::{ObjectKind, names};
+use ottla_plan::{Action, world};
 use serde_json::Value;
 use tokio::time::Instant;
 

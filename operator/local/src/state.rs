@@ -7,9 +7,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_connect_plan::WantedWorker;
 use ottla_connect_plan::connector::still_answered;
 use ottla_crds::{CustomResource, KafkaRebalance, Kind, WorkerResource, resource::Marker};
-use ottla_plan::names::Keys;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_plan::platform::Socket;
-use ottla_plan::{Object, ObjectKey, ObjectKind, WantedNode, World, names, world};
+use ottla_plan::{WantedNode, World, world};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -19,11 +19,12 @@ use std::time::Duration;
 
 use ottla_balancing::Cluster;
 use ottla_crds::Kafka;
+use ottla_model::{ObjectKind, names};
 use ottla_pki::{CryptoError, KeySize, PrivateKey};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::status::condition;
-use ottla_plan::{Action, Answer, ObjectKind, Plan, Progress, Question, Settings, World, names, plan_kafka, world};
+use ottla_plan::{Action, Answer, Plan, Progress, Question, Settings, World, plan_kafka, world};
 use serde_json::Value;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};

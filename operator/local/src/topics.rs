@@ -9,9 +9,10 @@ use ottla_balancing::Cluster;
 use ottla_client::ClientError;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka, KafkaTopic};
+use ottla_model::names;
+use ottla_plan::Access;
 use ottla_plan::model::TopicController;
 use ottla_plan::topics::{topic_name, topic_unserved};
-use ottla_plan::{Access, names};
 use tokio::time::Instant;
 
 use crate::folder::Folder;

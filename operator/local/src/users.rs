@@ -7,11 +7,12 @@ use std::time::Duration;
 use ottla_administration::users::{KnownUsers, Refused};
 use ottla_client::ClientError;
 use ottla_crds::{Kafka, KafkaUser, Kind};
+use ottla_model::{ObjectKind, names};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{
     ClientsCa, Fresh, Inputs, ObservedUser, UserPlan, plan_user, secrets, user_failed, user_unserved,
 };
-use ottla_plan::{Access, ObjectKind, Settings, names};
+use ottla_plan::{Access, Settings};
 use tokio::time::Instant;
 
 use crate::client_files;

@@ -3,13 +3,12 @@
 //! A broker that has no replicas left holds up nothing. The other cases need a person, because the operator cannot tell
 //! whether a silent machine is dead, or whether a volume is worthless. It warns and names the remedy.
 
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Node};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::Wait;
 use crate::roll;
 use crate::upkeep::{self, EMPTIED_KEY};

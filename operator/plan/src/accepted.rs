@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::names::{self, Keys};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::names::{self, Keys};
 use crate::question::Inquiry;
 use crate::{certificates, settling, upkeep};
 

@@ -6,11 +6,10 @@
 use core::fmt;
 use std::sync::Arc;
 
+use ottla_model::{ObjectKind, names};
 use serde_json::Value;
 
 use crate::certificates::stored;
-use crate::names;
-use crate::object::ObjectKind;
 use crate::platform;
 use crate::question::Inquiry;
 use crate::render;

@@ -6,11 +6,10 @@
 //! after the first of those goes missing, the StatefulSet reverts to the old volumes until that pod is back. Pods with
 //! more volumes than their StatefulSet cause no problem.
 
+use ottla_model::{ObjectKind, names};
 use serde_json::Value;
 
 use crate::model::{Pool, Storage, VolumeSource};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::world::{self, World};
 
 /// Returns the storage for pods that are created now.

@@ -10,16 +10,15 @@ mod admission;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::{Endpoint, Properties};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use self::admission::admitted_host;
-use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
 use crate::hosts;
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
-use crate::names;
-use crate::object::{ObjectKey, ObjectKind};
 use crate::plan::Wait;
 use crate::platform;
 use crate::question::Inquiry;

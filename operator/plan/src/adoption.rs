@@ -16,19 +16,19 @@ mod preview;
 use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::finding::Findings;
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
 pub(crate) use self::nodes::{FROM_STRIMZI, is_from_strimzi, keep_user};
 pub use self::preview::{Change, Preview, preview};
 
 use self::members::Member;
-use crate::finding::Findings;
-use crate::object::ObjectKind;
 use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
 use crate::settings::Settings;
 use crate::world::{self, World};
-use crate::{difference, hosts, names, racks, status};
+use crate::{difference, hosts, racks, status};
 
 /// The user's request: `true`, a number of nodes, `false` or `confirm`.
 pub const ADOPT: &str = "ottla.io/adopt";

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::jiff;
 use ottla_crds::Kafka;
+use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -17,12 +18,11 @@ pub use self::annotations::BACKUP_TO;
 use self::annotations::{RESTORE_FROM, Request};
 pub(crate) use self::annotations::{RESTORE_PREFIX, check};
 use crate::model::Cluster;
-use crate::object::{ObjectKey, ObjectKind};
 use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
 use crate::settings::Settings;
 use crate::world::{self, World};
-use crate::{difference, names, reconfigure, roll, status};
+use crate::{difference, reconfigure, roll, status};
 
 /// The condition with the outcome of the last backup.
 pub const BACKED_UP: &str = "BackedUp";

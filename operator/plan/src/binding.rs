@@ -8,18 +8,18 @@ mod secret;
 
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, GROUP, Kafka, KafkaAccess, KafkaUser, Kind};
+use ottla_model::document::{Document, Place};
+use ottla_model::finding::{Finding, Findings, Reason, Subject};
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 pub use self::listener::ClientListener;
 use crate::difference::is_up_to_date;
-use crate::document::{Document, Place};
-use crate::finding::{Finding, Findings, Reason, Subject};
 use crate::model::Metadata;
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::Action;
 use crate::status::{warnings, with_conditions};
-use crate::{names, validate, world};
+use crate::{validate, world};
 
 /// The validated spec of a KafkaAccess.
 #[derive(Clone, Debug)]

@@ -20,21 +20,20 @@ mod own;
 use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind, window};
 use ottla_pki::{
     Authority, Carried, Cause, Certificate, FORCE_RENEW, FORCE_REPLACE, KeySize, Renewal, RenewalSettings, Role, Secret,
 };
 use ottla_vocabulary::Timestamp;
 
 use crate::addresses;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authentication, Cluster};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::plan::Wait;
 use crate::question::Inquiry;
 use crate::render;
 use crate::status;
-use crate::window;
 use crate::world::{self, World};
 
 /// The wanted certificates of a cluster.

@@ -7,29 +7,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, Resource, ResourceType, Rule, host};
 use ottla_config::broker::authorization::{CLASS, STANDARD};
-use ottla_crds::{Kafka, Kind};
+use ottla_crds::Kafka;
+use ottla_model::console::{JOURNAL, Publication, Publishing, USER};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::{self, PROVIDERS};
+use ottla_model::users::manages_acls;
+use ottla_model::{Object, ObjectKind};
 use ottla_vocabulary::{Secret, Timestamp};
-use serde::{Deserialize, Serialize};
 
 use crate::access;
 use crate::certificates::stored;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authentication, Cluster, Listener, Pool};
-use crate::names;
-use crate::names::PROVIDERS;
-use crate::object::{Object, ObjectKind};
 use crate::parts;
 use crate::plan::Action;
 use crate::question::{Inquiry, ObservedLogin};
 use crate::settings::Settings;
 use crate::users::{PasswordChange, UserChange};
-use crate::validate;
 use crate::world::{self, World};
 
-/// The console's user. No KafkaUser can have this name, because of its underscore.
-pub const USER: &str = "ottla_console";
-/// The topic in which the console records changes.
-pub const JOURNAL: &str = "__ottla_console_changes";
 /// The entry of the pools' Secrets with the key for delegation tokens.
 pub(crate) const TOKEN_KEY_FILE: &str = "delegation-token-key";
 /// The entry with the password in the Secret of the console's user.
@@ -66,36 +61,6 @@ pub struct Console {
     is_guarded: bool,
 }
 
-/// The facts that the console needs about a Kafka or a SchemaRegistry, as an entry of its Secret.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct Publication {
-    /// The uid of the resource. An entry may outlive it.
-    pub uid: String,
-    /// The console's properties for the connection, including credentials.
-    pub properties: BTreeMap<String, String>,
-    /// The id of the node in each pod.
-    pub nodes: BTreeMap<String, i32>,
-    /// The namespace whose KafkaTopics are served.
-    pub topics_namespace: Option<String>,
-    /// The namespace whose KafkaUsers are served.
-    pub users_namespace: Option<String>,
-    /// True if brokers refuse whatever nobody has allowed.
-    pub is_guarded: bool,
-}
-
-/// The next step for the entry of a resource in the console's Secret.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Publishing {
-    /// Leave it, because its content is not known or the console is not enabled.
-    #[default]
-    Keep,
-    /// Write it.
-    Set(Box<Publication>),
-    /// Remove it.
-    Remove,
-}
-
 /// The next step for the console's user.
 #[derive(Debug, Default)]
 pub(crate) struct UserStep {
@@ -109,20 +74,6 @@ pub(crate) struct UserStep {
     pub(crate) after_restarts: Option<Action>,
     pub(crate) publishing: Publishing,
     pub(crate) again_at: Option<Timestamp>,
-}
-
-impl Publication {
-    /// Returns the name of the entry for a resource.
-    pub fn entry(kind: Kind, namespace: &str, name: &str) -> String {
-        format!("{}.{namespace}.{name}", kind.name())
-    }
-}
-
-impl core::fmt::Debug for Publication {
-    /// Hides the properties, which include a password.
-    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        f.debug_struct("Publication").field("uid", &self.uid).finish_non_exhaustive()
-    }
 }
 
 impl Cluster {
@@ -163,7 +114,7 @@ pub(crate) fn read(kafka: &Kafka, cluster: &Cluster, settings: &Settings, findin
         }
     }
     let class = cluster.authorization.as_ref().map(|rules| rules.settings.get(CLASS).map_or(STANDARD, String::as_str));
-    let takes_acls = class == Some(STANDARD) || validate::manages_acls(&kafka.spec["kafka"]["authorization"]);
+    let takes_acls = class == Some(STANDARD) || manages_acls(&kafka.spec["kafka"]["authorization"]);
     // The first ACL on all topics would close them to everybody else. A placeholder may stand for `true`.
     let is_open = cluster
         .config

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 
 use ottla_balance::{Capacity, Goal, Goals, Limits, Strategy};
 pub use ottla_config::emptied::{Emptied, KEY as EMPTIED_LOG_DIRS};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKey, ObjectKind, quantity};
 use ottla_vocabulary::NodeId;
 
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Pool};
-use crate::object::{ObjectKey, ObjectKind};
 use crate::settings::KeyPattern;
+use crate::upkeep;
 use crate::world::{self, World};
-use crate::{quantity, upkeep};
 
 /// The entry of the balancer's ConfigMap with the warning about uneven load.
 pub const SKEW_KEY: &str = "skew.txt";

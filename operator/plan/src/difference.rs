@@ -5,14 +5,11 @@
 //! containers and volumes. So an object is up to date if it contains everything that is wanted, and its fingerprint
 //! annotation shows that nothing more was applied.
 
+use ottla_model::{Object, ObjectKey, ObjectKind, fingerprint, names, quantity};
 use serde_json::Value;
 
-use crate::fingerprint;
-use crate::names;
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::parts::FIXED;
 use crate::plan::{Action, Wait};
-use crate::quantity;
 use crate::world::{self, World};
 
 /// The steps that bring the wanted objects up to date, in the order of the objects.

@@ -10,18 +10,18 @@ mod check;
 use std::collections::BTreeMap;
 
 use ottla_crds::Kafka;
+use ottla_model::finding::Findings;
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 use self::check::Covered;
-use crate::finding::Findings;
 use crate::model::Cluster;
-use crate::object::ObjectKind;
 use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
 use crate::settings::Settings;
 use crate::world::{self, World};
-use crate::{absences, accepted, names, parts, removal, render, status, suspended, upkeep, validate};
+use crate::{absences, accepted, parts, removal, render, status, suspended, upkeep, validate};
 
 /// The condition that says why drains wait.
 const BLOCKED: &str = "EvictionsBlocked";

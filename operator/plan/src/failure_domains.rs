@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use ottla_model::ObjectKind;
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Pool, Rack};
-use crate::object::ObjectKind;
 use crate::plan::Action;
 use crate::question::Inquiry;
 use crate::{access, racks, world};

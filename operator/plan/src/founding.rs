@@ -15,13 +15,12 @@
 use std::collections::BTreeSet;
 
 use ottla_crds::Kafka;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKey, ObjectKind, names};
 use serde_json::Value;
 
 use crate::adoption;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Founding, Node, Pool, VolumeSource};
-use crate::names;
-use crate::object::{ObjectKey, ObjectKind};
 use crate::plan::Action;
 use crate::render;
 use crate::validate;

@@ -7,14 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::{Endpoint, Properties};
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::difference::{self, Changes, is_up_to_date};
 use crate::model::{Cluster, Listener};
-use crate::object::{Object, ObjectKey, ObjectKind};
+use crate::parts;
 use crate::world::{self, World};
-use crate::{names, parts};
 
 /// One protection of a port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -4,12 +4,12 @@
 //! restored, so they never mistake a sleeping node for one that has left. See decision 0086.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::hibernation::{HIBERNATE, HIBERNATED, HIBERNATING, WAKING};
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
-use crate::finding::{Findings, Reason, Subject};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::{Action, Plan, Wait};
 use crate::question::Inquiry;
 use crate::render;
@@ -20,19 +20,10 @@ use crate::suspended;
 use crate::validate;
 use crate::world::{self, World};
 
-/// Annotation that users set on a cluster: `true` or `false`.
-pub const HIBERNATE: &str = "ottla.io/hibernate";
 /// Annotation of a hibernating StatefulSet: the number of pods that it had before.
 const REPLICAS_AWAKE: &str = "ottla.io/replicas-awake";
 /// How long edits wait for the nodes to wake.
 const WAKING_MS_MAX: i64 = 300_000;
-
-/// The phase of a cluster whose pods are stopping.
-pub const HIBERNATING: &str = "Hibernating";
-/// The phase and the condition of a cluster whose pods have stopped.
-pub const HIBERNATED: &str = "Hibernated";
-/// The phase from the end of hibernation until the cluster is ready.
-pub const WAKING: &str = "Waking";
 
 /// A change to the size of a StatefulSet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

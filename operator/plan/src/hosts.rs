@@ -3,12 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use serde_json::Value;
 
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Listener, ListenerType, Node};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::Action;
 use crate::question::Inquiry;
 use crate::render;

@@ -3,10 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use ottla_model::{Object, ObjectKind, names};
 use serde_json::Value;
-
-use crate::names;
-use crate::object::{Object, ObjectKind};
 
 /// The length limit of DNS labels and label values.
 const LABEL_LENGTH_MAX: usize = 63;

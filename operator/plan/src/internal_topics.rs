@@ -15,12 +15,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_balance::{Broker, BrokerState, Mode, Move, Partition, Request};
 use ottla_config::catalogue;
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::{NodeId, Timestamp, TopicName, TopicPartition};
 
 use crate::access::{self, Access};
 use crate::model::{Cluster, Pool};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::{Action, Scope};
 use crate::question::{Assignments, Inquiry, Members, ObservedPartition};
 use crate::reconfigure;

@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::Role;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
@@ -19,7 +21,6 @@ use crate::cruise_control;
 use crate::difference;
 use crate::evictions;
 use crate::failure_domains;
-use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
 use crate::guards;
 use crate::hibernation;
@@ -32,8 +33,6 @@ use crate::lost_disks;
 use crate::metadata_version;
 use crate::metrics;
 use crate::model::Cluster;
-use crate::names;
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::orphans;
 use crate::ownership;
 use crate::plan::{Action, Plan, Wait};

@@ -5,12 +5,11 @@
 //! removes a node or changes its roles.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
-use crate::finding::{Findings, Reason, Subject};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::Plan;
 use crate::status;
 use crate::validate::{self, has_role, replicas_of};

@@ -6,9 +6,9 @@
 //! Reading order:
 //!
 //! - [`kafka`] is the whole pipeline on one page.
-//! - [`document`], [`validate`] and [`model`] read the resources. `layout`, `outdated` and [`image`] interpret those
+//! - [`validate`] and [`model`] read the resources. `layout`, `outdated` and [`image`] interpret those
 //!   that were written for ZooKeeper, Kafka 3 or Strimzi's images.
-//! - [`names`], [`parts`], [`surroundings`], `render` and [`inspect`] build and check the objects.
+//! - [`parts`], [`surroundings`], `render` and [`inspect`] build and check the objects.
 //! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
 //! - [`evictions`] holds drains to the checks of a roll, and [`settling`] spaces both.
 //! - `failure_domains` warns of nodes that fail together, and `resizing` follows claims that grow.
@@ -21,7 +21,7 @@
 //! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
 //! - `addresses` finds the addresses for clients, and `hosts` those of machines for node ports.
 //! - `guards` keeps a listener from opening wider before the brokers protect it.
-//! - `certificates` issues certificates, and [`window`] decides when they may be renewed.
+//! - `certificates` issues certificates, and `ottla_model::window` decides when they may be renewed.
 //! - `status` builds the statuses. [`plan`] is the output, [`question`] lists the facts that it may need first, and
 //!   [`progress`] tracks its execution.
 //! - [`topics`], [`users`] and [`binding`] plan for one KafkaTopic, KafkaUser and KafkaAccess.
@@ -50,12 +50,9 @@ mod certificates;
 pub mod console;
 pub mod cruise_control;
 pub mod difference;
-pub mod document;
 mod effect;
 pub mod evictions;
 mod failure_domains;
-pub mod finding;
-pub mod fingerprint;
 mod founding;
 mod guards;
 pub mod hibernation;
@@ -70,9 +67,7 @@ pub mod lost_disks;
 mod metadata_version;
 pub mod metrics;
 pub mod model;
-pub mod names;
 mod new_disks;
-pub mod object;
 mod orphans;
 mod outdated;
 mod ownership;
@@ -81,7 +76,6 @@ pub mod plan;
 pub mod platform;
 mod pool_size;
 pub mod progress;
-pub mod quantity;
 pub mod question;
 pub mod quotas;
 pub mod racks;
@@ -106,13 +100,11 @@ mod upgrade;
 pub mod upkeep;
 pub mod users;
 pub mod validate;
-pub mod window;
 pub mod world;
 
 pub use access::{Access, Credentials};
 pub use difference::{admitted, first_difference, is_up_to_date, with_additions};
 pub use kafka::plan_kafka;
-pub use object::{Object, ObjectKey, ObjectKind};
 pub use plan::{Action, Plan, Wait};
 pub use progress::{Failure, Progress};
 pub use question::{Answer, Question};

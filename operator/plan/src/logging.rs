@@ -8,11 +8,11 @@ use ottla_config::Properties;
 use ottla_config::log_levels::{AUDIT, Level, LogLevels, ROOT};
 use ottla_config::log4j::{Log4j, OF_NODE, OF_OPERATOR};
 use ottla_config::ottla::{LOG_FORMAT, LOG_LEVELS};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names;
 
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::Cluster;
-use crate::names;
 use crate::question::Inquiry;
 
 /// The `logging` sections of a Kafka.

@@ -5,15 +5,14 @@
 //! longer exists. A machine that is merely down, or a zone without capacity, is none. Even then, nothing is deleted during an
 //! outage, or unless other nodes have all of the node's data (`new_disks`).
 
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use crate::access;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Node, Pool};
-use crate::names;
 use crate::new_disks;
-use crate::object::ObjectKind;
 use crate::plan::{Action, Plan, Wait};
 use crate::question::Inquiry;
 use crate::roll::{self, RestartReason};

@@ -4,13 +4,12 @@
 //! keeps its own, and a user can change that of any cluster, so the brokers are asked.
 
 use ottla_crds::Kafka;
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 
 use crate::access;
 use crate::adoption;
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::question::Inquiry;
 use crate::validate::METADATA_VERSION;
 use crate::world::{self, World};

@@ -8,16 +8,15 @@ use ottla_config::Properties;
 use ottla_config::ottla::{METRICS_ALLOW_LIST, METRICS_RULES_FILE};
 use ottla_metrics::table::Process;
 use ottla_metrics::{AllowList, Rules};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use ottla_pki::{Certificate, Role};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use crate::certificates;
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::Cluster;
-use crate::names;
-use crate::object::ObjectKind;
 use crate::question::{Answer, Inquiry, Question};
 use crate::world::{self, World};
 

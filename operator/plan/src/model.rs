@@ -11,6 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use ottla_model::ObjectKey;
+use ottla_model::names::Keys;
+use ottla_model::window::Window;
 use ottla_pki::{Carried, Role, Term};
 use ottla_vocabulary::{NodeId, Uuid};
 use serde::{Deserialize, Serialize};
@@ -22,11 +25,8 @@ pub use exposure::{Address, Entrance, Exposure, ListenerType};
 pub use founding::Founding;
 pub use listener::{Advertised, Authentication, Listener, OwnCertificate};
 
-use crate::names::Keys;
-use crate::object::ObjectKey;
 use crate::platform::Platform;
 use crate::settings::KeyPattern;
-use crate::window::Window;
 
 /// A cluster.
 #[derive(Clone, Debug)]
@@ -447,7 +447,7 @@ impl Storage {
         self.volumes.iter().map(|volume| volume.id).collect()
     }
 
-    /// Serializes the storage for the [`STORAGE`](crate::names::STORAGE) annotation.
+    /// Serializes the storage for the [`STORAGE`](ottla_model::names::STORAGE) annotation.
     pub fn to_value(&self) -> Value {
         let volumes: Vec<Value> = self.volumes.iter().map(Volume::to_value).collect();
         serde_json::json!({ "volumes": volumes, "metadata": self.metadata })

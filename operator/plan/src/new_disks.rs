@@ -4,13 +4,12 @@
 //! StatefulSet recreates both. The node replicates everything from the other nodes, so it must hold nothing that they
 //! lack. The same check applies to any restart of a pod whose claims were deleted by hand.
 
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
 use crate::access;
 use crate::model::{Cluster, Node, Pool};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::{Action, Wait};
 use crate::question::Inquiry;
 use crate::world::{self, World};

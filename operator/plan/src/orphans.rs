@@ -5,12 +5,11 @@
 //! Each broker's pod records which log it follows. Creation times would not show this: a controller can also be younger
 //! than the brokers because it has taken the log over from another one.
 
+use ottla_model::{ObjectKind, names};
 use serde_json::Value;
 
 use crate::founding;
 use crate::model::Cluster;
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::Action;
 use crate::world::{self, World};
 

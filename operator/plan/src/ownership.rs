@@ -1,12 +1,11 @@
 //! Checks who owns the objects whose names the cluster needs. Another operator, usually Strimzi, may run a cluster of
 //! the same name. Nothing is written then, because two operators managing the same nodes would be worse than none.
 
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::Role;
 use serde_json::Value;
 
 use crate::model::Cluster;
-use crate::names;
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::question::Inquiry;
 use crate::world::{self, World};
 

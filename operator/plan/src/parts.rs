@@ -9,12 +9,11 @@ use k8s_openapi::api::networking::v1::{NetworkPolicyIngressRule, NetworkPolicyPe
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, fingerprint};
 use serde_json::Value;
 
-use crate::fingerprint;
 use crate::model::ServiceTemplate;
-use crate::names::{self, Keys};
-use crate::object::Object;
 use crate::settings::Settings;
 
 /// The name of the downward API volume through which a scheduled pod learns its rack and its machine's address.

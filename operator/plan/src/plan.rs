@@ -9,12 +9,12 @@ mod display;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_vocabulary::{NodeId, Timestamp, Uuid};
 use serde_json::Value;
 
 use crate::access::Access;
 use crate::hibernation::Scaling;
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::progress::Progress;
 use crate::question::Question;
 use crate::render::WantedNode;
@@ -38,7 +38,7 @@ pub struct Plan {
     /// The certificates that the actions issue, with the reasons.
     pub issued: Vec<String>,
     /// The refusals of a Kafka resource and its pools. The statuses have them too, but joined.
-    pub refusals: Vec<crate::finding::Finding>,
+    pub refusals: Vec<ottla_model::finding::Finding>,
     /// Messages about settings that are not needed.
     pub notes: Vec<String>,
     /// The time of restarts that are deferred after an operator upgrade.
@@ -65,7 +65,7 @@ pub struct Plan {
     /// The settings for rebalances.
     pub balancing: crate::cruise_control::Balancing,
     /// The step for the resource's entry in the Secret of the web console.
-    pub console: crate::console::Publishing,
+    pub console: ottla_model::console::Publishing,
     /// The annotations of a resource that Strimzi runs, or whose adoption is unfinished.
     pub adoption: Option<crate::adoption::Report>,
 }
@@ -335,7 +335,7 @@ impl Action {
     pub(crate) fn is_for_budget(&self) -> bool {
         match self {
             Action::Apply(object) => object.key.kind == ObjectKind::PodDisruptionBudget,
-            Action::Relabel { labels, .. } => labels.contains_key(crate::names::CAUGHT_UP),
+            Action::Relabel { labels, .. } => labels.contains_key(ottla_model::names::CAUGHT_UP),
             _ => false,
         }
     }

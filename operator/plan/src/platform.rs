@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
+use ottla_model::names;
+
 use crate::model::Cluster;
-use crate::names;
 
 /// The mount path of a pool's certificates. The whole Secret is mounted, because `subPath` mounts are never updated.
 pub(crate) const CERTIFICATES_PATH: &str = "/etc/ottla-certificates";

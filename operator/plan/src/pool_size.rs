@@ -2,11 +2,10 @@
 //! Secret, whose sizes are known only after rendering. The limit on the number of nodes is in `validate`.
 
 use ottla_crds::KafkaNodePool;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{Object, ObjectKind, names};
 
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::Cluster;
-use crate::names;
-use crate::object::{Object, ObjectKind};
 
 /// The API server rejects a ConfigMap or Secret whose values are larger in total.
 const DATA_BYTES_MAX: usize = 1024 * 1024;

@@ -7,11 +7,10 @@
 
 use std::collections::BTreeSet;
 
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::Role;
 use serde_json::Value;
 
-use crate::names;
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::Action;
 use crate::world;
 

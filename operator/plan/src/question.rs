@@ -15,13 +15,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::ByteString;
 use ottla_authorization::Rule;
+use ottla_model::{Object, ObjectKey};
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_vocabulary::{NodeId, Secret, Uuid};
 use serde_json::Value;
 
 use crate::access::Access;
 use crate::metrics::{self, CheckedRules};
-use crate::object::{Object, ObjectKey};
 use crate::platform::Socket;
 use crate::quotas::Quotas;
 use crate::world::World;
@@ -253,10 +253,10 @@ impl<'a> Inquiry<'a> {
     /// Returns the first of these entries that a user's ConfigMap has. The error says what to do.
     pub(crate) fn config_map_entry(&self, name: &str, keys: &[&str]) -> Result<String, String> {
         // An invalid name must not become part of a URL.
-        if !crate::names::is_valid(name) {
+        if !ottla_model::names::is_valid(name) {
             return Err(format!("valueFrom.configMapKeyRef.name must name a ConfigMap (got {name:?}); correct it"));
         }
-        let object = crate::object::ObjectKind::ConfigMap.named(name);
+        let object = ottla_model::ObjectKind::ConfigMap.named(name);
         let found = self.object(&object).ok_or_else(|| match self.world.why_unreadable(&object) {
             Some(why) => format!("{object} cannot be read ({why}); allow the operator to get it"),
             None => format!("{object} does not exist; create it in the namespace of this resource"),

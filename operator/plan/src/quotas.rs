@@ -5,14 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
 use crate::access;
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::Cluster;
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::Action;
 use crate::question::Inquiry;
 use crate::world;

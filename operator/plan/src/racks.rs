@@ -6,10 +6,10 @@
 
 use std::collections::BTreeMap;
 
+use ottla_model::ObjectKind;
+use ottla_model::finding::{Findings, Reason, Subject};
 use serde_json::Value;
 
-use crate::finding::{Findings, Reason, Subject};
-use crate::object::ObjectKind;
 use crate::plan::Action;
 use crate::question::Inquiry;
 use crate::render;

@@ -10,13 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::key::{Default, Key, Support, Update};
 use ottla_config::{catalogue, layers, providers};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use serde_json::Value;
 
 use crate::access::{self, Access};
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Departing, Node, Pool};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::{Action, Scope};
 use crate::question::{Inquiry, Setting};
 use crate::remove_volume;

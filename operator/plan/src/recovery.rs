@@ -10,12 +10,11 @@ mod volumes;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_model::{Object, ObjectKind, names};
 use serde_json::{Value, json};
 
 use self::record::{PoolRecord, Record};
 pub use self::volumes::{Candidate, READER_PATH, RECOVERING, ReaderSettings, find};
-use crate::names;
-use crate::object::{Object, ObjectKind};
 
 /// The volume of a claim whose data was not found. It does not exist, so the node does not start. With an empty volume, the
 /// node could lead the partitions that it led last, and the other replicas would drop their records. The operator gives it

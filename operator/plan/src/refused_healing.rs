@@ -5,12 +5,12 @@
 //! back.
 
 use ottla_crds::Kafka;
+use ottla_model::ObjectKind;
+use ottla_model::finding::{Findings, Reason};
 use ottla_vocabulary::Timestamp;
 
-use crate::finding::{Findings, Reason};
 use crate::lost_disks::{self, Replacement};
 use crate::model::Cluster;
-use crate::object::ObjectKind;
 use crate::plan::Plan;
 use crate::question::Inquiry;
 use crate::settings::Settings;

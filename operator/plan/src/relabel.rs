@@ -6,9 +6,10 @@
 
 use std::collections::BTreeMap;
 
+use ottla_model::ObjectKind;
+use ottla_model::names::{self, Keys};
+
 use crate::model::{Cluster, Metadata, Pool};
-use crate::names::{self, Keys};
-use crate::object::ObjectKind;
 use crate::plan::Action;
 use crate::world::{self, World};
 

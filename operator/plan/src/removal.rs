@@ -9,15 +9,14 @@ mod drain;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::Kafka;
+use ottla_model::finding::Findings;
+use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::{Value, json};
 
 use crate::access::{self, Access};
-use crate::finding::Findings;
 use crate::model::{Cluster, Departing, Node};
-use crate::names;
 use crate::new_disks;
-use crate::object::{ObjectKey, ObjectKind};
 use crate::plan::{Action, Wait};
 use crate::question::{Assignments, Inquiry, Members};
 use crate::reconfigure;

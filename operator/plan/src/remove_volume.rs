@@ -12,17 +12,16 @@ mod moves;
 
 use std::collections::BTreeSet;
 
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use self::moves::Moves;
 use crate::access;
 use crate::add_volume;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Node, Pool, Storage, Volume, VolumeSource};
-use crate::names;
 use crate::new_disks;
-use crate::object::ObjectKind;
 use crate::plan::{Action, Wait};
 use crate::question::{Inquiry, ObservedDirectory};
 use crate::removal::INTERVAL_MS;

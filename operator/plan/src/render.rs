@@ -20,6 +20,8 @@ mod stateful_set;
 
 use k8s_openapi::api::core::v1::ServiceAccount;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use ottla_vocabulary::Timestamp;
 
 pub(crate) use certificate::render as certificate;
@@ -36,8 +38,6 @@ pub(crate) use secret::{authority, console_secret, operator_certificates, pool_c
 
 use crate::certificates::Certificates;
 use crate::model::{Cluster, Metadata};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::parts::mark;
 use crate::settings::Settings;
 use crate::world::World;

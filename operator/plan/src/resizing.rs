@@ -1,14 +1,14 @@
 //! Follows claims that grow. The API server accepts a larger request at once, and the storage driver meets it later or
 //! never, which shows only in the claim's status.
 
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names, quantity};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::Cluster;
-use crate::object::ObjectKind;
+use crate::status;
 use crate::world::{self, World};
-use crate::{names, quantity, status};
 
 /// The condition of a claim whose volume has grown, and whose file system has not.
 const FILE_SYSTEM_PENDING: &str = "FileSystemResizePending";

@@ -10,14 +10,13 @@ pub(crate) mod spare;
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::Value;
 
 use crate::add_volume;
 use crate::model::{Cluster, Node, Pool};
-use crate::names;
 use crate::new_disks;
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::{Action, Wait};
 use crate::progress::needs;
 use crate::question::Inquiry;

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use ottla_config::broker::service::FAILURES;
 use ottla_config::broker::tiered::STORE_FAILURES;
+use ottla_model::ObjectKind;
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_vocabulary::Timestamp;
 
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authentication, Cluster, Listener};
-use crate::object::ObjectKind;
 use crate::question::Inquiry;
 use crate::{access, tiered, world};
 

@@ -11,9 +11,6 @@ pub use self::variables::{InvalidVariable, Variables};
 /// The environment variable for [`Settings::watched_namespaces`], for use in messages.
 pub const WATCHED_NAMESPACES: &str = "STRIMZI_ENTITY_OPERATOR_WATCHED_NAMESPACE_ENABLED";
 
-/// The environment variable for [`Settings::ignored_users`]. A Kafka resource may override it for its own users.
-pub const IGNORED_USERS: &str = "STRIMZI_IGNORED_USERS_PATTERN";
-
 /// The variable of a cluster's topic operator that lists the settings which KafkaTopics may change.
 pub(crate) const ALTERABLE_SETTINGS: &str = "STRIMZI_ALTERABLE_TOPIC_CONFIG";
 

@@ -4,10 +4,10 @@
 //! to accept it. Stopping another node meanwhile would move leaders to a broker that followers and clients cannot find.
 
 use ottla_crds::Kafka;
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-use crate::finding::{Findings, Reason, Subject};
 use crate::settings::Settings;
 use crate::world::{self, World};
 

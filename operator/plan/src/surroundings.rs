@@ -2,9 +2,9 @@
 //! and its webhooks.
 
 use k8s_openapi::api::core::v1::{Container, EnvVar, PodSpec};
+use ottla_model::fingerprint;
 use serde_json::{Value, json};
 
-use crate::fingerprint;
 use crate::model::Metadata;
 use crate::settings::Settings;
 

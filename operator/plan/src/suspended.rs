@@ -2,6 +2,9 @@
 //! certificates of a refused or hibernating cluster are renewed by its [last accepted](crate::accepted) spec.
 
 use ottla_crds::Kafka;
+use ottla_model::document::Document;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use ottla_pki::Certificate;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
@@ -12,12 +15,8 @@ use crate::addresses;
 use crate::certificates::{self, Certificates};
 use crate::console;
 use crate::difference;
-use crate::document::Document;
-use crate::finding::{Findings, Reason, Subject};
 use crate::hosts;
 use crate::model::{Cluster, UserController};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::ownership;
 use crate::parts;
 use crate::plan::{Action, Plan};

@@ -1,8 +1,9 @@
 //! Refuses the removal of tiered storage while topics use it, because their remote records would become unreadable.
 
-use crate::finding::{Findings, Reason, Subject};
+use ottla_model::ObjectKind;
+use ottla_model::finding::{Findings, Reason, Subject};
+
 use crate::model::Cluster;
-use crate::object::ObjectKind;
 use crate::question::{Answer, Inquiry, Question};
 use crate::{access, world};
 

@@ -22,13 +22,13 @@ use std::fmt::Display;
 use ottla_config::catalogue;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Fault, KafkaTopic, Kind, Path};
+use ottla_model::document::setting_text;
+use ottla_model::finding::Reason;
+use ottla_model::names;
 use ottla_vocabulary::{Timestamp, TopicName, Uuid};
 use serde_json::{Value, json};
 
-use crate::document::setting_text;
 use crate::effect;
-use crate::finding::Reason;
-use crate::names;
 use crate::outdated;
 use crate::status::with_conditions;
 

@@ -3,13 +3,11 @@
 //!
 //! The origin of a template is recorded on the pool's ConfigMap, because a StatefulSet can be recreated at any time.
 
+use ottla_model::{ObjectKind, fingerprint, names};
 use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::fingerprint;
 use crate::model::{Cluster, Pool};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::settings::Settings;
 use crate::world::{self, World};
 

@@ -6,16 +6,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use ottla_model::ObjectKind;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::window::{self, Window};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::{Value, json};
 
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::Cluster;
-use crate::object::ObjectKind;
 use crate::plan::Wait;
 use crate::roll::RestartReason;
 use crate::status;
-use crate::window::{self, Window};
 use crate::world::{self, World};
 
 /// Annotation that users set on a cluster: `automatic`, `propose` or `off`.
@@ -31,7 +31,7 @@ pub const EMPTIED_KEY: &str = "emptied.json";
 
 /// The topics that brokers and the console create. No resource describes them, so they lose replicas when the cluster shrinks.
 pub const INTERNAL_TOPICS: [&str; 4] =
-    ["__consumer_offsets", "__transaction_state", "__share_group_state", crate::console::JOURNAL];
+    ["__consumer_offsets", "__transaction_state", "__share_group_state", ottla_model::console::JOURNAL];
 
 const MINUTE_MS: i64 = 60_000;
 

@@ -16,6 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::Rule;
 use ottla_crds::{KafkaUser, Kind};
+use ottla_model::finding::{Finding, Findings, Reason, Subject};
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::{CryptoError, PrivateKey, random_password};
 use ottla_vocabulary::{Secret, Timestamp};
 use serde_json::{Value, json};
@@ -25,10 +27,7 @@ pub use self::clients_ca::ClientsCa;
 use self::secret::{Contents, OwnPassword};
 use crate::certificates;
 use crate::difference::is_up_to_date;
-use crate::finding::{Finding, Findings, Reason, Subject};
 use crate::model::UserController;
-use crate::names;
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::Action;
 use crate::quotas::{self, QuotaChanges, Quotas};
 use crate::settings::Settings;
@@ -130,19 +129,11 @@ pub fn secrets(resource: &KafkaUser, controller: &UserController) -> (ObjectKey,
     (own, source.as_str().filter(|name| names::is_valid(name)).map(|name| ObjectKind::Secret.named(name)))
 }
 
-/// Returns the KafkaUser name for a principal: `alice` for `User:alice`, `CN=alice` and `User:CN=alice`. Returns `None`
-/// for principals that no KafkaUser can have, such as longer distinguished names.
-pub fn name_of(principal: &str) -> Option<&str> {
-    let name = principal.strip_prefix("User:").unwrap_or(principal);
-    let name = name.strip_prefix("CN=").unwrap_or(name);
-    (!name.is_empty() && !name.contains(['=', ',', ':', '*'])).then_some(name)
-}
-
 impl UserController {
     /// Returns whether the ACLs, quotas and password of this user are removed if it has no KafkaUser.
     pub fn forgets(&self, name: &str) -> bool {
         let is_ignored = self.ignored.as_ref().is_some_and(|pattern| pattern.matches(name));
-        !is_ignored && !self.super_users.contains(name) && name != "ANONYMOUS" && name != crate::console::USER
+        !is_ignored && !self.super_users.contains(name) && name != "ANONYMOUS" && name != ottla_model::console::USER
     }
 }
 

@@ -32,10 +32,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use ottla_crds::{CustomResource, Fault, Kafka, KafkaNodePool, Kind, Path, Problem};
+use ottla_model::document::{Document, Place};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::{self, Keys};
+use ottla_model::{ObjectKind, fingerprint};
 use ottla_vocabulary::Uuid;
 use serde_json::{Value, json};
 
-pub use authorization::manages_acls;
 pub(crate) use config::{is_forbidden, judge};
 pub(crate) use ids::{configured as configured_pods, made as pods_made, started as started_nodes};
 pub(crate) use listeners::declared as declared_listeners;
@@ -45,15 +48,10 @@ pub(crate) use template::metadata;
 pub(crate) use users::read as users;
 
 use crate::accepted;
-use crate::document::{Document, Place};
-use crate::finding::{Findings, Reason, Subject};
-use crate::fingerprint;
 use crate::founding;
 use crate::image::Image;
 use crate::metadata_version;
 use crate::model::{Cluster, Listener, TopicController};
-use crate::names::{self, Keys};
-use crate::object::ObjectKind;
 use crate::ownership;
 use crate::settings::{Settings, WATCHED_NAMESPACES};
 use crate::world::{self, World};

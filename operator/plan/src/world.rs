@@ -7,11 +7,10 @@ use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::jiff;
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-use crate::names;
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::platform::Platform;
 use crate::question::{Answer, Question};
 

@@ -19,7 +19,7 @@ use ottla_crds::resource::{
 };
 use ottla_crds::shallow::Content;
 use ottla_crds::{CustomResource, Kind, WorkerResource};
-use ottla_plan::names;
+use ottla_model::names;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;

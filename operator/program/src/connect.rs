@@ -26,7 +26,7 @@ use futures::stream::{self, BoxStream, FuturesUnordered};
 use kube::ResourceExt;
 use ottla_administration::connectors::MirrorPasses;
 use ottla_crds::Kind;
-use ottla_plan::names;
+use ottla_model::names;
 use serde_json::Value;
 use tokio::time::{Instant, sleep_until, timeout};
 

@@ -7,7 +7,7 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, Patch, PatchParams};
 use ottla_crds::Kind;
-use ottla_plan::console::{Publication, Publishing};
+use ottla_model::console::{Publication, Publishing};
 use serde_json::json;
 
 use crate::context::Context;

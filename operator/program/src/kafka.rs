@@ -12,7 +12,7 @@ use kube::runtime::controller::{Action, Config, Controller};
 use kube::runtime::reflector::{self, ObjectRef, Store};
 use ottla_balancing::Cluster;
 use ottla_crds::Kind;
-use ottla_plan::console::Publishing;
+use ottla_model::console::Publishing;
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::{Plan, Question, plan_kafka};
 
@@ -236,8 +236,9 @@ pub(crate) fn requeue_delay(context: &Context, plan: &Plan) -> Duration {
 #[cfg(test)]
 mod tests {
     use ottla_crds::Kafka;
+    use ottla_model::{Object, ObjectKind};
+    use ottla_plan::World;
     use ottla_plan::console::ConsoleSettings;
-    use ottla_plan::{Object, ObjectKind, World};
     use serde_json::json;
 
     use super::*;

@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use ottla_model::{ObjectKind, names};
 use ottla_pki::{CryptoError, KeySize, PrivateKey, Role};
-use ottla_plan::{ObjectKind, Progress, names};
+use ottla_plan::Progress;
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
 /// The reserve: enough for a three-node cluster with its two authorities and the operator's own certificate.

@@ -3,7 +3,7 @@
 use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, PatchParams};
 use kube::{Client, Resource};
 use ottla_crds::Kind;
-use ottla_plan::ObjectKind;
+use ottla_model::ObjectKind;
 use serde_json::Value;
 
 use crate::compact::CompactAny;

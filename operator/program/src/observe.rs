@@ -11,8 +11,9 @@ use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use kube::Client;
 use kube::api::{Api, DynamicObject, ListParams};
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_plan::lost_disks::{self, MachineSelector};
-use ottla_plan::{Answer, Object, ObjectKey, ObjectKind, Question, World, names, world};
+use ottla_plan::{Answer, Question, World, world};
 use serde::Serialize;
 use serde_json::Value;
 

@@ -11,7 +11,7 @@ use kube::runtime::events::{Event, EventType};
 use kube::{Client, Resource, ResourceExt};
 use ottla_connect_plan::connector::still_answered;
 use ottla_crds::{KafkaNodePool, Kind};
-use ottla_plan::names::Keys;
+use ottla_model::names::Keys;
 pub(crate) use ottla_plan::not_ready;
 use ottla_plan::{Plan, REFUSED};
 use serde_json::{Map, Value, json};

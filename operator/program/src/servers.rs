@@ -15,8 +15,8 @@ use futures::stream::{self, BoxStream, FuturesUnordered};
 use kube::api::Api;
 use ottla_crds::{Kafka, Kind, ServerResource};
 use ottla_http_plan::{Inputs, RegistryApi, ServersPlan, kafka_of, plan_servers};
+use ottla_model::console::Publishing;
 use ottla_plan::World;
-use ottla_plan::console::Publishing;
 use ottla_plan::question::ROUNDS_MAX;
 use tokio::time::{Instant, sleep_until, timeout};
 

@@ -143,7 +143,8 @@ fn election(variables: &Variables<'_>, instance: &str) -> Result<Option<Election
 
 #[cfg(test)]
 mod tests {
-    use ottla_plan::settings::{IGNORED_USERS, WATCHED_NAMESPACES};
+    use ottla_model::users::IGNORED_USERS;
+    use ottla_plan::settings::WATCHED_NAMESPACES;
 
     use super::*;
 

@@ -360,7 +360,7 @@ impl Topics {
 
     async fn write(&self, topic: &KafkaTopic, status: Option<Value>, is_free: bool) -> Result<(), Error> {
         if is_free {
-            finalizer::remove(&self.context, topic.into(), ottla_plan::names::TOPIC_FINALIZER).await?;
+            finalizer::remove(&self.context, topic.into(), ottla_model::names::TOPIC_FINALIZER).await?;
         }
         match status {
             Some(status) => report::status(&self.context.client, topic.into(), &claimed(topic, status, now())).await,

@@ -16,12 +16,13 @@ use ottla_administration::users::{COMPUTED_MAX, KnownUsers, Refused};
 use ottla_client::ClientError;
 use ottla_crds::resource::OfKafkaUser;
 use ottla_crds::{KafkaUser, Kind};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{
     ClientsCa, Fresh, Inputs, ObservedUser, UserChange, UserPlan, plan_user, secrets, user_failed, user_unserved,
     user_waiting,
 };
-use ottla_plan::{Object, ObjectKey, ObjectKind, REFUSED, Settings};
+use ottla_plan::{REFUSED, Settings};
 use serde_json::Value;
 
 use crate::clusters::{Clusters, Key, Link, Part};

@@ -13,7 +13,7 @@ use kube::runtime::watcher::{self, Config, Event};
 use kube::runtime::{WatchStreamExt, watcher as watch};
 use kube::{Client, Resource, ResourceExt};
 use ottla_crds::Kind;
-use ottla_plan::{ObjectKind, names};
+use ottla_model::{ObjectKind, names};
 
 use crate::backoff::Growing;
 use crate::compact::{CompactKafka, CompactPool};

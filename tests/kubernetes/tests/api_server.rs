@@ -1,8 +1,9 @@
 //! Validates our CRDs, the manifests of all API versions, and the operator's planned objects against a real API server.
 
 use ottla_crds::{Kafka, KafkaNodePool, Kind};
+use ottla_model::Object;
 use ottla_pki::PrivateKey;
-use ottla_plan::{Action, Answer, Object, Plan, Settings, World, plan_kafka};
+use ottla_plan::{Action, Answer, Plan, Settings, World, plan_kafka};
 use ottla_test_kubernetes::{Kubectl, api_server, checkout, connect_manifests, documents, json_stream, manifests};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
@@ -223,7 +224,7 @@ fn what_is_planned_is_admitted_and_nothing_is_left_to_be_written_afterwards() {
             continue;
         }
         apply(server, &first);
-        let services = first.objects.iter().filter(|object| object.key.kind == ottla_plan::ObjectKind::Service);
+        let services = first.objects.iter().filter(|object| object.key.kind == ottla_model::ObjectKind::Service);
         if 2 < services.count() {
             // Listeners with their own Services open once these exist and have addresses.
             first = plan(observe(server, &namespace, &first));
@@ -241,7 +242,7 @@ fn what_is_planned_is_admitted_and_nothing_is_left_to_be_written_afterwards() {
 
 /// Dry-runs the creation of a pod from the plan's StatefulSet.
 fn admit_pod(server: &Kubectl, namespace: &str, plan: &Plan) {
-    let set = plan.objects.iter().find(|object| object.key.kind == ottla_plan::ObjectKind::StatefulSet);
+    let set = plan.objects.iter().find(|object| object.key.kind == ottla_model::ObjectKind::StatefulSet);
     let set = &set.expect("a plan has a stateful set").body;
     let mut pod = set["spec"]["template"].clone();
     pod["apiVersion"] = json!("v1");

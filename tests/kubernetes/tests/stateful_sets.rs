@@ -6,9 +6,10 @@
 use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{Object, ObjectKind};
 use ottla_pki::PrivateKey;
 use ottla_plan::question::{Answer, Members, ObservedVoter};
-use ottla_plan::{Action, Object, ObjectKind, Plan, Question, Settings, World, plan_kafka};
+use ottla_plan::{Action, Plan, Question, Settings, World, plan_kafka};
 use ottla_test_kubernetes::controllers::Controllers;
 use ottla_test_kubernetes::operator::eventually;
 use ottla_test_kubernetes::{Kubectl, api_server};

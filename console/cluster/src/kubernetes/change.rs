@@ -1,7 +1,7 @@
 //! A change of a resource or a pod, and its equivalents for people: the manifest, and the kubectl command.
 
 use ottla_crds::Kind;
-use ottla_plan::names;
+use ottla_model::names;
 use serde_json::{Value, json};
 
 use super::{Owner, Pod, Resource};

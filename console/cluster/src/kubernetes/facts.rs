@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use ottla_advice::{Seen, cluster};
 use ottla_crds::Kind;
-use ottla_plan::fingerprint;
-use ottla_plan::names;
+use ottla_model::{fingerprint, names};
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 

@@ -66,7 +66,7 @@ impl Owner {
     fn among_managers(document: &Value) -> Option<Owner> {
         let managers: Vec<String> = writers_of_spec(document).map(|one| text(&one["manager"]).to_lowercase()).collect();
         let (_, tool) = MANAGERS.into_iter().find(|(prefix, _)| managers.iter().any(|one| one.starts_with(prefix)))?;
-        let name = label(document, ottla_plan::names::INSTANCE).filter(|_| tool == Tool::ArgoCd);
+        let name = label(document, ottla_model::names::INSTANCE).filter(|_| tool == Tool::ArgoCd);
         Some(Owner { tool, name: name.map(str::to_owned) })
     }
 

@@ -1,6 +1,6 @@
 //! Pods, claims and events, reduced to the fields that screens show.
 
-use ottla_plan::names;
+use ottla_model::names;
 use ottla_plan::world::{self, annotation, label};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::Value;

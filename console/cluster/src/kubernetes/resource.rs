@@ -1,7 +1,7 @@
 //! A custom resource in compact form. Its spec and status are kept as text, which takes a tenth of the memory of a tree.
 
 use ottla_crds::Kind;
-use ottla_plan::names;
+use ottla_model::names;
 use ottla_plan::world::{annotation, label};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;

@@ -92,7 +92,7 @@ fn a_topic_whose_name_kubernetes_refuses_gets_a_resource_of_another_name() {
     assert_eq!((&*create("a.b-c").name, &create("a.b-c").manifest()["spec"]), ("a.b-c", &json!({})));
     for name in ["My_Orders", "a.-b", "__"] {
         let change = create(name);
-        assert!(ottla_plan::names::is_valid(&change.name) && change.name != name, "{}", change.name);
+        assert!(ottla_model::names::is_valid(&change.name) && change.name != name, "{}", change.name);
         assert_eq!(change.manifest()["spec"]["topicName"], name);
     }
     assert_ne!(create("My_Orders").name, create("my_orders").name);

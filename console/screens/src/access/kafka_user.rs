@@ -7,8 +7,7 @@ use ottla_client::admin::quotas::{QuotaChanges, QuotaEntity, USER};
 use ottla_client::authorization::{PatternType, Permission, ResourceType, Rule};
 use ottla_console_cluster::kubernetes::{Change, Kind, Resource};
 use ottla_console_cluster::{Call, Preview, Severity};
-use ottla_plan::settings::IGNORED_USERS;
-use ottla_plan::validate::manages_acls;
+use ottla_model::users::{IGNORED_USERS, manages_acls};
 use serde_json::{Map, Value, json};
 
 use crate::through_resource;
@@ -100,7 +99,7 @@ fn enforced(call: &Call, principal: &str) -> Option<Arc<Resource>> {
 fn warn_of_removal(call: &Call, preview: Preview, principal: &str, spec: Option<Value>) -> Preview {
     let preview = through_resource::doubt(call, preview, Kind::KafkaUser);
     let facts = call.cluster.platform().map(|platform| platform.facts());
-    let (Some(facts), Some(name), Some(mut spec)) = (facts, ottla_plan::users::name_of(principal), spec) else {
+    let (Some(facts), Some(name), Some(mut spec)) = (facts, ottla_model::users::name_of(principal), spec) else {
         return preview;
     };
     // One KafkaUser stands for both `alice` and `CN=alice`, and the YAML would replace it.
@@ -109,14 +108,14 @@ fn warn_of_removal(call: &Call, preview: Preview, principal: &str, spec: Option<
             let reason = format!("The KafkaUser {name} logs in under another name, so the operator would remove this.");
             return preview.refused(reason, format!("Use the name {}.", user.kafka_name));
         }
-        None if !["ANONYMOUS", ottla_plan::console::USER].contains(&name) => {}
+        None if !["ANONYMOUS", ottla_model::console::USER].contains(&name) => {}
         Some(_) | None => return preview,
     }
     if principal.starts_with("User:CN=") {
         spec["authentication"] = json!({"type": "tls-external"});
     }
     let Some(creation) = facts.create_user(name, &spec) else { return preview };
-    if !ottla_plan::names::is_valid(name) {
+    if !ottla_model::names::is_valid(name) {
         let text = format!(
             "No KafkaUser can be named {name}, so the operator removes this again within minutes, unless that is a \
              super user or matches {IGNORED_USERS}."

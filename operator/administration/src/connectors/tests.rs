@@ -13,7 +13,7 @@ use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use ottla_connect_plan::model::State;
 use ottla_crds::{Kind, WorkerResource};
-use ottla_plan::names;
+use ottla_model::names;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::Notify;

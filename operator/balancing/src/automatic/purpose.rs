@@ -166,7 +166,7 @@ pub fn purpose(resource: &KafkaRebalance) -> Option<Purpose> {
     // A copy under another name is its author's.
     named.filter(|purpose| {
         resource
-            .label(ottla_plan::names::CLUSTER)
+            .label(ottla_model::names::CLUSTER)
             .is_some_and(|cluster| resource.name() == purpose.resource_name(cluster))
     })
 }

@@ -6,8 +6,9 @@
 
 use ottla_balance::{Obstacle, Request};
 use ottla_crds::KafkaRebalance;
+use ottla_model::names;
+use ottla_plan::status;
 use ottla_plan::upkeep::Healing;
-use ottla_plan::{names, status};
 use serde_json::{Value, json};
 
 use super::memory::Round;

@@ -3,8 +3,8 @@
 mod limits;
 
 use ottla_balance::{Broker, Directory, Partition, Space};
+use ottla_model::window::Window;
 use ottla_plan::upkeep::{self, Healing, Mode};
-use ottla_plan::window::Window;
 use ottla_vocabulary::TopicPartition;
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use ottla_balance::{Capacity, Goal, Mode, Strategy};
 use ottla_crds::KafkaRebalance;
-use ottla_plan::names;
+use ottla_model::names;
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::{Value, json};
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use ottla_balance::{Broker, Partition, Replica, ReplicaState, Signals, Step, World};
 use ottla_crds::{Kafka, KafkaRebalance};
-use ottla_plan::{Settings, names, plan_kafka};
+use ottla_model::names;
+use ottla_plan::{Settings, plan_kafka};
 use ottla_vocabulary::{NodeId, Timestamp, TopicPartition};
 use serde_json::{Value, json};
 

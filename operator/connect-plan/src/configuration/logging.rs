@@ -1,6 +1,6 @@
 //! The logging configuration: a file for Log4j 2. The native runtime takes its levels from the same file.
 
-use ottla_plan::finding::{Findings, Reason, Subject};
+use ottla_model::finding::{Findings, Reason, Subject};
 
 use super::text;
 use crate::model::{Logging, Properties};

@@ -1,6 +1,6 @@
 //! The properties of a worker, by Apache's keys. Both runtimes read them.
 
-use ottla_plan::names::METRICS_PORT;
+use ottla_model::names::METRICS_PORT;
 use ottla_plan::platform::LOOPBACK;
 
 use crate::client;

@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_plan::finding::Reason;
-use ottla_plan::{Object, ObjectKind, fingerprint};
+use ottla_model::finding::Reason;
+use ottla_model::{Object, ObjectKind, fingerprint};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

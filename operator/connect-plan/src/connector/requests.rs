@@ -3,8 +3,8 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::{KafkaConnector, WorkerResource};
-use ottla_plan::finding::Reason;
-use ottla_plan::names::Keys;
+use ottla_model::finding::Reason;
+use ottla_model::names::Keys;
 
 use super::Call;
 use super::diagnosis::Warning;

@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::jiff;
+use ottla_model::{Object, fingerprint};
 use ottla_plan::status::text_of;
-use ottla_plan::{Object, fingerprint, world};
+use ottla_plan::world;
 use ottla_vocabulary::{Duration, Timestamp};
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::WorkerResource;
-use ottla_plan::{ObjectKey, ObjectKind, names as shared};
+use ottla_model::{ObjectKey, ObjectKind, names as shared};
 use serde_json::Value;
 
 use crate::names;

@@ -1,8 +1,8 @@
 //! Builds the status of a KafkaConnector, and the part of a mirror's status that describes its connectors.
 
 use ottla_crds::{KafkaConnector, WorkerResource};
-use ottla_plan::finding::Reason;
-use ottla_plan::names;
+use ottla_model::finding::Reason;
+use ottla_model::names;
 use ottla_plan::status::{condition, dated, with_conditions};
 use ottla_vocabulary::{Duration, Timestamp};
 use serde_json::{Value, json};

@@ -6,7 +6,7 @@ mod failures;
 use std::collections::BTreeMap;
 
 use ottla_crds::Kind;
-use ottla_plan::names::keys;
+use ottla_model::names::keys;
 use serde_json::json;
 
 use super::*;

@@ -2,7 +2,7 @@
 //! that is built on Strimzi's starts with its own script.
 
 use k8s_openapi::api::core::v1::{EnvVar, EnvVarSource, SecretKeySelector};
-use ottla_plan::names::Keys;
+use ottla_model::names::Keys;
 
 use super::{JMX_ENTRIES, Wanted};
 use crate::model::{JvmOptions, Metrics, Runtime, Workers};

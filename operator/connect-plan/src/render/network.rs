@@ -2,9 +2,10 @@
 
 use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
+use ottla_model::names::METRICS_PORT;
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::model::Metadata;
-use ottla_plan::names::METRICS_PORT;
-use ottla_plan::{Object, ObjectKind, Settings, parts};
+use ottla_plan::{Settings, parts};
 
 use crate::model::Workers;
 use crate::names;

@@ -6,9 +6,10 @@ use k8s_openapi::api::core::v1::{
     Container, EmptyDirVolumeSource, ImageVolumeSource, PodSpec, PodTemplateSpec, ServiceAccount, Volume, VolumeMount,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use ottla_model::{Object, ObjectKind, fingerprint};
+use ottla_plan::Settings;
 use ottla_plan::model::Metadata;
 use ottla_plan::parts::{self, mount};
-use ottla_plan::{Object, ObjectKind, Settings, fingerprint};
 use serde_json::json;
 
 use super::{Wanted, environment};

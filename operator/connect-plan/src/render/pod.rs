@@ -1,10 +1,10 @@
 //! The pod template of the workers. It keeps Strimzi's command, paths and ports.
 
 use k8s_openapi::api::core::v1::{Container, PodSpec, Volume};
+use ottla_model::{fingerprint, names as shared};
 use ottla_plan::model::Metadata;
-use ottla_plan::names as shared;
 use ottla_plan::parts::{container_port, mount};
-use ottla_plan::{fingerprint, relabel, surroundings};
+use ottla_plan::{relabel, surroundings};
 use serde_json::{Value, json};
 
 use super::{Wanted, environment, plugins};

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::ByteString;
 use ottla_crds::Kind;
-use ottla_plan::names::{Keys, METRICS_PORT};
+use ottla_model::names::{Keys, METRICS_PORT};
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
-use ottla_plan::{Object, ObjectKind};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 

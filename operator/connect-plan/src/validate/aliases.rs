@@ -2,7 +2,7 @@
 //! renamed connector would copy every record again.
 
 use ottla_crds::WorkerResource;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::finding::{Findings, Reason};
 
 use super::mirror_connectors::SOURCE;
 use super::{Role, WORKERS};

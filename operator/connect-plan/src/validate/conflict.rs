@@ -9,7 +9,7 @@ mod address;
 mod flow;
 
 use ottla_crds::WorkerResource;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::finding::{Findings, Reason};
 
 pub use self::address::Address;
 use self::flow::Flow;

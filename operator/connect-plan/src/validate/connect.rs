@@ -1,8 +1,8 @@
 //! Reads the role of a KafkaConnect, and of a KafkaConnectS2I, which runs as one.
 
 use ottla_crds::{Kind, WorkerResource};
-use ottla_plan::document::Place;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason};
 
 use super::{Role, WORKERS, connection, settings};
 

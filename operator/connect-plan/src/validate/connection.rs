@@ -1,7 +1,7 @@
 //! Reads `bootstrapServers`, `tls` and `authentication`. Whether the Secrets exist is checked when they are copied.
 
-use ottla_plan::document::Place;
-use ottla_plan::finding::Findings;
+use ottla_model::document::Place;
+use ottla_model::finding::Findings;
 
 use super::{WORKERS, oauth, optional, required, settings};
 use crate::model::{Authentication, Certificates, Connection, SecretEntry, TrustedCertificate};
@@ -58,7 +58,7 @@ pub fn entry(place: &Place<'_>, key: &str, findings: &mut Findings) -> SecretEnt
 /// Reads the name of a Secret.
 pub(super) fn secret_name(place: &Place<'_>, findings: &mut Findings) -> String {
     let name = optional(place).unwrap_or_default();
-    if !ottla_plan::names::is_valid(&name) {
+    if !ottla_model::names::is_valid(&name) {
         findings.refuse(
             WORKERS,
             place.path(),

@@ -1,8 +1,8 @@
 //! Reads a KafkaConnector, and the fields that the connectors of a mirror share with it.
 
 use ottla_crds::{KafkaConnector, Kind};
-use ottla_plan::document::{Document, Place};
-use ottla_plan::finding::{Findings, Reason, Subject};
+use ottla_model::document::{Document, Place};
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_plan::validate::{check_spec, unread};
 
 use super::{required, settings};
@@ -61,7 +61,7 @@ pub(super) fn read(
 /// Reads the name of a ConfigMap.
 pub(super) fn config_map_name(place: &Place<'_>, subject: &Subject, findings: &mut Findings) -> String {
     let name = place.text().unwrap_or_default();
-    if !ottla_plan::names::is_valid(name) {
+    if !ottla_model::names::is_valid(name) {
         findings.refuse(
             subject,
             place.path(),

@@ -1,8 +1,8 @@
 //! Reads the role of a KafkaMirrorMaker2: with `target` and `source` sections, or with the list `clusters` that older
 //! versions refer to by alias. Strimzi 0.49 to 0.51 accepted any mix of both, and so does this file.
 
-use ottla_plan::document::Place;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason};
 
 use super::mirror_connectors::{self, CHECKPOINT, Ends, HEARTBEAT, IDENTITY_POLICY, SOURCE};
 use super::{Role, WORKERS, connection, connector, settings};

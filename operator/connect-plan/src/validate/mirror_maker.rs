@@ -2,8 +2,8 @@
 //! topics and, like the original, copies nothing but records.
 
 use ottla_crds::{Kind, WorkerResource};
-use ottla_plan::document::Place;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason};
 use serde_json::json;
 
 use super::mirror_connectors::{self, Ends, IDENTITY_POLICY, SOURCE};

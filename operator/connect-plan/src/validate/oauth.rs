@@ -1,7 +1,7 @@
 //! Reads client authentication of the type `oauth` into the options of Strimzi's login handler.
 
-use ottla_plan::document::Place;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason};
 
 use super::{WORKERS, connection};
 use crate::model::OAuth;

@@ -1,8 +1,8 @@
 //! Reads the plugins of Kafka Connect: `spec.plugins`, which are mounted, and `spec.build`, which are downloaded.
 
 use ottla_crds::Kind;
-use ottla_plan::document::Place;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason};
 use ottla_plan::validate::template;
 
 use super::{WORKERS, connection, optional, required, templates};

@@ -3,8 +3,8 @@
 use k8s_openapi::api::core::v1 as core;
 use ottla_config::log4j::Log4j;
 use ottla_crds::Kind;
-use ottla_plan::document::Place;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason};
 use ottla_plan::image::Image;
 use ottla_plan::validate::template;
 use serde_json::Value;

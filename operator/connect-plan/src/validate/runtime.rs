@@ -3,7 +3,7 @@
 
 use ottla_crds::WorkerResource;
 use ottla_mirroring::IDENTICAL_OFFSETS;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::finding::{Findings, Reason};
 
 use super::{Role, WORKERS};
 use crate::model::Runtime;

@@ -1,7 +1,7 @@
 //! Reads maps of Kafka settings, and the group and topics of a cluster of workers.
 
-use ottla_plan::document::{Place, plain_text, setting_text};
-use ottla_plan::finding::{Findings, Reason, Subject};
+use ottla_model::document::{Place, plain_text, setting_text};
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_vocabulary::TopicName;
 
 use super::WORKERS;

@@ -6,7 +6,7 @@
 use ottla_crds::WorkerResource;
 use ottla_mirroring::settings::{DEFINITIONS, list};
 use ottla_mirroring::{Settings, unsupported};
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::finding::{Findings, Reason};
 
 use super::conflict::{describe, has_workers, is_same};
 use super::mirror_connectors::SOURCE;

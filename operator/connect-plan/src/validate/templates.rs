@@ -2,8 +2,8 @@
 
 use k8s_openapi::api::core::v1 as core;
 use ottla_crds::Kind;
-use ottla_plan::document::Place;
-use ottla_plan::finding::Findings;
+use ottla_model::document::Place;
+use ottla_model::finding::Findings;
 use ottla_plan::model::{ContainerTemplate, Metadata};
 use ottla_plan::validate::template;
 

@@ -1,8 +1,8 @@
 //! Explains the fields that validation did not read: why they have no effect, or why they are not needed.
 
 use ottla_crds::Kind;
-use ottla_plan::document::Document;
-use ottla_plan::finding::Findings;
+use ottla_model::document::Document;
+use ottla_model::finding::Findings;
 use ottla_plan::validate::unread::report_with;
 
 use super::WORKERS;

@@ -1,6 +1,7 @@
 //! Mistakes and failures: the condition names the cause and the remedy, and what runs keeps running.
 
-use ottla_plan::{ObjectKind, status};
+use ottla_model::ObjectKind;
+use ottla_plan::status;
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

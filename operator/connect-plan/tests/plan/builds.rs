@@ -1,7 +1,7 @@
 //! A `build` with an `output`: the Job, its image, and the workers in the meantime.
 
 use ottla_crds::WorkerResource;
-use ottla_plan::ObjectKind;
+use ottla_model::ObjectKind;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, annotate, assert_state, change, connect, failing, running};

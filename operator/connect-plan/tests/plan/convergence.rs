@@ -1,7 +1,8 @@
 //! A resource becomes ready, stays quiet, and leaves the objects of others alone.
 
 use ottla_crds::{Kafka, Kind};
-use ottla_plan::{Action, Object, ObjectKind, Plan, plan_kafka};
+use ottla_model::{Object, ObjectKind};
+use ottla_plan::{Action, Plan, plan_kafka};
 use serde_json::json;
 
 use crate::support::{Namespace, annotate, assert_state, change, connect, mirror, resource, running};

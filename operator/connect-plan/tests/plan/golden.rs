@@ -2,7 +2,7 @@
 //! and the others are diffs against it. `cargo insta review` shows the effect of a change.
 
 use ottla_crds::WorkerResource;
-use ottla_plan::ObjectKind;
+use ottla_model::ObjectKind;
 use serde_json::json;
 use similar::TextDiff;
 

@@ -1,8 +1,9 @@
 //! Workers as processes of one machine.
 
 use ottla_connect_plan::WantedWorker;
+use ottla_model::ObjectKind;
+use ottla_plan::NodeState;
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};
-use ottla_plan::{NodeState, ObjectKind};
 use serde_json::json;
 
 use crate::support::{Namespace, assert_state, connect, mirror};

@@ -1,7 +1,7 @@
 //! Manifests that Strimzi accepts.
 
 use ottla_connect_plan::connector::merge_mirror_status;
-use ottla_plan::names;
+use ottla_model::names;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, annotate, assert_state, change, connect, mirror};

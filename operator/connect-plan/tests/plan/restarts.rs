@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use ottla_plan::{ObjectKind, status, world};
+use ottla_model::ObjectKind;
+use ottla_plan::{status, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use k8s_openapi::ByteString;
 use ottla_connect_plan::{Inputs, WorkersPlan, plan_workers};
 use ottla_crds::{Kind, WorkerResource};
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Action, Answer, Object, ObjectKey, ObjectKind, Progress, Question, Settings, World, names, world};
+use ottla_plan::{Action, Answer, Progress, Question, Settings, World, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

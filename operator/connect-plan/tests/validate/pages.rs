@@ -3,7 +3,7 @@
 
 use ottla_crds::Kind;
 use ottla_harness::pages;
-use ottla_plan::finding::Reason;
+use ottla_model::finding::Reason;
 use ottla_plan::platform::Platform;
 
 use crate::support::{self, lines};

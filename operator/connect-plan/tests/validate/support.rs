@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use ottla_connect_plan::model::Workers;
 use ottla_connect_plan::validate;
 use ottla_crds::{Kind, WorkerResource};
+use ottla_model::finding::Findings;
 use ottla_plan::Settings;
-use ottla_plan::finding::Findings;
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};
 use serde_json::{Value, json};
 

@@ -2,10 +2,10 @@
 //! servers, and the operator knows neither their addresses nor the labels of their namespace.
 
 use ottla_connect_plan::validate::WORKERS;
+use ottla_model::finding::{Findings, Reason};
+use ottla_model::names::{self, Keys};
 use ottla_pki::{Certificate, Name};
 use ottla_plan::binding::ClientListener;
-use ottla_plan::finding::{Findings, Reason};
-use ottla_plan::names::{self, Keys};
 use serde_json::Value;
 
 use crate::model::Servers;

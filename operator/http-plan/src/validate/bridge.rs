@@ -4,8 +4,8 @@ use ottla_bridge_api::config::{self, Config};
 use ottla_connect_plan::model::{Metrics, Properties};
 use ottla_connect_plan::validate::{WORKERS, connection, process, settings};
 use ottla_crds::Kind;
-use ottla_plan::document::Place;
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason};
 
 use crate::model::Role;
 
@@ -112,7 +112,7 @@ fn add_switches(all: &mut Properties, spec: &Place<'_>) {
     let cors = spec.field("http").field("cors");
     let mut is_enabled = true;
     for list in ["allowedOrigins", "allowedMethods"] {
-        let text = cors.field(list).take().and_then(ottla_plan::document::setting_text);
+        let text = cors.field(list).take().and_then(ottla_model::document::setting_text);
         // The bridge would take an empty list for its default, which allows everything.
         is_enabled &= text.as_ref().is_some_and(|text| !text.trim().is_empty());
         set(&format!("http.cors.{list}"), text);

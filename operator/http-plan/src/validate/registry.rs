@@ -4,11 +4,12 @@ use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use ottla_connect_plan::model::{Connection, Properties};
 use ottla_connect_plan::validate::{WORKERS, connection, settings};
 use ottla_crds::{Kind, ServerResource};
-use ottla_plan::document::{Place, setting_text};
-use ottla_plan::finding::{Findings, Reason};
+use ottla_model::document::{Place, setting_text};
+use ottla_model::finding::{Findings, Reason};
+use ottla_model::names;
+use ottla_plan::Settings;
 use ottla_plan::platform::Platform;
 use ottla_plan::validate::read_peer;
-use ottla_plan::{Settings, names};
 use ottla_vocabulary::TopicName;
 
 use crate::cluster::kafka_of;

@@ -1,8 +1,8 @@
 //! A registry whose label names its Kafka: the listener that it gets, its user, and the operator's own login.
 
 use ottla_crds::{Kafka, Kind, ServerResource};
+use ottla_model::ObjectKind;
 use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
-use ottla_plan::ObjectKind;
 use serde_json::{Value, json};
 
 use crate::support::{CERTIFICATE, NOW, Namespace, assert_state, ready, resource};

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use ottla_config::broker::oauth_client::{Grant, OAuthClientConfig};
 use ottla_config::jaas::LoginModule;
 use ottla_crds::{Kind, ServerResource};
+use ottla_model::ObjectKind;
+use ottla_plan::Action;
 use ottla_plan::platform::{LOOPBACK, Machine, Platform};
-use ottla_plan::{Action, ObjectKind};
 use serde_json::{Value, json};
 
 use crate::support::{CERTIFICATE, Namespace, assert_state, ready, resource};

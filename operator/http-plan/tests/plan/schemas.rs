@@ -3,7 +3,7 @@
 use ottla_connect_plan::connector::RestError;
 use ottla_crds::SchemaResource;
 use ottla_http_plan::schema::{Call, Pass};
-use ottla_plan::ObjectKind;
+use ottla_model::ObjectKind;
 use serde_json::{Value, json};
 
 use crate::support::{NOW, Namespace, assert_state};

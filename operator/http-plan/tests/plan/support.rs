@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use k8s_openapi::ByteString;
 use ottla_crds::{Kafka, Kind, ServerResource};
 use ottla_http_plan::{Inputs, ServersPlan, plan_servers};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Action, Answer, Object, ObjectKey, ObjectKind, Question, Settings, World};
+use ottla_plan::{Action, Answer, Question, Settings, World};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

@@ -7,14 +7,15 @@ use ottla_config::catalogue;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka, KafkaAccess, KafkaRebalance, KafkaTopic, KafkaUser, Kind, Path};
 use ottla_http_plan::schema;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::CryptoError;
 use ottla_plan::binding::{Binding, ObservedBinding};
-use ottla_plan::finding::{Findings, Reason, Subject};
 use ottla_plan::model::UserController;
 use ottla_plan::topics::{ObservedTopic, TopicCommand, plan_topic};
 use ottla_plan::users::{ClientsCa, Fresh, Inputs, ObservedUser, UserQuotas, plan_user, secrets};
 use ottla_plan::validate::check_spec;
-use ottla_plan::{Action, Object, ObjectKey, ObjectKind, Plan, World, names, plan_kafka};
+use ottla_plan::{Action, Plan, World, plan_kafka};
 use ottla_vocabulary::Uuid;
 use serde_json::json;
 

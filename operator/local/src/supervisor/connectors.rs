@@ -8,7 +8,7 @@ use ottla_connect_plan::connector::{self, Context, Outcome, Sources, Unserved};
 use ottla_connect_plan::model::Connector;
 use ottla_connect_plan::{Api, WorkersPlan};
 use ottla_crds::{KafkaConnector, Kind, WorkerResource};
-use ottla_plan::{ObjectKey, names};
+use ottla_model::{ObjectKey, names};
 use serde_json::{Value, json};
 
 use super::nodes::refused;

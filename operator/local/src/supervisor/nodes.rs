@@ -6,7 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_crds::Kafka;
-use ottla_plan::{ObjectKind, Plan, WantedNode, hibernation, names, world};
+use ottla_model::{ObjectKind, names};
+use ottla_plan::{Plan, WantedNode, hibernation, world};
 
 use super::{LocalError, NodeKey, Supervisor, WORKERS, is_free};
 use crate::files;

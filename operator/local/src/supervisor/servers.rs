@@ -7,9 +7,10 @@ use std::time::Duration;
 use ottla_administration::schemas;
 use ottla_crds::{KafkaUser, Kind, SchemaResource, ServerResource};
 use ottla_http_plan::{Inputs, RegistryApi, ServersPlan, kafka_of, management_port, plan_servers, schema};
+use ottla_model::{Object, ObjectKind};
+use ottla_plan::Question;
 use ottla_plan::platform::Socket;
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Object, ObjectKind, Question};
 use serde_json::json;
 use tokio::time::Instant;
 

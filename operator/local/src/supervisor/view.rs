@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka};
+use ottla_model::{ObjectKind, names};
 use ottla_plan::status::condition;
-use ottla_plan::{ObjectKind, names, world};
+use ottla_plan::world;
 use serde_json::Value;
 
 use super::{NodeKey, Supervisor};

@@ -7,9 +7,10 @@ use std::time::Duration;
 use ottla_connect_plan::names::{Names, REST_PORT};
 use ottla_connect_plan::{Inputs, WantedWorker, WorkersPlan, plan_workers};
 use ottla_crds::{Kind, WorkerResource};
+use ottla_model::ObjectKind;
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::status::{dated, underway};
-use ottla_plan::{ObjectKind, Question, world};
+use ottla_plan::{Question, world};
 use serde_json::{Value, json};
 
 use super::nodes::{refused, terminate};

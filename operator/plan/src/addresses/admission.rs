@@ -1,9 +1,9 @@
 //! Reads from a route's status whether an OpenShift router or a Gateway has admitted it.
 
+use ottla_model::finding::{Findings, Reason, Subject};
 use serde_json::Value;
 
 use super::routes;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Listener};
 use crate::world::World;
 

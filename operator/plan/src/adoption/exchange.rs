@@ -1,15 +1,16 @@
 //! Replaces one node at a time, in either direction: first its entry, and then its pod. Every step follows from the
 //! StrimziPodSets and the pods alone, so the operator may stop, and the user may turn around, at any point.
 
+use ottla_model::finding::Findings;
+use ottla_model::names;
 use serde_json::Value;
 
 use super::Adoption;
 use super::members::{Member, ORIGINAL, is_ottla};
-use crate::finding::Findings;
 use crate::plan::{Action, Wait};
 use crate::question::ObservedPartition;
 use crate::roll::{self, RestartReason};
-use crate::{access, names, settling, world};
+use crate::{access, settling, world};
 
 /// The next step, or the reason to wait.
 pub(super) struct Step {

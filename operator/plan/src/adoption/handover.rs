@@ -2,13 +2,13 @@
 //!
 //! Strimzi may still be watching, so it stays paused until the user removes the pause.
 
+use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Map, Value, json};
 
 use super::{Adoption, POLL_MS, PROGRESS, Report, STAGE, VOTERS, members, nodes, obstacles};
-use crate::object::{ObjectKey, ObjectKind};
 use crate::plan::{Action, Plan};
-use crate::{names, status, world};
+use crate::{status, world};
 
 /// Strimzi's Deployments whose work Ottla's operator and brokers do.
 const COMPONENTS: [&str; 3] = ["entity-operator", "kafka-exporter", "cruise-control"];

@@ -1,11 +1,10 @@
 //! The nodes of a cluster as its StrimziPodSets list them.
 
 use ottla_config::Properties;
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::Action;
 use crate::world::{self, World};
 

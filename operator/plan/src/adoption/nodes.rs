@@ -1,6 +1,8 @@
 //! Renders Ottla's nodes for a mixed cluster. They use Strimzi's Services, CAs and claims as they are, and everything that
 //! is written for them has a name that Strimzi does not use.
 
+use ottla_model::finding::Findings;
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::{Certificate, Role};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
@@ -8,13 +10,11 @@ use serde_json::{Value, json};
 use super::Adoption;
 use super::members::{Member, ORIGINAL};
 use super::obstacles::VERSION;
-use crate::finding::Findings;
 use crate::model::{Cluster, ListenerType, Pool};
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::plan::Action;
 use crate::settings::Settings;
 use crate::world::{self, World};
-use crate::{addresses, certificates, logging, metrics, names, parts, recovery, render, validate};
+use crate::{addresses, certificates, logging, metrics, parts, recovery, render, validate};
 
 /// Strimzi's clients of the replication listener, which keep running until the confirmation.
 pub(super) const CLIENTS: [&str; 4] =

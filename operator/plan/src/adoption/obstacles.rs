@@ -4,15 +4,15 @@
 use std::collections::BTreeSet;
 
 use ottla_config::Properties;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use serde_json::Value;
 
 use super::members::{Member, ORIGINAL};
 use super::{Adoption, PAUSED};
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, VolumeSource};
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::settings::WATCHED_NAMESPACES;
-use crate::{hosts, inspect, names, ownership, pool_size, racks, render, status, validate, world};
+use crate::{hosts, inspect, ownership, pool_size, racks, render, status, validate, world};
 
 /// The annotation in which Strimzi records a pod's Kafka version.
 pub(super) const VERSION: &str = "strimzi.io/kafka-version";

@@ -1,13 +1,12 @@
 //! Lists what an adoption would change, and what stands in its way. It uses the rules that the operator follows.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
 use super::{Adoption, members};
-use crate::finding::{Findings, Reason, Subject};
 use crate::layout::Layout;
-use crate::names;
-use crate::object::ObjectKind;
 use crate::question::{Inquiry, Question};
 use crate::settings::Settings;
 use crate::world::World;

@@ -2,11 +2,12 @@
 
 use k8s_openapi::jiff;
 use ottla_crds::Kafka;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{names, quantity};
 
 use super::{HAS_SERVED, RESTORED};
-use crate::finding::{Findings, Reason, Subject};
+use crate::status;
 use crate::world::World;
-use crate::{names, quantity, status};
 
 const BACKUP_PREFIX: &str = "ottla.io/backup-";
 /// The annotation that enables backups.

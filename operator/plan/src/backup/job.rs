@@ -10,11 +10,11 @@ use k8s_openapi::api::core::v1::{
 use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 
 use super::annotations::Request;
 use crate::model::{Cluster, ContainerTemplate};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::parts;
 use crate::settings::Settings;
 use crate::surroundings;

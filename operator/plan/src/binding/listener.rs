@@ -1,10 +1,10 @@
 //! The listeners of a Kafka resource as clients see them: security settings from the spec, addresses from the status.
 
 use ottla_crds::Kafka;
+use ottla_model::document::Document;
+use ottla_model::finding::Findings;
 use serde_json::Value;
 
-use crate::document::Document;
-use crate::finding::Findings;
 use crate::model::{Listener, ListenerType};
 use crate::validate;
 

@@ -7,10 +7,10 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::{KafkaAccess, KafkaUser, Kind};
+use ottla_model::{Object, ObjectKind, names};
 
 use super::{Binding, ClientListener, authentication};
-use crate::object::{Object, ObjectKind};
-use crate::{certificates, names, parts, users, validate};
+use crate::{certificates, parts, users, validate};
 
 /// The entries of a Secret.
 pub(super) type Entries = BTreeMap<String, ByteString>;

@@ -2,11 +2,11 @@
 //! cipher suites.
 
 use ottla_config::broker::tls::{CIPHER_SUITES, TlsVersion};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names;
 use ottla_pki::{KeySize, PrivateKey, Secret};
 
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, KeyAlgorithm, Listener};
-use crate::names;
 
 const SUITES: &str = "ssl.cipher.suites";
 

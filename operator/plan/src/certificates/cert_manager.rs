@@ -6,16 +6,15 @@
 use std::collections::BTreeSet;
 
 use k8s_openapi::jiff;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::{Authority, Carried, Identity, Phase, Role, Secret, Term, Wanted};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use super::{CaState, Certificates, field, stored};
-use crate::finding::{Findings, Reason, Subject};
 use crate::founding;
 use crate::model::{CertManager, Cluster, Node};
-use crate::names;
-use crate::object::{Object, ObjectKind};
 use crate::plan::Wait;
 use crate::question::Inquiry;
 use crate::render;

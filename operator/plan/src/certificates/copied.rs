@@ -2,13 +2,13 @@
 //!
 //! If a Secret cannot be used, nodes keep the last copy. Without one, the listeners that depend on it are not opened.
 
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names;
 use ottla_pki::Certificate;
 use ottla_vocabulary::Secret;
 
 use super::stored;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authentication, Cluster, CopiedFile, FileKind};
-use crate::names;
 use crate::question::Inquiry;
 
 /// Fills in the content of all files.

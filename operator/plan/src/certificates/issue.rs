@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::{self, Keys};
 use ottla_pki::{
     Authority, Carried, Certificate, Due, Fault, Identity, KeySize, RenewalSettings, Role, Secret, Signer, Wanted,
 };
@@ -13,10 +15,8 @@ use ottla_vocabulary::Timestamp;
 use super::{CaState, Certificates, algorithm, cert_manager, complaint, remembered, renewal_settings, stored};
 use crate::accepted;
 use crate::addresses;
-use crate::finding::{Findings, Reason, Subject};
 use crate::hosts;
 use crate::model::{Authentication, Cluster, KeyAlgorithm, Listener, ListenerType, Node, Pool};
-use crate::names::{self, Keys};
 use crate::platform;
 use crate::question::Inquiry;
 use crate::recovery::record;

@@ -7,14 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::broker::tls::{KEYSTORE_FINGERPRINT, TRUSTSTORE_FINGERPRINTS};
+use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_pki::{Carried, Certificate, Role, Secret};
 use serde_json::Value;
 
 use super::{Certificates, annotations, stored};
 use crate::access;
 use crate::model::{Authentication, Cluster, Node, Pool};
-use crate::names;
-use crate::object::{ObjectKey, ObjectKind};
 use crate::plan::{Action, Wait};
 use crate::question::{Inquiry, Setting};
 use crate::render;

@@ -6,14 +6,14 @@
 
 use std::collections::BTreeSet;
 
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names;
 use ottla_pki::{Certificate, Identity, Name};
 use ottla_vocabulary::Timestamp;
 
 use super::{Certificates, stored};
 use crate::addresses;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Cluster, Listener, OwnCertificate};
-use crate::names;
 use crate::question::Inquiry;
 use crate::status;
 

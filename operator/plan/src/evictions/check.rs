@@ -1,10 +1,10 @@
 //! The checks that any node of a cluster may be evicted. They are those of a rolling restart.
 
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::Value;
 
 use super::Obstacle;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::Cluster;
 use crate::question::{Inquiry, Members, ObservedPartition};
 use crate::roll::{self, spare};

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use ottla_model::ObjectKind;
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
 use super::Metadata;
-use crate::object::ObjectKind;
 
 /// How clients reach a listener.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use ottla_crds::Path;
+use ottla_model::names;
 use ottla_pki::Identity;
 use ottla_vocabulary::NodeId;
 
 use super::{Address, CopiedFile, Exposure, ListenerType};
-use crate::names;
 
 /// A listener for clients.
 #[derive(Clone, Debug, Default)]

@@ -3,9 +3,11 @@
 use core::fmt;
 use std::collections::BTreeSet;
 
+use ottla_model::names;
+
 use super::{Action, Plan, Scope, Wait};
 use crate::hibernation::Scaling;
-use crate::{names, status};
+use crate::status;
 
 impl fmt::Display for Wait {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

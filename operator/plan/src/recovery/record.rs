@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka, KafkaNodePool};
+use ottla_model::hibernation::HIBERNATE;
+use ottla_model::names::{self, Keys};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::founding;
-use crate::hibernation::HIBERNATE;
 use crate::model::{Cluster, Pool, Storage};
-use crate::names::{self, Keys};
 use crate::render;
 
 /// The entry of the Secret.

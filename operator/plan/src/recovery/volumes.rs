@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::PodSpec;
+use ottla_model::names;
 use serde_json::{Value, json};
 
-use crate::names;
 use crate::parts;
 use crate::settings::Settings;
 use crate::surroundings;

@@ -4,12 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::NodeId;
 
 use super::{Departure, Removal};
-use crate::finding::{Findings, Reason, Subject};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::Wait;
 use crate::question::ObservedPartition;
 use crate::reconfigure;

@@ -1,12 +1,12 @@
 //! The cert-manager Certificate of a node or of the operator.
 
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use ottla_pki::{Name, ORGANIZATION, Wanted};
 use serde_json::json;
 
 use super::metadata;
 use crate::model::{CertManager, Cluster, KeyAlgorithm, Metadata};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 
 /// Renders the Certificate of one holder, after which it is named.
 pub(crate) fn render(cluster: &Cluster, manager: &CertManager, holder: &str, wanted: &Wanted) -> Object {

@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PersistentVolumeClaimSpec, VolumeResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 
 use crate::founding;
 use crate::model::{Cluster, Node, Pool, Volume, VolumeSource};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::reconfigure;
 use crate::resizing;
 use crate::world::{self, World};

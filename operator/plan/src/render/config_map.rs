@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ConfigMap;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use serde_json::{Value, json};
 
 use super::{mark, metadata, pod, properties};
 use crate::add_volume;
 use crate::model::{Cluster, Metadata, Node, Pool};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::reconfigure;
 use crate::upgrade::Origin;
 use crate::validate::METADATA_VERSION;

@@ -3,12 +3,12 @@
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 
 use super::metadata;
 use crate::evictions::{self, Evictions};
 use crate::model::Cluster;
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 
 /// Renders the budget. It uses `minAvailable`, because `maxUnavailable` requires every pod to have a controller with a
 /// scale subresource, and pods have none while their StatefulSet is being replaced.

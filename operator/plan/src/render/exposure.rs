@@ -7,12 +7,12 @@ use k8s_openapi::api::networking::v1::{
     IngressTLS, ServiceBackendPort,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use serde_json::json;
 
 use super::metadata;
 use crate::model::{Cluster, Entrance, Exposure, Listener, ListenerType, Metadata, Node, Pool};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::parts;
 
 /// The annotations that make Ingress controllers pass TLS through.

@@ -2,12 +2,12 @@
 //! the operator sets.
 
 use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, EnvVar, EnvVarSource, ObjectFieldSelector};
+use ottla_model::names;
 use serde_json::Value;
 
 use super::rack::POD_PATH;
 use crate::hosts;
 use crate::model::{Cluster, Listener, ListenerType, Node, Pool};
-use crate::names;
 use crate::parts::POD_VOLUME;
 
 /// The environment variable with the pod's `status.hostIP`.

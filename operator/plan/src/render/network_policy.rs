@@ -2,11 +2,11 @@
 //! everyone. The metrics port admits everyone.
 
 use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 
 use super::metadata;
 use crate::model::{Cluster, Metadata};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::parts::{ingress_rule, operator_peer, peer, selector};
 use crate::settings::Settings;
 

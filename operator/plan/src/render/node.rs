@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::pod::config_of;
 use crate::model::{Cluster, Node, Pool, Rack, VolumeSource};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::platform;
 use crate::status;
 use crate::world::{self, World};

@@ -12,12 +12,11 @@ use k8s_openapi::api::core::v1::{
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use ottla_model::{fingerprint, names};
 use serde_json::Value;
 
 use super::{host, properties, rack};
-use crate::fingerprint;
 use crate::model::{Cluster, ContainerTemplate, Listener, Metadata, Pool, VolumeSource};
-use crate::names;
 use crate::parts::{self, TMP_VOLUME, container_port, container_security, mount};
 use crate::platform::{CERTIFICATES_PATH, DATA_PATH};
 use crate::recovery::record;

@@ -6,6 +6,7 @@ use std::fmt::Write;
 
 use ottla_config::ottla::{RESERVED_PRINCIPALS, UNBOUND_NODES};
 use ottla_config::providers::Providers;
+use ottla_model::names;
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
@@ -13,7 +14,6 @@ use super::security;
 use crate::addresses;
 use crate::hosts;
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
-use crate::names;
 use crate::platform;
 use crate::reconfigure;
 

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, PodSpec, TopologySpreadConstraint};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
-
+use ottla_model::names;
 use serde_json::Value;
 
 use crate::model::{Cluster, Pool, Rack};
-use crate::names;
 use crate::parts::{self, POD_VOLUME};
 
 /// The mount path of the downward API volume.

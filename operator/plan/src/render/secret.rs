@@ -2,12 +2,12 @@
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use ottla_pki::{Role, Secret};
 
 use super::metadata;
 use crate::model::{Cluster, Metadata, Pool};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 
 /// Renders a Secret of a CA, with the labels that Strimzi uses.
 pub(crate) fn authority(cluster: &Cluster, role: Role, secret: Secret) -> Object {

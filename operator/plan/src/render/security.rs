@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use ottla_config::broker::authorization::{CLASS, STANDARD};
+use ottla_model::names;
 
 use crate::model::{Authentication, Authorization, CopiedFile, Listener};
-use crate::names;
 use crate::platform::Platform;
 
 /// Returns the mutual TLS settings of an inter-node listener. Outgoing connections to that listener use the same files.

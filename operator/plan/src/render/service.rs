@@ -2,12 +2,12 @@
 //! bootstrap Service, which selects only brokers.
 
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use serde_json::json;
 
 use super::metadata;
 use crate::model::{Cluster, Listener, ListenerType};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::parts::{service_port, service_spec};
 
 /// Renders the headless Service.

@@ -5,13 +5,13 @@ use k8s_openapi::api::apps::v1::{
     StatefulSetUpdateStrategy,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use super::{claim, metadata, pod};
 use crate::model::{Cluster, Pool};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::parts;
 use crate::reconfigure;
 use crate::relabel;

@@ -1,13 +1,12 @@
 //! Lets controllers restart while brokers are down. A broker depends on the controllers to become ready, so their old
 //! configuration may be what keeps it down.
 
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
 use super::RECOVERY_MS;
 use crate::access::{self, Access};
 use crate::model::{Cluster, Pool};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::plan::Wait;
 use crate::question::{Answer, Inquiry, Members, Question};
 use crate::world::{self, World};

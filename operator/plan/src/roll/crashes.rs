@@ -1,9 +1,8 @@
 //! Reads the error with which a node has exited from the termination message of its container.
 
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use ottla_model::names;
 use serde_json::Value;
-
-use crate::names;
 
 /// The remedy that a broker names when a log directory is not formatted.
 const FORMAT: &str = "`ottla-broker format`";

@@ -1,10 +1,10 @@
 //! The checks that a cluster can spare a node: it keeps its quorum, and each partition keeps enough replicas in sync.
 
+use ottla_model::ObjectKind;
 use ottla_vocabulary::{NodeId, Timestamp};
 
 use super::{Due, controllers};
 use crate::model::Cluster;
-use crate::object::ObjectKind;
 use crate::plan::Wait;
 use crate::question::{Inquiry, Members, ObservedPartition};
 use crate::world::{self, World};

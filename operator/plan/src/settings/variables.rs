@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{ARCHITECTURE, IGNORED_USERS, KeyPattern, Settings, WATCHED_NAMESPACES};
+use ottla_model::users::IGNORED_USERS;
+
+use super::{ARCHITECTURE, KeyPattern, Settings, WATCHED_NAMESPACES};
 use crate::console::ConsoleSettings;
 use crate::settling;
 

@@ -1,5 +1,6 @@
 //! The fields of a status that describe a cluster or a pool: listeners, ids and versions.
 
+use ottla_model::names;
 use ottla_pki::Certificate;
 use serde_json::{Map, Value, json};
 
@@ -7,7 +8,6 @@ use super::Report;
 use crate::addresses;
 use crate::metadata_version;
 use crate::model::{Cluster, Listener, Pool};
-use crate::names;
 use crate::validate::KAFKA_VERSION;
 
 pub(super) fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<String, Value>) {

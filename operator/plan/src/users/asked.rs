@@ -6,10 +6,10 @@ use std::net::IpAddr;
 
 use ottla_authorization::{Code, Operation, Pattern, PatternType, Permission, Resource, ResourceType, Rule, host};
 use ottla_crds::{KafkaUser, Path};
+use ottla_model::document::{Document, Place};
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_pki::Term;
 
-use crate::document::{Document, Place};
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Metadata, UserController};
 use crate::quotas::{self, Quotas};
 use crate::validate;

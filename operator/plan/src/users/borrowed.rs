@@ -5,12 +5,11 @@
 //! deleted with the KafkaUser. The operator adds `sasl.jaas.config`, and leaves all other entries to their author.
 
 use ottla_crds::{KafkaUser, Kind};
+use ottla_model::{Object, names};
 use serde_json::{Value, json};
 
 use super::asked::PasswordSource;
 use super::secret::{JAAS, PASSWORD};
-use crate::names;
-use crate::object::Object;
 use crate::parts;
 use crate::validate;
 use crate::world;

@@ -1,13 +1,12 @@
 //! The clients CA, read once for a batch of users.
 
+use ottla_model::{Object, names};
 use ottla_pki::{Authority, Identity, Role, Term};
 use ottla_vocabulary::Timestamp;
 
 use super::Fresh;
 use crate::certificates;
 use crate::model::UserController;
-use crate::names;
-use crate::object::Object;
 
 /// The entry with the CA certificates.
 const CERTIFICATES: &str = "ca.crt";

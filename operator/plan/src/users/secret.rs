@@ -6,17 +6,15 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::{KafkaUser, Kind};
+use ottla_model::{Object, ObjectKind, names, window};
 use ottla_pki::{Due, FORCE_RENEW, Identity, Policy, RenewalSettings, Role, Secret, Term};
 use ottla_vocabulary::Timestamp;
 
 use super::Inputs;
 use crate::certificates::without_request;
 use crate::model::Metadata;
-use crate::names;
-use crate::object::{Object, ObjectKind};
 use crate::parts;
 use crate::validate;
-use crate::window;
 
 /// The base name of the certificate entries `user.crt` and `user.key`.
 const IDENTITY: &str = "user";

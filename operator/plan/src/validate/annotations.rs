@@ -1,10 +1,9 @@
 //! Warns about annotations that Strimzi acts on and this operator does not.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 
-use crate::finding::{Findings, Reason, Subject};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::world::{self, World};
 
 /// The annotation with which Strimzi changes the CPU and memory of running pods.

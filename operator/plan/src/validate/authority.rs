@@ -1,14 +1,14 @@
 //! Certificate authorities, and the windows in which their certificates are renewed.
 
 use ottla_crds::Kafka;
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names;
+use ottla_model::window::Window;
 use ottla_pki::{Policy, Term};
 use serde_json::json;
 
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authority, CertManager, KeyAlgorithm};
-use crate::names;
-use crate::window::Window;
 
 /// Strimzi's defaults.
 const VALIDITY_DAYS: u32 = 365;

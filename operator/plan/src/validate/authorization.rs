@@ -3,14 +3,13 @@
 
 use ottla_config::broker::authorization::{CLASS, STANDARD};
 use ottla_config::broker::policy::{KEYCLOAK, OPA};
-use serde_json::Value;
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names;
 
 use super::configured;
 use super::services::{Fields, HTTP, Service, trial_load};
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authorization, Listener};
-use crate::names;
 use crate::world::World;
 
 const OPA_FIELDS: &Fields = &[
@@ -47,16 +46,6 @@ pub(super) fn read(
     let users = place.field("superUsers").elements();
     let super_users = users.iter().filter_map(|user| read_user(user, findings)).collect();
     Some(Authorization { super_users, ..authorization })
-}
-
-/// Returns whether the ACLs of KafkaUsers are managed under this `spec.kafka.authorization`.
-pub fn manages_acls(authorization: &Value) -> bool {
-    match authorization["type"].as_str() {
-        Some("simple") => true,
-        Some("keycloak") => authorization["delegateToKafkaAcls"] == true,
-        Some("custom") => authorization["supportsAdminApi"] == true,
-        _ => false,
-    }
 }
 
 fn opa<'a>(place: &Place<'a>) -> Service<'a> {

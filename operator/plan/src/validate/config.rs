@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_config::key::Support;
 use ottla_config::providers::Providers;
 use ottla_config::{ConfigError, Properties, catalogue, layers};
+use ottla_model::document::{Place, setting_text};
+use ottla_model::finding::{Findings, Reason, Subject};
 use serde_json::Value;
 
-use crate::document::{Place, setting_text};
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::Listener;
 use crate::outdated;
 use crate::reconfigure;

@@ -2,8 +2,8 @@
 
 use ottla_config::broker::authorization::CLASS;
 use ottla_config::{Endpoint, Properties};
+use ottla_model::ObjectKind;
 
-use crate::object::ObjectKind;
 use crate::world::{self, World};
 
 /// Returns whether any node has an authorizer.

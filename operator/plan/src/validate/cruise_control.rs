@@ -6,12 +6,12 @@
 use core::fmt::Display;
 
 use ottla_balance::{Capacity, Dimension, Goal, Goals, Limits, Strategy};
+use ottla_model::document::{Place, setting_text};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::quantity;
 use ottla_vocabulary::NodeId;
 
 use crate::cruise_control::{Balancing, cpu_micros, why_unsupported};
-use crate::document::{Place, setting_text};
-use crate::finding::{Findings, Reason, Subject};
-use crate::quantity;
 use crate::settings::KeyPattern;
 
 /// Cruise Control's thresholds for its distribution goals, each with the dimensions that it applies to.

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
 use serde_json::Value;
 
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
 use crate::settings::ALTERABLE_SETTINGS;
 
 const PASSWORD_LENGTH: &str = "STRIMZI_SCRAM_SHA_PASSWORD_LENGTH";

@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use ottla_config::{Properties, lag};
+use ottla_model::ObjectKind;
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
 
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
-use crate::object::ObjectKind;
 use crate::world::{self, World};
 
 /// The fields that select names, each with its key.

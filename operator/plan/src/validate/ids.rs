@@ -8,14 +8,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
 use super::nodes::replicas_of;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Node, Pool};
-use crate::names;
-use crate::object::ObjectKind;
 use crate::ownership;
 use crate::world::{self, World};
 

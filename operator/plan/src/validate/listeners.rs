@@ -13,14 +13,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use ottla_config::catalogue;
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::RESERVED_PORTS;
 use ottla_pki::Name;
 use ottla_vocabulary::NodeId;
 
-use crate::document::Place;
 use crate::effect;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Advertised, Listener, ListenerType, Node, OwnCertificate, Pool};
-use crate::names::RESERVED_PORTS;
 use crate::platform::Machine;
 use crate::world::World;
 

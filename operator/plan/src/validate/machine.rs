@@ -1,10 +1,10 @@
 //! Warns about Kubernetes-only fields when nodes run as local processes. One warning per resource lists them all.
 
 use ottla_crds::{Kafka, KafkaNodePool, Path};
+use ottla_model::finding::{Findings, Reason, Subject};
 use serde_json::Value;
 
 use super::listeners::OF_BROKER;
-use crate::finding::{Findings, Reason, Subject};
 
 /// The Kubernetes-only fields of `spec.kafka` and of a pool.
 const FIELDS: [&str; 6] = ["image", "resources", "affinity", "tolerations", "readinessProbe", "template"];

@@ -5,17 +5,16 @@
 use std::collections::BTreeSet;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::document::{Document, Place};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
 use serde_json::Value;
 
 use super::ids::{self, Ids};
 use super::{inherited, storage, template, unread};
 use crate::add_volume;
-use crate::document::{Document, Place};
-use crate::finding::{Findings, Reason, Subject};
 use crate::layout;
 use crate::model::Pool;
-use crate::names;
-use crate::object::ObjectKind;
 use crate::settings::Settings;
 use crate::world::{self, World};
 

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::finding::{Findings, Reason, Subject};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::PROVIDERS;
+
 use crate::model::{Authentication, Cluster};
-use crate::names::PROVIDERS;
 
 const ENVIRONMENT: &str = "strimzienv";
 /// These read Strimzi's image or the API server, and Ottla's nodes have neither.

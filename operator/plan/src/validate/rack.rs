@@ -1,7 +1,8 @@
 //! Validates `rack`, the source of the rack of a broker or worker.
 
-use crate::document::Place;
-use crate::finding::{Findings, Subject};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Subject};
+
 use crate::model::Rack;
 
 /// Reads the section. Without `type`, it is the original form with a `topologyKey`.

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use ottla_config::{BrokerConfig, ConfigError, Properties, Warnings};
+use ottla_model::document::{Place, plain_text};
 
-use crate::document::{Place, plain_text};
 use crate::model::{CopiedFile, FileKind};
 
 /// Pairs of a field and the setting that it becomes, without the settings' common prefix.

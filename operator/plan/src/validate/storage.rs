@@ -3,15 +3,13 @@
 
 use std::collections::BTreeSet;
 
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names, quantity};
 use serde_json::Value;
 
 use super::ids;
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Pool, Storage, Volume, VolumeSource};
-use crate::names;
-use crate::object::ObjectKind;
-use crate::quantity;
 use crate::remove_volume;
 use crate::resizing;
 use crate::world::{self, World};

@@ -7,17 +7,17 @@
 use std::collections::BTreeSet;
 
 use k8s_openapi::api::core::v1 as core;
+use ottla_model::document::{Place, plain_text};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::{self, Keys};
+use ottla_model::quantity;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::listeners;
-use crate::document::{Place, plain_text};
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{
     ContainerTemplate, ListenerType, Metadata, PodTemplate, PoolTemplates, Probes, ServiceTemplate, Templates,
 };
-use crate::names::{self, Keys};
-use crate::quantity;
 
 /// The directory under which users may mount volumes, as in Strimzi. Elsewhere they could hide the broker's files.
 const MOUNTS: &str = "/mnt";

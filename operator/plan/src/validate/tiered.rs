@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use ottla_config::broker::tiered::{PLUGIN, PREFIX, StoreConfig};
 use ottla_config::providers::Providers;
 use ottla_config::{Properties, Warning, Warnings};
-
-use crate::document::{Place, plain_text};
-use crate::finding::{Findings, Reason, Subject};
+use ottla_model::document::{Place, plain_text};
+use ottla_model::finding::{Findings, Reason, Subject};
 
 /// The settings with credentials, after `storage.`.
 const SECRETS: [&str; 6] = [
@@ -75,10 +74,10 @@ pub(super) fn read(place: &Place<'_>, config: &mut BTreeMap<String, String>, fin
 
 #[cfg(test)]
 mod tests {
+    use ottla_model::document::Document;
     use serde_json::json;
 
     use super::*;
-    use crate::document::Document;
     use crate::reconfigure::is_without_restart;
 
     #[test]

@@ -1,7 +1,7 @@
 //! Reports the fields that validation did not read, each with its path and, if one is known, the reason.
 
-use crate::document::Document;
-use crate::finding::{Findings, Reason, Subject};
+use ottla_model::document::Document;
+use ottla_model::finding::{Findings, Reason, Subject};
 
 const NO_LISTENER: &str = "no listener of the cluster uses it";
 const OF_POOLS: &str = "every KafkaNodePool has its own";
@@ -96,7 +96,7 @@ pub fn report_with<'a>(
     for path in document.unread() {
         let text = path.to_string();
         // Unknown fields were already reported by the schema check.
-        let is_unknown = |finding: &crate::finding::Finding| {
+        let is_unknown = |finding: &ottla_model::finding::Finding| {
             finding.subject == *subject
                 && finding.reason == Reason::UnknownFields
                 && finding.message.split(' ').next().is_some_and(|unknown| begins(&text, unknown))

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, Kind};
+use ottla_model::document::{Place, plain_text};
+use ottla_model::finding::{Findings, Reason, Subject};
 
-use crate::document::{Place, plain_text};
-use crate::finding::{Findings, Reason, Subject};
 use crate::upkeep::{Graces, HEALING, HEALING_GRACES, Healing, Mode, Upkeep};
 
 /// The bounds of the interval between observations. Each costs a few requests to every broker.

@@ -4,16 +4,16 @@
 use std::collections::BTreeSet;
 
 use ottla_crds::Kafka;
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names;
+use ottla_model::users::{IGNORED_USERS, manages_acls, name_of};
 use serde_json::Value;
 
 use super::entity_variables::Variables;
 use super::{authority, interval_ms, watched_namespace};
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::UserController;
-use crate::names;
-use crate::settings::{IGNORED_USERS, KeyPattern, Settings};
-use crate::users;
+use crate::settings::{KeyPattern, Settings};
 
 /// Reads the user controller.
 pub(crate) fn read(
@@ -46,7 +46,7 @@ pub(crate) fn read(
         ignored,
         super_users: super_users(authorization),
         has_authorization: !authorization.is_null(),
-        manages_acls: super::authorization::manages_acls(authorization),
+        manages_acls: manages_acls(authorization),
         term: clients_ca.term,
         restored: None,
         trust: BTreeSet::new(),
@@ -90,5 +90,5 @@ fn spare_all(why: String, findings: &mut Findings) -> Option<KeyPattern> {
 
 fn super_users(authorization: &Value) -> BTreeSet<String> {
     let named = authorization["superUsers"].as_array().into_iter().flatten().filter_map(Value::as_str);
-    named.filter_map(users::name_of).map(str::to_owned).collect()
+    named.filter_map(name_of).map(str::to_owned).collect()
 }

@@ -2,7 +2,7 @@
 //! behind, and GitOps tools are never led to delete data.
 
 use ottla_crds::Kafka;
-use ottla_plan::ObjectKind;
+use ottla_model::ObjectKind;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, again, built, labelled, messages, pool, pooled, smallest, state, with};
@@ -22,7 +22,7 @@ fn claims_say_whose_data_they_hold_and_a_cluster_made_again_finds_it() {
     assert_eq!(claim["metadata"]["labels"]["strimzi.io/pool-name"], "dual");
 
     namespace.world = Default::default();
-    namespace.world.insert(ottla_plan::Object::observed(with_kind(claim, "PersistentVolumeClaim")).unwrap());
+    namespace.world.insert(ottla_model::Object::observed(with_kind(claim, "PersistentVolumeClaim")).unwrap());
     pools[0].metadata.annotations = None;
     let mut again = again(&pooled());
     namespace.converge(&mut again, &mut pools);
@@ -45,7 +45,7 @@ fn what_a_deleted_resource_left_behind_is_taken_over_without_a_restart() {
             let objects: Vec<_> = namespace.world.iter().map(|(key, body)| (key.clone(), body.clone())).collect();
             for (key, mut body) in objects.into_iter().filter(|(key, _)| key.kind != ObjectKind::Pod) {
                 body["metadata"]["ownerReferences"] = json!([]);
-                namespace.world.insert(ottla_plan::Object { key, body });
+                namespace.world.insert(ottla_model::Object { key, body });
             }
         }
         let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap()["metadata"]["uid"].clone();
@@ -70,7 +70,7 @@ fn claims_of_strimzi_are_taken_over_when_an_annotation_asks_for_it() {
     });
     let spec = json!({"resources": {"requests": {"storage": "10Gi"}}});
     let metadata = json!({"name": key.name, "uid": "theirs", "labels": labels});
-    namespace.world.insert(ottla_plan::Object { key: key.clone(), body: json!({"metadata": metadata, "spec": spec}) });
+    namespace.world.insert(ottla_model::Object { key: key.clone(), body: json!({"metadata": metadata, "spec": spec}) });
 
     let uid = |namespace: &Namespace| {
         namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-3").unwrap()["metadata"]["uid"].clone()
@@ -81,7 +81,7 @@ fn claims_of_strimzi_are_taken_over_when_an_annotation_asks_for_it() {
         [ObjectKind::Secret.named("my-cluster-cluster-ca"), ObjectKind::Service.named("my-cluster-kafka-brokers")]
     {
         let metadata = json!({"name": remnant.name, "uid": remnant.name, "labels": labels, "ownerReferences": owners});
-        namespace.world.insert(ottla_plan::Object { key: remnant, body: json!({"metadata": metadata}) });
+        namespace.world.insert(ottla_model::Object { key: remnant, body: json!({"metadata": metadata}) });
     }
     let annotate = |kafka: &mut Kafka, value: &str| {
         kafka.metadata.annotations = Some([(ADOPT.to_owned(), value.to_owned())].into());
@@ -146,7 +146,7 @@ fn an_adoption_that_would_leave_out_a_node_of_strimzi_is_refused() {
         for pod in brokers.iter().map(|id| format!("b-{id}")).chain(["c-3".to_owned()]) {
             let key = ObjectKind::PersistentVolumeClaim.named(format!("data-my-cluster-{pod}"));
             let body = json!({"metadata": {"name": key.name, "uid": pod, "labels": labels}});
-            namespace.world.insert(ottla_plan::Object { key, body });
+            namespace.world.insert(ottla_model::Object { key, body });
         }
         let mut pools = [pool("b", 2, &json!(["broker"])), pool("c", 1, &json!(["controller"]))];
         pools[0].status = json!({"nodeIds": listed});
@@ -198,7 +198,7 @@ fn a_late_claim_with_a_lower_ordinal_does_not_shift_a_running_pool() {
     body["metadata"]["name"] = json!("data-my-cluster-dual-2");
     body["metadata"]["annotations"]["ottla.io/node-id"] = json!("2");
     let key = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-dual-2");
-    namespace.world.insert(ottla_plan::Object { key, body });
+    namespace.world.insert(ottla_model::Object { key, body });
     let plan = namespace.plan(&kafka, &pools);
     assert_eq!(plan.pool_statuses["dual"]["nodeIds"], json!([7]));
     assert!(plan.actions.iter().all(|action| action.target().kind != ObjectKind::StatefulSet), "{plan}");

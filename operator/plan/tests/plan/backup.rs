@@ -1,8 +1,8 @@
 //! `ottla.io/backup-to` and `ottla.io/restore-from`: their Jobs, and the conditions that report on them.
 
 use ottla_crds::Kafka;
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::status::{condition, text_of};
-use ottla_plan::{Object, ObjectKind};
 use serde_json::{Value, json};
 
 use crate::support::users::{Cluster, RANDOM, user};

@@ -10,8 +10,9 @@ mod steps;
 use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::Certificate;
-use ottla_plan::{Action, Object, ObjectKey, ObjectKind, Plan};
+use ottla_plan::{Action, Plan};
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, messages, parsed, pool, pooled, smallest, state, trusts, with};

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use ottla_crds::Kafka;
-use ottla_plan::console::{ConsoleSettings, Publication, Publishing};
-use ottla_plan::{Action, ObjectKind, Question, plan_kafka};
+use ottla_model::ObjectKind;
+use ottla_model::console::{Publication, Publishing};
+use ottla_plan::console::ConsoleSettings;
+use ottla_plan::{Action, Question, plan_kafka};
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, assert_same, built, crash_after_any_action, shown, smallest, state, with};

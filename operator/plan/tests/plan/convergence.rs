@@ -2,8 +2,9 @@
 //! world never breaks a newer one.
 
 use ottla_crds::Kafka;
+use ottla_model::ObjectKind;
+use ottla_plan::Action;
 use ottla_plan::roll::RestartReason;
-use ottla_plan::{Action, ObjectKind};
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, labelled, messages, pool, pooled, shown, smallest, state, with, write};
@@ -236,7 +237,7 @@ fn nothing_is_written_while_a_foreign_object_conflicts() {
         let mut namespace = Namespace::default();
         let metadata = json!({"name": key.name, "uid": "u", "labels": labels, "ownerReferences": owners});
         let body = json!({"metadata": metadata, "spec": {"ports": [{"port": 9091}, {"port": 9092}]}});
-        namespace.world.insert(ottla_plan::Object { key: key.clone(), body });
+        namespace.world.insert(ottla_model::Object { key: key.clone(), body });
         let plan = namespace.plan(&kafka, &[]);
         assert!(plan.actions.is_empty(), "{key}: {plan}");
         assert_eq!(state(&plan.status), "NotReady ForeignObject", "{key}");
@@ -249,7 +250,7 @@ fn nothing_is_written_while_a_foreign_object_conflicts() {
 fn secrets_of_a_user_provided_ca_are_not_foreign_objects() {
     let mut namespace = Namespace::default();
     let key = ObjectKind::Secret.named("my-cluster-cluster-ca");
-    namespace.world.insert(ottla_plan::Object { key, body: json!({"metadata": {"name": "my-cluster-cluster-ca"}}) });
+    namespace.world.insert(ottla_model::Object { key, body: json!({"metadata": {"name": "my-cluster-cluster-ca"}}) });
     let kafka = with(&smallest(), "/clusterCa", json!({"generateCertificateAuthority": false}));
     assert_ne!(state(&namespace.plan(&kafka, &[]).status), "NotReady ForeignObject");
 }
@@ -380,7 +381,7 @@ fn a_stateful_set_that_was_scaled_by_hand_is_scaled_back() {
         let (mut namespace, mut kafka) = (start.clone(), kafka.clone());
         let mut set = namespace.world.get(&key).unwrap().clone();
         set["spec"]["replicas"] = json!(replicas);
-        namespace.world.insert(ottla_plan::Object { key: key.clone(), body: set });
+        namespace.world.insert(ottla_model::Object { key: key.clone(), body: set });
         if replicas < i32::MAX {
             namespace.may_lose = true;
             namespace.settle();
@@ -407,7 +408,7 @@ fn an_unready_pod_is_named_with_what_kubernetes_says() {
     let key = ObjectKind::Pod.named("my-cluster-kafka-0");
     let mut body = namespace.world.get(&key).unwrap().clone();
     body["status"] = json!({"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/1 nodes are available: 1 Insufficient memory."}]});
-    namespace.world.insert(ottla_plan::Object { key, body });
+    namespace.world.insert(ottla_model::Object { key, body });
     let plan = namespace.plan(&kafka, &[]);
     kafka.status = plan.status;
     assert_eq!(state(&kafka.status), "NotReady Updating");

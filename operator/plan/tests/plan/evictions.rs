@@ -1,8 +1,9 @@
 //! Drains: the disruption budget allows an eviction only when a rolling restart would allow a restart.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::ObjectKind;
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{ObjectKind, world};
+use ottla_plan::world;
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
@@ -169,7 +170,7 @@ fn the_budget_stays_closed_between_the_restarts_of_a_roll() {
 fn the_pods_of_a_waking_cluster_are_covered() {
     let mut cluster = Cluster::new(3, 2);
     for (state, is_without_image) in [("true", false), ("false", true)] {
-        cluster.kafka.metadata.annotations = Some([(ottla_plan::hibernation::HIBERNATE.into(), state.into())].into());
+        cluster.kafka.metadata.annotations = Some([(ottla_model::hibernation::HIBERNATE.into(), state.into())].into());
         cluster.namespace.is_without_image = is_without_image;
         assert!(cluster.operate().is_empty() || state == "false", "a hibernation blocks no drain");
     }

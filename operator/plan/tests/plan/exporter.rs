@@ -15,7 +15,7 @@ fn the_section_reaches_the_configuration_without_a_restart_or_a_warning() {
     let plans = namespace.converge(&mut kafka, &mut []);
     assert!(!plans.iter().flat_map(|plan| &plan.actions).any(|action| matches!(action, Action::RestartPod { .. })));
     assert_eq!(messages(&kafka.status), [""; 0]);
-    let configuration = namespace.world.of_kind(ottla_plan::ObjectKind::ConfigMap).map(|(_, map)| map.to_string());
+    let configuration = namespace.world.of_kind(ottla_model::ObjectKind::ConfigMap).map(|(_, map)| map.to_string());
     let configuration: String = configuration.collect();
     for line in [
         "enable=true",
@@ -40,7 +40,7 @@ fn an_invalid_expression_gets_a_warning_and_changes_nothing() {
     for (regex, is_on) in [("*", false), ("^a", true), ("*", true)] {
         kafka.spec["kafkaExporter"] = json!({"groupRegex": regex});
         namespace.converge(&mut kafka, &mut []);
-        let maps = namespace.world.of_kind(ottla_plan::ObjectKind::ConfigMap);
+        let maps = namespace.world.of_kind(ottla_model::ObjectKind::ConfigMap);
         let configuration: String = maps.map(|(_, map)| map["data"].to_string()).collect();
         let has = ["enable=true", "group.regex=^a"].map(|line| configuration.contains(&format!("ottla.lag.{line}")));
         assert_eq!(has, [is_on; 2], "{regex}");

@@ -6,8 +6,9 @@ mod listener_fields;
 use std::collections::BTreeSet;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{Object, ObjectKind};
 use ottla_pki::Certificate;
-use ottla_plan::{Action, Object, ObjectKind, Plan, World};
+use ottla_plan::{Action, Plan, World};
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, messages, pool, pooled, state, with};

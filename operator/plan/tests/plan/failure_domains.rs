@@ -1,6 +1,6 @@
 //! Warnings about nodes that share a rack or a machine.
 
-use ottla_plan::ObjectKind;
+use ottla_model::ObjectKind;
 use serde_json::json;
 
 use crate::support::{Namespace, pool, pooled, reasons, state, with};

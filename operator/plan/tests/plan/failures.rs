@@ -1,6 +1,7 @@
 //! Failures: a rejected write delays only what depends on it, and additions by other controllers are not a difference.
 
-use ottla_plan::{Action, ObjectKind};
+use ottla_model::ObjectKind;
+use ottla_plan::Action;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, messages, smallest, state, with, write};
@@ -90,7 +91,7 @@ fn additions_of_others_are_no_difference() {
     add(&mut spec["volumes"], json!({"name": "ca", "configMap": {"name": "ca"}}));
     add(&mut spec["containers"], json!({"name": "agent", "image": "agent"}));
     spec["tolerations"] = json!([{"key": "spot", "operator": "Exists"}]);
-    namespace.world.insert(ottla_plan::Object { key, body: set });
+    namespace.world.insert(ottla_model::Object { key, body: set });
     let plan = namespace.plan(&kafka, &[]);
     assert!(plan.is_settled(), "{plan}");
 
@@ -98,7 +99,7 @@ fn additions_of_others_are_no_difference() {
     let key = ObjectKind::Service.named("my-cluster-kafka-bootstrap");
     let mut service = namespace.world.get(&key).unwrap().clone();
     service["spec"]["ports"].as_array_mut().unwrap().push(json!({"name": "more", "port": 8}));
-    namespace.world.insert(ottla_plan::Object { key, body: service });
+    namespace.world.insert(ottla_model::Object { key, body: service });
     assert!(matches!(namespace.plan(&kafka, &[]).actions.as_slice(), [Action::Apply(_)]));
     assert!(messages(&kafka.status).is_empty(), "{:#}", kafka.status);
 }

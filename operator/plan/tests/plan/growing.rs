@@ -1,8 +1,9 @@
 //! Clusters that get more nodes: which quorum the new nodes join, and what must not be lost on the way.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{Action, Object, ObjectKind, plan_kafka};
+use ottla_plan::{Action, plan_kafka};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
@@ -290,7 +291,7 @@ fn a_rejected_change_to_an_internal_topic_delays_restarts_only_for_a_while() {
     (0..5).for_each(|_| drop(namespace.reconcile(&mut kafka, &mut [])));
     let ready = json!({"type": "Ready", "status": "True", "lastTransitionTime": "2026-01-01T00:00:00Z"});
     namespace.set_status(ObjectKind::Pod.named("my-cluster-kafka-2"), json!({"conditions": [ready]}));
-    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-kafka-0"), ottla_plan::names::MANUAL_ROLLING_UPDATE);
+    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-kafka-0"), ottla_model::names::MANUAL_ROLLING_UPDATE);
     namespace.act(&Action::Annotate { key: key.clone(), annotation, value: Some("true".to_owned()) });
     for (clock, is_restarted) in [(0, false), (300_000, true)] {
         namespace.clock = clock;

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::Kafka;
-use ottla_plan::{ObjectKind, World, names};
+use ottla_model::{ObjectKind, names};
+use ottla_plan::World;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 

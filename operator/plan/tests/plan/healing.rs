@@ -1,10 +1,10 @@
 //! Lost volumes are replaced without a person, but never too early, during an outage, or at the cost of the only copy.
 
 use ottla_crds::{Kafka, KafkaNodePool};
-use ottla_plan::names::MANUAL_ROLLING_UPDATE;
+use ottla_model::names::MANUAL_ROLLING_UPDATE;
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
 use ottla_plan::upkeep::{self, Healing, Mode};
-use ottla_plan::{Object, ObjectKind};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
@@ -204,7 +204,7 @@ fn a_refused_cluster_is_healed_by_its_last_accepted_spec_and_a_paused_one_is_not
     for (annotation, is_replaced) in [
         ((upkeep::HEALING, "automatic"), true),
         ((upkeep::HEALING, "off"), false),
-        ((ottla_plan::names::PAUSE, "true"), false),
+        ((ottla_model::names::PAUSE, "true"), false),
     ] {
         let mut cluster = Cluster::new(&[1]);
         cluster.pools[0].spec["replicas"] = json!("many");

@@ -1,9 +1,10 @@
 //! `ottla.io/hibernate`: a cluster stops without losing anything, and wakes as it was.
 
 use ottla_crds::{Kafka, KafkaNodePool};
-use ottla_plan::hibernation::HIBERNATE;
+use ottla_model::hibernation::HIBERNATE;
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{Action, Object, ObjectKind, Plan};
+use ottla_plan::{Action, Plan};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 

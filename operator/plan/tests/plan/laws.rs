@@ -3,8 +3,9 @@
 use ottla_config::key::{Key, Support};
 use ottla_config::{Properties, catalogue};
 use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, Kind, Leaf, Path, Step};
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::topics::plan_topic;
-use ottla_plan::{Object, ObjectKind, Plan, Settings, World, plan_kafka};
+use ottla_plan::{Plan, Settings, World, plan_kafka};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

@@ -1,8 +1,8 @@
 //! Pools beside ZooKeeper, pools that are turned off, and the way from there to KRaft.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{ObjectKind, names};
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{ObjectKind, names};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 

@@ -3,8 +3,9 @@
 mod services;
 
 use ottla_crds::Kafka;
+use ottla_model::{Object, ObjectKind};
 use ottla_pki::{Authority, Certificate, Identity, PrivateKey, Renewal, Role, Secret, Term, Wanted};
-use ottla_plan::{Action, Object, ObjectKind, Plan};
+use ottla_plan::{Action, Plan};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

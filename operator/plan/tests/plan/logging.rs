@@ -1,7 +1,8 @@
 //! The `logging` sections of a Kafka.
 
 use ottla_config::log_levels::Level;
-use ottla_plan::{Action, Object, ObjectKind, Plan};
+use ottla_model::{Object, ObjectKind};
+use ottla_plan::{Action, Plan};
 use serde_json::{Value, json};
 
 use crate::support::{built, messages, smallest, with};

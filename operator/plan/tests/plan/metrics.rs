@@ -1,7 +1,8 @@
 //! `spec.kafka.metricsConfig`.
 
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::metrics::{RULES_FILE, expiries};
-use ottla_plan::{Action, Object, ObjectKind, Plan};
+use ottla_plan::{Action, Plan};
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, messages, smallest, state, with};

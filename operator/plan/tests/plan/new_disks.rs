@@ -1,8 +1,8 @@
 //! `strimzi.io/delete-pod-and-pvc`: a node gets new disks once other nodes have all of its data, and never earlier.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{Object, ObjectKind};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 

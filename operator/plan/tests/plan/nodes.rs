@@ -1,8 +1,8 @@
 //! Clusters with several nodes: node ids, founding, and added volumes.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{Object, ObjectKind};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 

@@ -5,8 +5,9 @@
 use std::collections::BTreeSet;
 
 use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, Kind, Path, Step};
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::topics::plan_topic;
-use ottla_plan::{Object, ObjectKind, Settings, World, plan_kafka};
+use ottla_plan::{Settings, World, plan_kafka};
 use serde_json::{Value, json};
 
 use crate::support::{NOW, Namespace, built_of, messages, pool, pooled, set, shown, smallest, state};

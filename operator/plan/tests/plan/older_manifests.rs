@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::KafkaTopic;
+use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::{FORCE_RENEW, Secret};
 use ottla_plan::settings::Variables;
 use ottla_plan::topics::{ObservedTopic, TopicCommand, deletes_topic, plan_limited_topic, plan_topic};
 use ottla_plan::users::UserChange;
-use ottla_plan::{Action, Object, ObjectKind, Plan, Settings, names};
+use ottla_plan::{Action, Plan, Settings};
 use ottla_vocabulary::Uuid;
 use serde_json::{Value, json};
 

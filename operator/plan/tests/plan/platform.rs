@@ -1,7 +1,8 @@
 //! Differences between platforms.
 
 use ottla_crds::Kafka;
-use ottla_plan::{ObjectKind, Settings, World, plan_kafka};
+use ottla_model::ObjectKind;
+use ottla_plan::{Settings, World, plan_kafka};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

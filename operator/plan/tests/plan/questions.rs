@@ -1,7 +1,8 @@
 //! Questions: a plan asks for the facts that it needs, and has no actions until they are answered.
 
+use ottla_model::{ObjectKey, ObjectKind};
 use ottla_plan::question::{Answer, ObservedPartition};
-use ottla_plan::{Action, ObjectKey, ObjectKind, Plan, Question, Settings, World, plan_kafka};
+use ottla_plan::{Action, Plan, Question, Settings, World, plan_kafka};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
@@ -15,7 +16,7 @@ fn listed(namespace: &Namespace) -> World {
         key.kind != ObjectKind::Secret && body["metadata"]["labels"]["strimzi.io/cluster"] == "my-cluster"
     };
     for (key, body) in namespace.world.iter().filter(|(key, body)| is_listed(key, body)) {
-        world.insert(ottla_plan::Object { key: key.clone(), body: body.clone() });
+        world.insert(ottla_model::Object { key: key.clone(), body: body.clone() });
     }
     world
 }
@@ -28,7 +29,7 @@ fn plan(world: &World) -> Plan {
 fn answers_lead_to_the_plan_of_a_world_that_is_known_whole() {
     let mut stranger = Namespace::default();
     let key = ObjectKind::Service.named("my-cluster-kafka-brokers");
-    stranger.world.insert(ottla_plan::Object { key, body: json!({"metadata": {"name": "my-cluster-kafka-brokers"}}) });
+    stranger.world.insert(ottla_model::Object { key, body: json!({"metadata": {"name": "my-cluster-kafka-brokers"}}) });
     for namespace in [Namespace::default(), stranger, built(&smallest()).0] {
         let mut world = listed(&namespace);
         let mut rounds = 0;

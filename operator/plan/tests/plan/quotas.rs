@@ -60,7 +60,7 @@ fn the_default_quotas_of_another_cluster_remove_none_that_were_set_by_hand() {
     let annotations = json!({"ottla.io/default-quotas": "true"});
     let body =
         json!({"metadata": {"name": "other", "labels": {"strimzi.io/cluster": "other"}, "annotations": annotations}});
-    namespace.world.insert(ottla_plan::Object { key: ottla_plan::ObjectKind::ConfigMap.named("other"), body });
+    namespace.world.insert(ottla_model::Object { key: ottla_model::ObjectKind::ConfigMap.named("other"), body });
     let plan = namespace.plan(&kafka, &[]);
     assert!(!plan.actions.iter().any(|action| matches!(action, Action::SetDefaultQuotas { .. })), "{plan}");
 }

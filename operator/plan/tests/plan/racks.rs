@@ -1,6 +1,7 @@
 //! Racks: each broker learns its own before it registers.
 
-use ottla_plan::{Action, ObjectKind};
+use ottla_model::ObjectKind;
+use ottla_plan::Action;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built_of, messages, pool, smallest, state, with};

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{ObjectKind, names};
 use ottla_plan::recovery::{self, Contents, Recovery};
-use ottla_plan::{Action, ObjectKind, names, world};
+use ottla_plan::{Action, world};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 

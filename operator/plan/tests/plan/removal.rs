@@ -2,8 +2,9 @@
 //! change. The simulated namespace panics if a pod with a replica or a vote is removed for good.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::ObjectKind;
+use ottla_plan::Action;
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{Action, ObjectKind};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
@@ -251,7 +252,7 @@ fn replicas_that_a_forced_scale_down_left_behind_block_no_restart() {
         in_sync_min: 2,
         ..partition("__transaction_state-0", &[0, 1, 2])
     }];
-    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-a-1"), ottla_plan::names::MANUAL_ROLLING_UPDATE);
+    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-a-1"), ottla_model::names::MANUAL_ROLLING_UPDATE);
     namespace.act(&Action::Annotate { key, annotation, value: Some("true".to_owned()) });
     let plan = namespace.plan(&kafka, &pools);
     assert!(matches!(plan.actions.as_slice(), [Action::RestartPod { .. }]), "{plan}");

@@ -1,8 +1,9 @@
 //! Volumes that grow late or not at all. The statuses are those that Kubernetes' resizer and kubelet write.
 
 use ottla_crds::Kafka;
+use ottla_model::{ObjectKey, ObjectKind};
 use ottla_plan::status::text_of;
-use ottla_plan::{ObjectKey, ObjectKind, world};
+use ottla_plan::world;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, reasons, restarted, smallest, with};

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use ottla_crds::Kafka;
-use ottla_plan::{Action, ObjectKind, Plan, Settings};
+use ottla_model::ObjectKind;
+use ottla_plan::{Action, Plan, Settings};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
@@ -129,7 +130,7 @@ fn a_webhook_that_changes_our_pods_is_named_and_stops_no_later_change() {
     let key = ObjectKind::StatefulSet.named("my-cluster-kafka");
     let mut set = namespace.world.get(&key).unwrap().clone();
     set["spec"]["template"]["spec"]["containers"][0]["image"] = json!("another");
-    namespace.world.insert(ottla_plan::Object { key: key.clone(), body: set });
+    namespace.world.insert(ottla_model::Object { key: key.clone(), body: set });
     namespace.converge(&mut kafka, &mut []);
     let set = namespace.world.get(&key).unwrap();
     assert_eq!(set["spec"]["template"]["spec"]["containers"][0]["image"], json!(namespace.settings.image));
@@ -212,12 +213,12 @@ fn the_upgrade_from_an_operator_that_remembered_less_is_spread_as_well() {
     let config = ObjectKind::ConfigMap.named("my-cluster-kafka-config");
     let mut body = namespace.world.get(&config).unwrap().clone();
     body["metadata"]["annotations"].as_object_mut().unwrap().remove("ottla.io/template-origin").unwrap();
-    namespace.world.insert(ottla_plan::Object { key: config, body });
+    namespace.world.insert(ottla_model::Object { key: config, body });
     let set = ObjectKind::StatefulSet.named("my-cluster-kafka");
     let mut body = namespace.world.get(&set).unwrap().clone();
     body["spec"]["volumeClaimTemplates"][0]["metadata"]["labels"]["app.kubernetes.io/instance"] = json!("my-cluster");
     body["metadata"]["annotations"]["ottla.io/fixed"] = json!("another");
-    namespace.world.insert(ottla_plan::Object { key: set, body });
+    namespace.world.insert(ottla_model::Object { key: set, body });
     namespace.settings.image = "localhost/ottla/broker:next".to_owned();
     let plans = namespace.converge(&mut kafka, &mut []);
     let mut actions = plans.iter().flat_map(|plan| &plan.actions);
@@ -298,7 +299,7 @@ fn pods_that_run_and_are_not_ready_are_left_alone_and_then_restarted_one_by_one(
 fn a_broken_sidecar_does_not_let_running_brokers_be_restarted_together() {
     let (mut namespace, mut kafka) = reconfigured(3);
     let containers = json!([
-        {"name": ottla_plan::names::CONTAINER, "state": {"running": {}}},
+        {"name": ottla_model::names::CONTAINER, "state": {"running": {}}},
         {"name": "agent", "state": {"waiting": {"reason": "CrashLoopBackOff"}}},
     ]);
     (0..3).for_each(|ordinal| namespace.unsettle_with(&format!("my-cluster-kafka-{ordinal}"), &containers));
@@ -320,12 +321,12 @@ fn a_node_whose_volume_was_emptied_gets_a_new_pod_if_others_have_its_data_and_an
             json!({"message": error, "finishedAt": format!("2030-01-01T00:{:02}:{:02}Z", seconds / 60, seconds % 60)});
         let state = json!({"waiting": {"reason": "CrashLoopBackOff"}});
         let containers =
-            json!([{"name": ottla_plan::names::CONTAINER, "state": state, "lastState": {"terminated": exit}}]);
+            json!([{"name": ottla_model::names::CONTAINER, "state": state, "lastState": {"terminated": exit}}]);
         namespace.unsettle_with("my-cluster-kafka-0", &containers);
         let key = ObjectKind::Pod.named("my-cluster-kafka-0");
         let mut body = namespace.world.remove(&key).unwrap();
         body["metadata"]["creationTimestamp"] = json!("2030-01-01T00:00:00Z");
-        namespace.world.insert(ottla_plan::Object { key, body });
+        namespace.world.insert(ottla_model::Object { key, body });
         let plan = namespace.reconcile(&mut kafka, &mut []);
         assert_eq!(restarts(&[plan]), expected, "{error}");
         assert!(expected == 1 || messages(&kafka.status).concat().contains(error), "{}", kafka.status);
@@ -355,7 +356,7 @@ fn no_controller_is_restarted_while_the_others_are_no_majority_and_the_active_on
 fn controllers_restart_once_brokers_have_been_down_for_longer_than_a_start_takes() {
     let mut pools = [pool("b", 1, &json!(["broker"])), pool("c", 3, &json!(["controller"]))];
     let (mut namespace, kafka) = built_of(&mut pools);
-    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-c-2"), ottla_plan::names::MANUAL_ROLLING_UPDATE);
+    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-c-2"), ottla_model::names::MANUAL_ROLLING_UPDATE);
     namespace.act(&Action::Annotate { key, annotation, value: Some("true".to_owned()) });
     namespace.unsettle("my-cluster-b-0");
     namespace.silence = Some("no broker is ready".to_owned());
@@ -375,7 +376,7 @@ fn controllers_restart_once_brokers_have_been_down_for_longer_than_a_start_takes
 fn a_node_that_is_down_holds_back_other_pools_while_its_stateful_set_is_replaced() {
     let mut pools = [pool("a", 1, &json!(["controller", "broker"])), pool("b", 1, &json!(["broker"]))];
     let (mut namespace, kafka) = built_of(&mut pools);
-    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-a-0"), ottla_plan::names::MANUAL_ROLLING_UPDATE);
+    let (key, annotation) = (ObjectKind::Pod.named("my-cluster-a-0"), ottla_model::names::MANUAL_ROLLING_UPDATE);
     namespace.act(&Action::Annotate { key, annotation, value: Some("true".to_owned()) });
     namespace.world.remove(&ObjectKind::StatefulSet.named("my-cluster-b")).unwrap();
     assert_eq!(restarts(&[namespace.plan(&kafka, &pools)]), 1);

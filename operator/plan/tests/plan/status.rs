@@ -1,7 +1,7 @@
 //! The status of a cluster: columns and conditions, without warnings that need no action.
 
 use ottla_crds::Kafka;
-use ottla_plan::ObjectKind;
+use ottla_model::ObjectKind;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, built_of, messages, pool, smallest, state, with, write};

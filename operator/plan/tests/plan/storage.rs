@@ -2,7 +2,8 @@
 //! that record it, and claims are deleted only with their cluster.
 
 use ottla_crds::Kafka;
-use ottla_plan::{Action, ObjectKind};
+use ottla_model::ObjectKind;
+use ottla_plan::Action;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, labelled, messages, shown, smallest, state, with, write};
@@ -131,11 +132,11 @@ fn a_stateful_set_of_an_earlier_operator_is_replaced_once_and_its_pod_stays() {
     let template = &mut set["spec"]["volumeClaimTemplates"][0]["metadata"];
     template["labels"]["team"] = json!("a");
     template["annotations"]["strimzi.io/delete-claim"] = json!("false");
-    namespace.world.insert(ottla_plan::Object { key, body: set });
+    namespace.world.insert(ottla_model::Object { key, body: set });
     let key = ObjectKind::ConfigMap.named("my-cluster-kafka-config");
     let mut config = namespace.world.get(&key).unwrap().clone();
     drop(config["metadata"]["annotations"].as_object_mut().unwrap().remove("strimzi.io/storage").unwrap());
-    namespace.world.insert(ottla_plan::Object { key, body: config });
+    namespace.world.insert(ottla_model::Object { key, body: config });
     let mut kafka = with(&kafka, "/kafka/storage", json!({"type": "ephemeral"}));
     let plans = namespace.converge(&mut kafka, &mut []);
     let actions = plans.iter().flat_map(|plan| &plan.actions);
@@ -151,7 +152,7 @@ fn a_claim_that_was_made_larger_by_hand_stays_and_stops_nothing() {
     let key = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-kafka-0");
     let mut claim = namespace.world.get(&key).unwrap().clone();
     claim["spec"]["resources"]["requests"]["storage"] = json!("200Gi");
-    namespace.world.insert(ottla_plan::Object { key: key.clone(), body: claim });
+    namespace.world.insert(ottla_model::Object { key: key.clone(), body: claim });
     kafka.spec["kafka"]["config"] = json!({"num.partitions": 3});
     namespace.converge(&mut kafka, &mut []);
     assert_eq!(state(&kafka.status), "Ready");

@@ -1,7 +1,8 @@
 //! A running Strimzi cluster is adopted and returned. The operator is interrupted after every write.
 
+use ottla_model::ObjectKind;
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{ObjectKind, adoption, world};
+use ottla_plan::{adoption, world};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
@@ -201,7 +202,7 @@ fn an_obstacle_is_named_by_the_check_and_by_the_operator_and_nothing_changes() {
     refuses(|it| it.kafka.spec["entityOperator"] = json!({"userOperator": {"watchedNamespace": "x"}}), "namespace x");
     let own_budget = |it: &mut Strimzi| {
         let key = ObjectKind::PodDisruptionBudget.named("my-cluster-kafka");
-        it.namespace.world.insert(ottla_plan::Object { key, body: json!({}) });
+        it.namespace.world.insert(ottla_model::Object { key, body: json!({}) });
     };
     refuses(own_budget, "PodDisruptionBudget my-cluster-kafka is not Strimzi's");
     refuses(|it| it.annotate(PAUSE, "true"), "remove it");
@@ -219,7 +220,7 @@ fn a_pod_gets_its_rack_at_every_step() {
         let mut evicted = cluster.namespace.clone();
         let mut body = evicted.world.get(&key).unwrap().clone();
         body["spec"]["nodeName"] = json!("machine-0");
-        evicted.world.insert(ottla_plan::Object { key: key.clone(), body });
+        evicted.world.insert(ottla_model::Object { key: key.clone(), body });
         let plan = evicted.plan(&cluster.kafka, &cluster.pools);
         assert!(plan.actions.iter().any(|action| action.target() == key), "{plan}");
     }
@@ -237,7 +238,7 @@ fn an_adoption_does_not_begin_without_the_racks_and_addresses_of_the_machines() 
         ("machine-1", json!(null), "Adopted 1 of 5"),
     ] {
         body["spec"]["nodeName"] = json!(machine);
-        start.namespace.world.insert(ottla_plan::Object { key: key.clone(), body: body.clone() });
+        start.namespace.world.insert(ottla_model::Object { key: key.clone(), body: body.clone() });
         start.kafka.spec["kafka"]["rack"] = rack;
         let progress = start.ask("1");
         assert!(progress.contains(expected), "{progress}");
@@ -252,7 +253,7 @@ fn an_adopted_pool_grows_onto_a_claim_that_strimzi_has_left() {
     let key = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-b-5");
     let mut body = cluster.namespace.world.named(key.kind, "data-my-cluster-b-4").unwrap().clone();
     (body["metadata"]["name"], body["metadata"]["uid"]) = (json!(key.name), json!("left"));
-    cluster.namespace.world.insert(ottla_plan::Object { key, body });
+    cluster.namespace.world.insert(ottla_model::Object { key, body });
     cluster.namespace.has_static_quorum = false;
     assert!(cluster.ask("confirm").starts_with("Confirmed"));
     cluster.is_running = false;

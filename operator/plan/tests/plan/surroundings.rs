@@ -1,7 +1,7 @@
 //! Pods in a real cloud: machines of several architectures, proxies, cloud identities, and slow load balancers.
 
 use ottla_crds::Kafka;
-use ottla_plan::ObjectKind;
+use ottla_model::ObjectKind;
 use ottla_plan::status::text_of;
 use serde_json::{Value, json};
 

@@ -1,6 +1,7 @@
 //! Clusters created by an earlier release keep running under this one.
 
-use ottla_plan::{Action, Object, ObjectKind};
+use ottla_model::{Object, ObjectKind};
+use ottla_plan::Action;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

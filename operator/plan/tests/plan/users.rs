@@ -2,9 +2,11 @@
 
 use k8s_openapi::ByteString;
 use ottla_config::jaas::LoginModule;
+use ottla_model::names;
+use ottla_model::users::name_of;
 use ottla_pki::{FORCE_RENEW, Renewal, Secret};
-use ottla_plan::users::{PasswordChange, UserChange, name_of};
-use ottla_plan::{Action, names};
+use ottla_plan::Action;
+use ottla_plan::users::{PasswordChange, UserChange};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

@@ -2,8 +2,9 @@
 //! simulated namespace panics if a pod starts without a volume that holds one of its replicas.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::ObjectKind;
+use ottla_plan::Action;
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{Action, ObjectKind};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
@@ -131,7 +132,7 @@ fn a_volume_stays_while_brokers_are_silent_or_others_lack_what_a_broken_pod_has(
     let mut body = namespace.world.get(&key).unwrap().clone();
     let waiting = json!([{"state": {"waiting": {"reason": "ContainerCreating", "message": "cannot mount data-1"}}}]);
     body["status"] = json!({"conditions": [{"type": "Ready", "status": "False"}], "containerStatuses": waiting});
-    namespace.world.insert(ottla_plan::Object { key, body });
+    namespace.world.insert(ottla_model::Object { key, body });
     for _ in 0..4 {
         let plan = namespace.plan(&kafka, &pools);
         assert!(plan.to_string().contains("partition orders-3 is in sync on another broker"), "{plan}");

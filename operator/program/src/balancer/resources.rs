@@ -9,7 +9,7 @@ use futures::{StreamExt, future};
 use kube::runtime::reflector::{Store, store::Writer};
 use kube::runtime::watcher;
 use ottla_crds::{KafkaRebalance, Kind};
-use ottla_plan::names;
+use ottla_model::names;
 use tokio::sync::{Notify, watch};
 
 use super::{lock, store};

@@ -11,7 +11,7 @@ use ottla_administration::balancer::{Store, Write};
 use ottla_balancing::automatic::FINALIZER;
 use ottla_balancing::{Cluster, Event};
 use ottla_crds::{KafkaRebalance, Kind};
-use ottla_plan::ObjectKind;
+use ottla_model::ObjectKind;
 use serde_json::{Value, json};
 
 use super::resources::Resources;
@@ -119,7 +119,7 @@ impl ApiStore<'_> {
         tracing::info!(resource = %subject, reason = event.reason, "{}", event.note);
         let type_ = if event.is_warning { EventType::Warning } else { EventType::Normal };
         // The recorder counts events with the same reason and action as one series, and keeps the first note.
-        let action = format!("Rebalance-{}", &ottla_plan::fingerprint::of_text(&event.note)[24..]);
+        let action = format!("Rebalance-{}", &ottla_model::fingerprint::of_text(&event.note)[24..]);
         report::event(self.context, subject, type_, event.reason, &action, event.note.clone(), None).await;
     }
 }

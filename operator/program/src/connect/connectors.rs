@@ -12,7 +12,7 @@ use kube::runtime::events::EventType;
 use ottla_administration::connectors::reconcile_connector;
 use ottla_connect_plan::connector::{Outcome, Unserved, references, unserved};
 use ottla_crds::{KafkaConnector, Kind};
-use ottla_plan::names;
+use ottla_model::names;
 
 use super::Connect;
 use super::link::{Link, Service};

@@ -7,8 +7,8 @@ use ottla_connect_plan::WorkersPlan;
 use ottla_connect_plan::connector::{self, SECRETS_DELAY, Sources, Unserved};
 use ottla_connect_plan::model::Connector;
 use ottla_crds::{Kind, WorkerResource};
-use ottla_plan::Object;
-use ottla_plan::finding::Reason;
+use ottla_model::Object;
+use ottla_model::finding::Reason;
 use ottla_plan::status::condition;
 
 use crate::compact::CompactAny;

@@ -6,7 +6,7 @@ use kube::api::{Patch, PostParams};
 use kube::runtime::events::EventType;
 use ottla_connect_plan::connector::{ListedOffsets, Outcome, still_answered};
 use ottla_crds::Kind;
-use ottla_plan::{Object, ObjectKey, ObjectKind};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use serde_json::json;
 
 use super::Connect;

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_crds::Kind;
 use ottla_crds::resource::Marker;
 use ottla_metrics::Page;
+use ottla_model::hibernation::HIBERNATED;
+use ottla_model::names;
 use ottla_plan::backup::{BACKED_UP, BACKUP_TO};
-use ottla_plan::hibernation::HIBERNATED;
-use ottla_plan::names;
 use serde::Deserialize;
 
 use crate::compact::CompactResource;

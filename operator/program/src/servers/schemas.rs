@@ -8,7 +8,8 @@ use kube::api::ListParams;
 use ottla_administration::schemas;
 use ottla_crds::{Kind, SchemaResource};
 use ottla_http_plan::schema;
-use ottla_plan::{Object, ObjectKey, World, names};
+use ottla_model::{Object, ObjectKey, names};
+use ottla_plan::World;
 use tokio::time::Instant;
 
 use super::Servers;

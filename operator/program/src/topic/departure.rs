@@ -11,7 +11,7 @@ use futures::StreamExt;
 use kube::Resource;
 use kube::api::{Api, ListParams, WatchEvent, WatchParams};
 use ottla_crds::KafkaTopic;
-use ottla_plan::names;
+use ottla_model::names;
 use ottla_plan::topics::{deletes_topic, topic_name};
 use ottla_vocabulary::TopicId;
 use serde_json::json;

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use ottla_crds::{GROUP, Kind, STORED_VERSION};
-use ottla_plan::names;
+use ottla_model::names;
 use ottla_plan::topics::Control;
 use ottla_vocabulary::Uuid;
 use serde_json::{Map, Value, json};

@@ -7,8 +7,9 @@ mod takeover;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use ottla_model::names;
+use ottla_plan::Access;
 use ottla_plan::model::TopicController;
-use ottla_plan::{Access, names};
 use ottla_wire::ApiKey;
 use serde_json::json;
 

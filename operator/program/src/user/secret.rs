@@ -2,7 +2,7 @@
 
 use kube::Client;
 use kube::api::DynamicObject;
-use ottla_plan::{Object, ObjectKey, names};
+use ottla_model::{Object, ObjectKey, names};
 use serde_json::Value;
 
 use crate::error::{Attempt, Error};

@@ -142,7 +142,7 @@ fn pods_are_found_by_node_and_by_address_and_are_not_patched_by_default() {
         ("ended", "Succeeded", "10.1.0.3"),
     ];
     for (name, phase, address) in pods {
-        let labels = ottla_plan::names::labels(name.trim_end_matches("-a-0"));
+        let labels = ottla_model::names::labels(name.trim_end_matches("-a-0"));
         let spec = json!({"serviceAccountName": "ottla-console", "containers": [{"name": "a", "image": "a"}]});
         console.apply(
             "kubectl",

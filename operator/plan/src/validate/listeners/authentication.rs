@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use ottla_config::key::Support;
 use ottla_config::{Warnings, catalogue, layers};
+use ottla_model::document::{Place, setting_text};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names;
 
 use super::{Asked, oauth};
-use crate::document::{Place, setting_text};
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::{Authentication, Listener};
-use crate::names;
 use crate::validate::{configured, services};
 use crate::world::World;
 

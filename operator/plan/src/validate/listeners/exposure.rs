@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use ottla_crds::Path;
+use ottla_model::document::{Place, plain_text};
+use ottla_model::finding::{Findings, Subject};
+use ottla_model::names::{self, Keys};
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
 use super::{Asked, check_host, filled, known_broker, shared_address};
-use crate::document::{Place, plain_text};
-use crate::finding::{Findings, Subject};
 use crate::model::{Entrance, Exposure, ListenerType, Metadata, Node, Pool};
-use crate::names::{self, Keys};
 use crate::validate::template;
 
 /// Reads the settings for Services and routes. `template` is the cluster's template, where older versions kept some of

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use ottla_config::broker::oauth::{HANDLER, PLAIN_HANDLER, STRIMZI_HANDLER};
 use ottla_config::broker::sasl::module_of;
 use ottla_config::jaas;
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names;
 use ottla_vocabulary::SaslMechanism;
 
 use super::{Asked, authentication};
-use crate::document::Place;
-use crate::finding::{Findings, Reason, Subject};
 use crate::model::Authentication;
-use crate::names;
 use crate::validate::services::{Fields, HTTP, Service};
 
 const VALIDATION: &Fields = &[

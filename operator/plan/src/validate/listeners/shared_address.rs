@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use ottla_model::finding::{Findings, Subject};
+
 use super::{Asked, port_template};
-use crate::finding::{Findings, Subject};
 use crate::model::Exposure;
 
 /// Gives each broker its port and the address of the bootstrap Service, if the listener asks for that.

@@ -74,7 +74,7 @@ fn a_refused_or_paused_spec_does_not_decide_which_users_are_removed() {
     let (mut namespace, kafka) = built(&with(&kafka, "/entityOperator", json!({"userOperator": {}})));
     let mut paused = with(&kafka, "/kafka/authorization/superUsers", json!([]));
     let wrong = refused(&paused);
-    paused.metadata.annotations = Some([(ottla_plan::names::PAUSE.to_owned(), "true".to_owned())].into());
+    paused.metadata.annotations = Some([(ottla_model::names::PAUSE.to_owned(), "true".to_owned())].into());
     let removed = |namespace: &Namespace| {
         let controllers = [&wrong, &paused].map(|kafka| namespace.plan(kafka, &[]).users.unwrap());
         controllers.map(|users| (users.forgets("root"), users.forgets("deleted")))

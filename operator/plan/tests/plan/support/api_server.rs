@@ -164,7 +164,7 @@ impl Namespace {
     fn free_claims(&mut self, pod: &str) {
         let claims = self.world.of_kind(ObjectKind::PersistentVolumeClaim);
         let deleted = claims.filter(|(name, claim)| {
-            ottla_plan::names::is_claim_of(name, pod) && ottla_plan::world::is_terminating(claim)
+            ottla_model::names::is_claim_of(name, pod) && ottla_plan::world::is_terminating(claim)
         });
         let deleted: Vec<String> = deleted.map(|(name, _)| name.to_owned()).collect();
         if deleted.is_empty() {

@@ -17,6 +17,7 @@ use std::path::Path as FilePath;
 
 use k8s_openapi::ByteString;
 use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, KafkaUser, Step};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_plan::plan::Scope;
 use ottla_plan::question::{
@@ -24,7 +25,7 @@ use ottla_plan::question::{
     ROUNDS_MAX, Setting,
 };
 use ottla_plan::quotas::{QuotaChanges, Quotas};
-use ottla_plan::{Action, Object, ObjectKey, ObjectKind, Plan, Progress, Question, Settings, World};
+use ottla_plan::{Action, Plan, Progress, Question, Settings, World};
 use ottla_plan::{admitted, is_up_to_date, plan_kafka};
 use ottla_vocabulary::{NodeId, Secret, Timestamp, Uuid};
 use serde::Deserialize;

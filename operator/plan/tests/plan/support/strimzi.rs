@@ -1,7 +1,8 @@
 //! A cluster of two brokers and three controllers that Strimzi runs, with the parts of Strimzi's operator that work during
 //! a pause.
 
-use ottla_plan::{names, world};
+use ottla_model::names;
+use ottla_plan::world;
 
 use super::*;
 

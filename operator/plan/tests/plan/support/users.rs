@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::ByteString;
 use ottla_authorization::{PatternType, Rule};
 use ottla_crds::KafkaUser;
+use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::{Authority, Certificate, Policy, PrivateKey, Renewal, RenewalSettings, Role, Secret, Term};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{
     ClientsCa, Fresh, Inputs, ObservedUser, PasswordChange, UserChange, UserPlan, UserQuotas, plan_user, secrets,
 };
-use ottla_plan::{Action, Object, ObjectKind, Settings, names};
+use ottla_plan::{Action, Settings};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -117,10 +118,10 @@ impl Cluster {
         let around =
             Inputs { controller: &self.controller, clients_ca: &clients_ca, settings: &settings, fresh: FRESH };
         let (own, source) = secrets(user, &self.controller);
-        let is_of = |rule: &&Rule| ottla_plan::users::name_of(&rule.principal) == Some(user.name());
+        let is_of = |rule: &&Rule| ottla_model::users::name_of(&rule.principal) == Some(user.name());
         let rules = self.rules.iter().filter(is_of).cloned().collect();
         let mut quotas = self.quotas.clone();
-        quotas.retain(|name, _| ottla_plan::users::name_of(name) == Some(user.name()));
+        quotas.retain(|name, _| ottla_model::users::name_of(name) == Some(user.name()));
         let observed = ObservedUser {
             quotas: Some(&quotas),
             secret: self.secrets.get(&own.name),

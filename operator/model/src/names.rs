@@ -39,7 +39,7 @@ pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 /// Kubernetes label: the installation that an object belongs to. Argo CD finds the objects of an application by it.
 pub const INSTANCE: &str = "app.kubernetes.io/instance";
 /// The broker setting that lists the configuration providers.
-pub(crate) const PROVIDERS: &str = "config.providers";
+pub const PROVIDERS: &str = "config.providers";
 /// The value of [`MANAGED_BY`] on Strimzi's objects.
 pub const STRIMZI_OPERATOR: &str = "strimzi-cluster-operator";
 /// The value of [`MANAGED_BY`] on our objects. It differs from Strimzi's, so neither operator mistakes the other's
@@ -343,10 +343,10 @@ pub fn bootstrap_route(cluster: &str, listener: &str, port: u16) -> String {
 }
 
 /// The entry of a pool's Secret with the CA certificates of the authorization service.
-pub(crate) const AUTHORIZATION_TRUSTSTORE: &str = "authorization-ca.crt";
+pub const AUTHORIZATION_TRUSTSTORE: &str = "authorization-ca.crt";
 
 /// Returns an entry of a pool's Secret for calls to a listener's identity provider.
-pub(crate) fn oauth_file(listener: &str, file: &str) -> String {
+pub fn oauth_file(listener: &str, file: &str) -> String {
     format!("oauth-{listener}-{file}")
 }
 

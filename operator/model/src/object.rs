@@ -156,12 +156,12 @@ impl ObjectKind {
     }
 
     /// Returns whether a cluster can serve clients while a change to such an object is still pending.
-    pub(crate) const fn is_optional(self) -> bool {
+    pub const fn is_optional(self) -> bool {
         matches!(self, ObjectKind::PersistentVolumeClaim | ObjectKind::PodDisruptionBudget) || self.is_route()
     }
 
     /// Returns whether objects of the kind keep pods running.
-    pub(crate) const fn has_pods(self) -> bool {
+    pub const fn has_pods(self) -> bool {
         matches!(self, ObjectKind::StatefulSet | ObjectKind::Deployment)
     }
 
@@ -191,7 +191,7 @@ impl ObjectKind {
 
 impl ObjectKey {
     /// Parses the `Display` form of a key.
-    pub(crate) fn from_text(text: &str) -> Option<ObjectKey> {
+    pub fn from_text(text: &str) -> Option<ObjectKey> {
         let (kind, name) = text.split_once(' ')?;
         Some(ObjectKind::from_name(kind)?.named(name))
     }

@@ -16,7 +16,7 @@ pub fn of_text(text: &str) -> String {
 }
 
 /// Returns the fingerprint as a number.
-pub(crate) fn number(text: &str) -> u128 {
+pub fn number(text: &str) -> u128 {
     const OFFSET: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
     const PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;
     text.bytes().fold(OFFSET, |hash, byte| (hash ^ u128::from(byte)).wrapping_mul(PRIME))

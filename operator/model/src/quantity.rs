@@ -33,7 +33,7 @@ pub fn parse(text: &str) -> Option<f64> {
 }
 
 /// Returns whether two strings are equal quantities. Like the API server, it rounds up to thousandths.
-pub(crate) fn same(left: &str, right: &str) -> bool {
+pub fn same(left: &str, right: &str) -> bool {
     match (parse(left), parse(right)) {
         (Some(left), Some(right)) => {
             (left - right).abs() <= left.abs().max(right.abs()) * 1e-9 || up(left * 1000.0) == up(right * 1000.0)
@@ -43,13 +43,13 @@ pub(crate) fn same(left: &str, right: &str) -> bool {
 }
 
 /// Returns the larger of two quantities, or the first if they are equal.
-pub(crate) fn larger<'a>(one: &'a str, other: &'a str) -> &'a str {
+pub fn larger<'a>(one: &'a str, other: &'a str) -> &'a str {
     if parse(one) < parse(other) && !same(one, other) { other } else { one }
 }
 
 /// Rounds a quantity up to the resource's resolution, as Kubernetes would: thousandths for CPU, whole numbers
 /// otherwise. A quantity that needs no rounding is returned as written.
-pub(crate) fn rounded(resource: &str, text: &str) -> String {
+pub fn rounded(resource: &str, text: &str) -> String {
     let (parts, suffix) = if resource == "cpu" { (1000.0, "m") } else { (1.0, "") };
     match parse(text).map(|number| number * parts) {
         Some(number) if 1e-6 < (up(number) - number).abs() => format!("{:.0}{suffix}", up(number)),
@@ -63,7 +63,7 @@ fn up(number: f64) -> f64 {
 }
 
 /// Returns a quantity as a string. Manifests may write it as a string or as a number.
-pub(crate) fn text(value: &Value) -> Option<String> {
+pub fn text(value: &Value) -> Option<String> {
     let text = crate::document::plain_text(value)?;
     parse(&text).map(|_| text)
 }

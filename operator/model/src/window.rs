@@ -103,7 +103,7 @@ impl Window {
 }
 
 /// Returns whether maintenance is allowed now: a window is open, or there are no windows.
-pub(crate) fn allows_maintenance(windows: &[Window], now: Timestamp) -> bool {
+pub fn allows_maintenance(windows: &[Window], now: Timestamp) -> bool {
     windows.is_empty() || windows.iter().any(|window| window.is_open(now))
 }
 

@@ -1,0 +1,25 @@
+//! The rules that say which principals KafkaUsers stand for, and whether the operator manages their rights.
+
+use serde_json::Value;
+
+/// The environment variable with the users that are left alone although they have no KafkaUser. A Kafka resource may
+/// override it for its own users.
+pub const IGNORED_USERS: &str = "STRIMZI_IGNORED_USERS_PATTERN";
+
+/// Returns the KafkaUser name for a principal: `alice` for `User:alice`, `CN=alice` and `User:CN=alice`. Returns `None`
+/// for principals that no KafkaUser can have, such as longer distinguished names.
+pub fn name_of(principal: &str) -> Option<&str> {
+    let name = principal.strip_prefix("User:").unwrap_or(principal);
+    let name = name.strip_prefix("CN=").unwrap_or(name);
+    (!name.is_empty() && !name.contains(['=', ',', ':', '*'])).then_some(name)
+}
+
+/// Returns whether the ACLs of KafkaUsers are managed under this `spec.kafka.authorization`.
+pub fn manages_acls(authorization: &Value) -> bool {
+    match authorization["type"].as_str() {
+        Some("simple") => true,
+        Some("keycloak") => authorization["delegateToKafkaAcls"] == true,
+        Some("custom") => authorization["supportsAdminApi"] == true,
+        _ => false,
+    }
+}
