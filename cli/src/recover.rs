@@ -10,8 +10,9 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use ottla_model::names;
 use ottla_plan::recovery::{self, Candidate, Contents, READER_PATH, RECOVERING, ReaderSettings, Recovery};
+use ottla_plan::rules::roll;
 use ottla_plan::status::condition;
-use ottla_plan::{roll, world};
+use ottla_plan::world;
 use serde_json::{Value, json};
 
 use crate::help::Examples;

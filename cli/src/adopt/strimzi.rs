@@ -7,7 +7,8 @@ use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::adoption::{self, ADOPT, Preview};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Answer, Question, Settings, World, metrics, world};
+use ottla_plan::rules::metrics;
+use ottla_plan::{Answer, Question, Settings, World, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::json;
 

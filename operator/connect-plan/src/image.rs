@@ -8,7 +8,8 @@ use ottla_crds::WorkerResource;
 use ottla_model::names::{self as shared, Keys};
 use ottla_model::{Object, ObjectKey, ObjectKind, fingerprint};
 use ottla_plan::question::Inquiry;
-use ottla_plan::{Action, Settings, Wait, World, parts, roll, world};
+use ottla_plan::rules::roll;
+use ottla_plan::{Action, Settings, Wait, World, parts, world};
 use serde_json::{Value, json};
 
 use crate::model::{Build, Output, Runtime, Workers};

@@ -9,8 +9,9 @@ use ottla_model::{Object, ObjectKind, names as shared};
 use ottla_pki::CryptoError;
 use ottla_plan::platform::LOOPBACK;
 use ottla_plan::question::Inquiry;
+use ottla_plan::rules::{racks, relabel};
 use ottla_plan::status::{not_ready, with_failures};
-use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference, racks, relabel, world};
+use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -268,7 +269,8 @@ fn decide_for_pods(
     (actions, waits): (&mut Vec<Action>, &mut Vec<Wait>),
 ) {
     let pods: Vec<&str> = roll::pods(workers.names(), world).into_iter().map(|(name, _)| name).collect();
-    let requests = ottla_plan::roll::propagate_request(&workers.names().component(), pods.iter().copied(), world);
+    let requests =
+        ottla_plan::rules::roll::propagate_request(&workers.names().component(), pods.iter().copied(), world);
     // A pod that restarted while the StatefulSet still had the request would be asked again.
     let (restart, awaited) = roll::decide_step(workers, template, is_changing || !requests.is_empty(), world);
     let (given, restarted) = (workers.workload().given_metadata(), restart.as_ref().map(Action::target));

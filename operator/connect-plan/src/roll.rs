@@ -3,7 +3,7 @@
 //! The StatefulSet uses `OnDelete`, so a pod gets the current template only after it is deleted.
 
 use ottla_model::{ObjectKind, names as shared};
-use ottla_plan::roll::{is_observed, restart_reasons, why_not_ready};
+use ottla_plan::rules::roll::{is_observed, restart_reasons, why_not_ready};
 use ottla_plan::{Action, Wait, World, world};
 use serde_json::{Value, json};
 

@@ -15,9 +15,10 @@ use ottla_model::finding::{Findings, Reason};
 use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::CryptoError;
 use ottla_plan::question::Inquiry;
-use ottla_plan::roll::why_not_ready;
+use ottla_plan::rules::racks;
+use ottla_plan::rules::roll::why_not_ready;
 use ottla_plan::status::with_failures;
-use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference, racks, world};
+use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference, world};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 

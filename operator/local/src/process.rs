@@ -397,7 +397,7 @@ fn write_node_files(folder: &Path, node: &WantedNode, rack: Option<&str>) -> std
         files::write(&folder.join("rack"), rack.as_bytes())?;
     }
     if let Some(rules) = &node.metrics_rules {
-        files::write(&folder.join(ottla_plan::metrics::RULES_FILE), rules.as_bytes())?;
+        files::write(&folder.join(ottla_plan::rules::metrics::RULES_FILE), rules.as_bytes())?;
     }
     files::write(&folder.join("server.properties"), node.configuration.as_bytes())
 }

@@ -352,7 +352,7 @@ impl Supervisor {
             Question::MachineLabel { machine, .. } => {
                 Answer::MachineLabel(Ok(Some(self.options.racks.get(machine).unwrap_or(machine).clone())))
             }
-            Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::metrics::check_rules(text)),
+            Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::rules::metrics::check_rules(text)),
             asked => unreachable!("the world has all objects, and brokers answer the rest: {asked}"),
         })
     }

@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::question::Inquiry;
-use crate::{certificates, settling, upkeep};
+use crate::rules::{certificates, settling};
+use crate::upkeep;
 
 /// The entry of the Secret.
 pub(crate) const ENTRY: &str = "accepted.json";

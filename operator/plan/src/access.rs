@@ -9,10 +9,10 @@ use std::sync::Arc;
 use ottla_model::{ObjectKind, names};
 use serde_json::Value;
 
-use crate::certificates::stored;
 use crate::platform;
 use crate::question::Inquiry;
 use crate::render;
+use crate::rules::certificates::stored;
 use crate::world::{self, World};
 
 /// The address and credentials for a connection to brokers.

@@ -26,9 +26,10 @@ pub use self::preview::{Change, Preview, preview};
 use self::members::Member;
 use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
+use crate::rules::{hosts, racks};
 use crate::settings::Settings;
 use crate::world::{self, World};
-use crate::{difference, hosts, racks, status};
+use crate::{difference, status};
 
 /// The user's request: `true`, a number of nodes, `false` or `confirm`.
 pub const ADOPT: &str = "ottla.io/adopt";

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::plan::{Action, Plan, Wait};
 use crate::question::Inquiry;
 use crate::render;
-use crate::roll;
+use crate::rules::roll;
 use crate::settings::Settings;
 use crate::status;
 use crate::suspended;

@@ -10,51 +10,29 @@ use ottla_pki::Role;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-use crate::absences;
 use crate::access;
-use crate::addresses;
 use crate::adoption;
-use crate::backup;
-use crate::certificates::{self, Certificates};
-use crate::console;
 use crate::cruise_control;
 use crate::difference;
-use crate::evictions;
-use crate::failure_domains;
-use crate::founding;
-use crate::guards;
 use crate::hibernation;
-use crate::hosts;
 use crate::inspect::inspect;
-use crate::internal_topics;
 use crate::layout::Layout;
-use crate::logging;
-use crate::lost_disks;
-use crate::metadata_version;
-use crate::metrics;
 use crate::model::Cluster;
-use crate::orphans;
-use crate::ownership;
 use crate::plan::{Action, Plan, Wait};
 use crate::platform;
-use crate::pool_size;
 use crate::question::Inquiry;
 use crate::quotas;
-use crate::racks;
-use crate::reconfigure;
 use crate::recovery;
-use crate::refused_healing;
-use crate::relabel;
-use crate::removal;
-use crate::remove_volume;
 use crate::render;
-use crate::resizing;
-use crate::roll;
-use crate::services;
+use crate::rules::certificates::{self, Certificates};
+use crate::rules::{
+    absences, addresses, backup, console, evictions, failure_domains, founding, guards, hosts, internal_topics,
+    logging, lost_disks, metadata_version, metrics, orphans, ownership, pool_size, racks, reconfigure, relabel,
+    removal, remove_volume, resizing, roll, services, tiered,
+};
 use crate::settings::Settings;
 use crate::status::{self, Report};
 use crate::suspended;
-use crate::tiered;
 use crate::upkeep;
 use crate::validate;
 use crate::world::{self, World};
@@ -105,7 +83,7 @@ pub(crate) fn plan(
     if !findings.refusals.is_empty() {
         // The running cluster is left as it is.
         renewal = renew_refused(kafka, inquiry, settings, now, &mut findings);
-        healing = refused_healing::decide(kafka, inquiry, settings, now, &mut findings);
+        healing = suspended::healing::decide(kafka, inquiry, settings, now, &mut findings);
         decided = Plan { objects: decided.objects, ..Plan::default() };
     }
     let cluster = cluster.filter(|_| findings.refusals.is_empty());

@@ -9,15 +9,15 @@
 //! - [`validate`] and [`model`] read the resources. `layout`, `outdated` and [`image`] interpret those
 //!   that were written for ZooKeeper, Kafka 3 or Strimzi's images.
 //! - [`parts`], [`surroundings`], `render` and [`inspect`] build and check the objects.
-//! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
-//! - [`evictions`] holds drains to the checks of a roll, and [`settling`] spaces both.
+//! - `ownership`, `difference` and `roll` decide what to apply and restart now.
+//! - `evictions` holds drains to the checks of a roll, and `settling` spaces both.
 //! - `failure_domains` warns of nodes that fail together, and `resizing` follows claims that grow.
 //! - `founding`, `removal`, `add_volume` and `remove_volume` handle the changes whose order matters most.
-//! - [`lost_disks`] replaces volumes that are gone, and [`upkeep`] lists the facts for healing and automatic rebalances.
+//! - `lost_disks` replaces volumes that are gone, and [`upkeep`] lists the facts for healing and automatic rebalances.
 //!   `absences` handles nodes that stay down, and `refused_healing` heals a cluster whose resource is refused.
 //! - [`hibernation`] stops and wakes a whole cluster, and [`recovery`] brings a deleted one back from its volumes.
 //! - [`cruise_control`] holds the settings for rebalances.
-//! - [`console`] prepares a cluster for the web console.
+//! - `console` prepares a cluster for the web console.
 //! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
 //! - `addresses` finds the addresses for clients, and `hosts` those of machines for node ports.
 //! - `guards` keeps a listener from opening wider before the brokers protect it.
@@ -38,65 +38,34 @@
 //! assert_eq!(plan.status["conditions"][0]["reason"], "Creating");
 //! ```
 
-mod absences;
 mod accepted;
 mod access;
-mod add_volume;
-mod addresses;
 pub mod adoption;
-pub mod backup;
 pub mod binding;
-mod certificates;
-pub mod console;
 pub mod cruise_control;
 pub mod difference;
 mod effect;
-pub mod evictions;
-mod failure_domains;
-mod founding;
-mod guards;
 pub mod hibernation;
-mod hosts;
 pub mod image;
 pub mod inspect;
-mod internal_topics;
 pub mod kafka;
 mod layout;
-pub mod logging;
-pub mod lost_disks;
-mod metadata_version;
-pub mod metrics;
 pub mod model;
-mod new_disks;
-mod orphans;
 mod outdated;
-mod ownership;
 pub mod parts;
 pub mod plan;
 pub mod platform;
-mod pool_size;
 pub mod progress;
 pub mod question;
 pub mod quotas;
-pub mod racks;
-mod reconfigure;
 pub mod recovery;
-mod refused_healing;
-pub mod relabel;
-mod removal;
-mod remove_volume;
 mod render;
-mod resizing;
-pub mod roll;
-mod services;
+pub mod rules;
 pub mod settings;
-pub mod settling;
 pub mod status;
 pub mod surroundings;
 mod suspended;
-mod tiered;
 pub mod topics;
-mod upgrade;
 pub mod upkeep;
 pub mod users;
 pub mod validate;

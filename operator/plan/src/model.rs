@@ -2,10 +2,13 @@
 //! resources.
 
 mod authority;
+mod console;
 mod copied_file;
 mod exposure;
 mod founding;
 mod listener;
+pub(crate) mod logging;
+pub(crate) mod metrics;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use authority::{Authority, CertManager, KeyAlgorithm};
+pub use console::Console;
 pub use copied_file::{CopiedFile, FileKind};
 pub use exposure::{Address, Entrance, Exposure, ListenerType};
 pub use founding::Founding;
@@ -76,7 +80,7 @@ pub struct Cluster {
     /// Whether brokers may have default quotas that the operator has set.
     pub may_have_default_quotas: bool,
     /// The web console's part, if it is enabled.
-    pub console: Option<crate::console::Console>,
+    pub console: Option<Console>,
     /// True if brokers may have the console's user.
     pub may_have_console_user: bool,
     /// True until the restore of a new cluster has finished.
@@ -90,7 +94,7 @@ pub struct Cluster {
     /// How many nodes may be down at once for maintenance.
     pub nodes_down_max: i32,
     /// The evictions that the disruption budget allows now.
-    pub evictions: crate::evictions::Evictions,
+    pub evictions: crate::rules::evictions::Evictions,
     /// The time for which a node must have been ready before another one stops.
     pub settling_ms: i64,
     /// The probe settings from the Kafka resource.
@@ -110,9 +114,9 @@ pub struct Cluster {
     /// The user controller, if enabled.
     pub users: Option<UserController>,
     /// The log levels that are asked for.
-    pub logging: crate::logging::Sections,
+    pub logging: logging::Sections,
     /// How the nodes name their metrics.
-    pub metrics: crate::metrics::Naming,
+    pub metrics: metrics::Naming,
     /// The facts for healing and automatic rebalances.
     pub upkeep: crate::upkeep::Upkeep,
     /// The settings for rebalances.

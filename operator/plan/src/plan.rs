@@ -18,7 +18,7 @@ use crate::hibernation::Scaling;
 use crate::progress::Progress;
 use crate::question::Question;
 use crate::render::WantedNode;
-use crate::roll::RestartReason;
+use crate::rules::roll::RestartReason;
 use crate::status;
 
 /// The plan for one Kafka resource and its pools.
@@ -58,7 +58,7 @@ pub struct Plan {
     /// The user controller, if enabled.
     pub users: Option<crate::model::UserController>,
     /// The levels at which the operator logs its work for this cluster.
-    pub log_levels: crate::logging::OperatorLevels,
+    pub log_levels: crate::rules::logging::OperatorLevels,
     /// The facts for healing and automatic rebalances. `None` for a paused cluster, or a refused one without an
     /// accepted spec.
     pub upkeep: Option<crate::upkeep::Upkeep>,
@@ -330,7 +330,7 @@ impl Action {
         )
     }
 
-    /// Returns whether the action only [opens or closes the disruption budget](crate::evictions), which changes nothing
+    /// Returns whether the action only [opens or closes the disruption budget](crate::rules::evictions), which changes nothing
     /// for clients.
     pub(crate) fn is_for_budget(&self) -> bool {
         match self {

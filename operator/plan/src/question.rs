@@ -21,9 +21,9 @@ use ottla_vocabulary::{NodeId, Secret, Uuid};
 use serde_json::Value;
 
 use crate::access::Access;
-use crate::metrics::{self, CheckedRules};
 use crate::platform::Socket;
 use crate::quotas::Quotas;
+use crate::rules::metrics::{self, CheckedRules};
 use crate::world::World;
 
 /// The maximum number of planning rounds in one pass. Answers can lead to further questions, but only along short

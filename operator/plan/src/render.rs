@@ -36,9 +36,9 @@ pub(crate) use properties::{advertised_by, of_node as properties_of_node};
 pub(crate) use rack::awaited as awaited_rack;
 pub(crate) use secret::{authority, console_secret, operator_certificates, pool_certificates};
 
-use crate::certificates::Certificates;
 use crate::model::{Cluster, Metadata};
 use crate::parts::mark;
+use crate::rules::certificates::Certificates;
 use crate::settings::Settings;
 use crate::world::World;
 

@@ -62,7 +62,7 @@ pub struct Settings {
     /// The users that are left alone on the brokers although they have no KafkaUser.
     pub ignored_users: Option<KeyPattern>,
     /// The settings for the web console, if it is enabled.
-    pub console: Option<crate::console::ConsoleSettings>,
+    pub console: Option<ConsoleSettings>,
 }
 
 impl Settings {
@@ -70,6 +70,15 @@ impl Settings {
     pub(crate) fn serves(&self, namespace: &str) -> bool {
         self.namespaces.as_ref().is_none_or(|all| all.iter().any(|one| one == namespace))
     }
+}
+
+/// The operator's settings for the console.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConsoleSettings {
+    /// The Secret in the operator's namespace from which the console learns how to connect.
+    pub secret: String,
+    /// True if the console may create tokens for any user, which logins by OIDC or certificate need.
+    pub impersonates: bool,
 }
 
 impl Default for Settings {
@@ -89,7 +98,7 @@ impl Default for Settings {
             assigned_users: false,
             network_policies: true,
             disruption_budgets: true,
-            settling_ms: crate::settling::DEFAULT_MS,
+            settling_ms: crate::rules::settling::DEFAULT_MS,
             architecture: None,
             proxies: BTreeMap::new(),
             watched_namespaces: false,

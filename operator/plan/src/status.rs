@@ -315,7 +315,7 @@ pub fn with_failures(planned: &Value, old: &Value, failures: &[Failure], now: Ti
             ObjectKind::PersistentVolumeClaim => warnings.push((Reason::Resizing.name(), message)),
             // The pod keeps running unchanged.
             kind if kind.is_optional() || kind == ObjectKind::Pod => warnings.push((REFUSED, message)),
-            _ if crate::backup::is_for_backups(&failure.object) => warnings.push((REFUSED, message)),
+            _ if crate::rules::backup::is_for_backups(&failure.object) => warnings.push((REFUSED, message)),
             _ => errors.push(message),
         }
     }

@@ -41,7 +41,7 @@ pub fn adapt(mut spec: PodSpec, settings: &Settings) -> PodSpec {
 }
 
 /// Returns the revision of a pod template: the fingerprint of `parts`, and of the user's metadata that takes effect only
-/// in a new pod. All other metadata changes without a restart; see [`crate::relabel`].
+/// in a new pod. All other metadata changes without a restart; see [`crate::rules::relabel`].
 pub fn revision(parts: &[&Value], pod: &Metadata, account: &Metadata) -> String {
     let read = [&pod.labels, &pod.annotations, &account.labels, &account.annotations].into_iter().enumerate();
     let read = read.flat_map(|(place, keys)| keys.iter().map(move |(key, value)| (place, key, value)));

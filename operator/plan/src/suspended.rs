@@ -1,6 +1,8 @@
 //! Clusters whose resource is paused or refused. Their brokers keep running, and their topics and users are still served. The
 //! certificates of a refused or hibernating cluster are renewed by its [last accepted](crate::accepted) spec.
 
+pub(crate) mod healing;
+
 use ottla_crds::Kafka;
 use ottla_model::document::Document;
 use ottla_model::finding::{Findings, Reason, Subject};
@@ -11,18 +13,13 @@ use serde_json::Value;
 
 use crate::accepted;
 use crate::access;
-use crate::addresses;
-use crate::certificates::{self, Certificates};
-use crate::console;
 use crate::difference;
-use crate::hosts;
 use crate::model::{Cluster, UserController};
-use crate::ownership;
 use crate::parts;
 use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
-use crate::racks;
-use crate::removal;
+use crate::rules::certificates::{self, Certificates};
+use crate::rules::{addresses, console, hosts, ownership, racks, removal};
 use crate::settings::{KeyPattern, Settings};
 use crate::status;
 use crate::validate;

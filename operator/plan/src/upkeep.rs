@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::model::Cluster;
 use crate::plan::Wait;
-use crate::roll::RestartReason;
+use crate::rules::roll::RestartReason;
 use crate::status;
 use crate::world::{self, World};
 

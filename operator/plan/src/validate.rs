@@ -48,11 +48,9 @@ pub(crate) use template::metadata;
 pub(crate) use users::read as users;
 
 use crate::accepted;
-use crate::founding;
 use crate::image::Image;
-use crate::metadata_version;
 use crate::model::{Cluster, Listener, TopicController};
-use crate::ownership;
+use crate::rules::{founding, metadata_version, ownership};
 use crate::settings::{Settings, WATCHED_NAMESPACES};
 use crate::world::{self, World};
 
@@ -87,7 +85,7 @@ pub(crate) fn validate(
     if let Some(cluster) = &mut cluster {
         crate::adoption::keep_user(cluster, world, settings);
         providers::declare(cluster, &mut findings);
-        cluster.console = crate::console::read(kafka, cluster, settings, &mut findings);
+        cluster.console = crate::rules::console::read(kafka, cluster, settings, &mut findings);
         annotations::warn(kafka, pools, world, &mut findings);
         unread::report(&document, &Subject::Kafka, &mut findings);
         if !settings.network_policies {
@@ -208,8 +206,8 @@ fn read(
         templates: template::of_cluster(&template, &listeners::types(&part), findings),
         rack: rack::read(&part.field("rack"), &Subject::Kafka, findings),
         nodes_down_max: template::nodes_down_max(&template),
-        evictions: crate::evictions::Evictions::Fixed,
-        settling_ms: crate::settling::read_ms(kafka, world, settings, findings),
+        evictions: crate::rules::evictions::Evictions::Fixed,
+        settling_ms: crate::rules::settling::read_ms(kafka, world, settings, findings),
         probes: template::probes(&part, &Subject::Kafka, findings),
         cluster_ca: authority::read(&spec.field("clusterCa"), findings),
         clients_ca: authority::read(&spec.field("clientsCa"), findings),
@@ -219,8 +217,8 @@ fn read(
         topics: topics(kafka, spec, settings, findings),
         users: users(kafka, spec, settings, findings),
         upkeep: upkeep::read(kafka, spec, findings),
-        logging: crate::logging::read(spec),
-        metrics: crate::metrics::read(&part),
+        logging: crate::rules::logging::read(spec),
+        metrics: crate::rules::metrics::read(&part),
         balancing: cruise_control::read(&spec.field("cruiseControl"), findings),
         asked_for,
         record,

@@ -10,7 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, PostParams, Preconditions};
 use kube::runtime::events::EventType;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
-use ottla_plan::roll::RestartReason;
+use ottla_plan::rules::roll::RestartReason;
 use ottla_plan::{Action, Plan, Progress, World, admitted, first_difference, is_up_to_date, with_additions, world};
 use serde_json::{Value, json};
 

@@ -18,7 +18,7 @@ use futures::{FutureExt, StreamExt};
 use ottla_administration::balancer::{Balancer, Figures};
 use ottla_balancing::Cluster;
 use ottla_crds::Kind;
-use ottla_plan::logging::OperatorLevels;
+use ottla_plan::rules::logging::OperatorLevels;
 use tokio::sync::{Notify, Semaphore, watch};
 
 pub(crate) use self::metrics::register;

@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ottla_plan::Access;
-use ottla_plan::logging::OperatorLevels;
 use ottla_plan::model::{TopicController, UserController};
+use ottla_plan::rules::logging::OperatorLevels;
 use tokio::sync::watch;
 
 /// A cluster as the topic and user controllers see it.

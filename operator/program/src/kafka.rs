@@ -110,7 +110,7 @@ impl Kafkas {
     async fn carry_out(&self, id: &Reference, seen: Observed, mut plan: Plan) -> Result<Action, Error> {
         let Kafkas { context, watched, .. } = self;
         let (namespace, name) = (id.namespace.as_str(), id.name.as_str());
-        let expiries = ottla_plan::metrics::expiries(name, &seen.world);
+        let expiries = ottla_plan::rules::metrics::expiries(name, &seen.world);
         // A pass does not always read the Secrets.
         if !expiries.is_empty() {
             context.metrics.set_expiries(namespace, name, expiries);
@@ -238,7 +238,7 @@ mod tests {
     use ottla_crds::Kafka;
     use ottla_model::{Object, ObjectKind};
     use ottla_plan::World;
-    use ottla_plan::console::ConsoleSettings;
+    use ottla_plan::settings::ConsoleSettings;
     use serde_json::json;
 
     use super::*;

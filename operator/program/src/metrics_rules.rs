@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use ottla_plan::metrics::{CheckedRules, check_rules};
+use ottla_plan::rules::metrics::{CheckedRules, check_rules};
 
 /// The total size of the remembered texts. Strimzi's example has about 8 KB, so this is enough for a thousand different ones.
 const BYTES_MAX: usize = 8 << 20;

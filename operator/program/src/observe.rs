@@ -12,7 +12,7 @@ use kube::Client;
 use kube::api::{Api, DynamicObject, ListParams};
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
-use ottla_plan::lost_disks::{self, MachineSelector};
+use ottla_plan::rules::lost_disks::{self, MachineSelector};
 use ottla_plan::{Answer, Question, World, world};
 use serde::Serialize;
 use serde_json::Value;

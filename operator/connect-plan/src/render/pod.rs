@@ -4,7 +4,8 @@ use k8s_openapi::api::core::v1::{Container, PodSpec, Volume};
 use ottla_model::{fingerprint, names as shared};
 use ottla_plan::model::Metadata;
 use ottla_plan::parts::{container_port, mount};
-use ottla_plan::{relabel, surroundings};
+use ottla_plan::rules::relabel;
+use ottla_plan::surroundings;
 use serde_json::{Value, json};
 
 use super::{Wanted, environment, plugins};

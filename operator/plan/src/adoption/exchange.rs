@@ -9,8 +9,9 @@ use super::Adoption;
 use super::members::{Member, ORIGINAL, is_ottla};
 use crate::plan::{Action, Wait};
 use crate::question::ObservedPartition;
-use crate::roll::{self, RestartReason};
-use crate::{access, settling, world};
+use crate::rules::roll::{self, RestartReason};
+use crate::rules::settling;
+use crate::{access, world};
 
 /// The next step, or the reason to wait.
 pub(super) struct Step {

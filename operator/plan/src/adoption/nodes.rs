@@ -12,9 +12,10 @@ use super::members::{Member, ORIGINAL};
 use super::obstacles::VERSION;
 use crate::model::{Cluster, ListenerType, Pool};
 use crate::plan::Action;
+use crate::rules::{addresses, certificates, logging, metrics};
 use crate::settings::Settings;
 use crate::world::{self, World};
-use crate::{addresses, certificates, logging, metrics, parts, recovery, render, validate};
+use crate::{parts, recovery, render, validate};
 
 /// Strimzi's clients of the replication listener, which keep running until the confirmation.
 pub(super) const CLIENTS: [&str; 4] =

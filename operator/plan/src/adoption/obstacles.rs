@@ -11,8 +11,9 @@ use serde_json::Value;
 use super::members::{Member, ORIGINAL};
 use super::{Adoption, PAUSED};
 use crate::model::{Cluster, VolumeSource};
+use crate::rules::{hosts, ownership, pool_size, racks};
 use crate::settings::WATCHED_NAMESPACES;
-use crate::{hosts, inspect, ownership, pool_size, racks, render, status, validate, world};
+use crate::{inspect, render, status, validate, world};
 
 /// The annotation in which Strimzi records a pod's Kafka version.
 pub(super) const VERSION: &str = "strimzi.io/kafka-version";

@@ -10,7 +10,8 @@ use ottla_crds::{KafkaAccess, KafkaUser, Kind};
 use ottla_model::{Object, ObjectKind, names};
 
 use super::{Binding, ClientListener, authentication};
-use crate::{certificates, parts, users, validate};
+use crate::rules::certificates;
+use crate::{parts, users, validate};
 
 /// The entries of a Secret.
 pub(super) type Entries = BTreeMap<String, ByteString>;

@@ -67,7 +67,7 @@ impl Case {
     }
 
     fn entries(&self) -> String {
-        let data = crate::certificates::secret("", Some(&self.observed.secrets[0].body)).unwrap().data;
+        let data = crate::rules::certificates::secret("", Some(&self.observed.secrets[0].body)).unwrap().data;
         data.iter().map(|(name, value)| format!("{name}={}", value.escape_ascii())).collect::<Vec<_>>().join(" ")
     }
 

@@ -13,9 +13,9 @@ use ottla_model::names::{self, Keys};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::founding;
 use crate::model::{Cluster, Pool, Storage};
 use crate::render;
+use crate::rules::founding;
 
 /// The entry of the Secret.
 pub(crate) const ENTRY: &str = "recovery.json";
@@ -131,7 +131,7 @@ fn manifest<K: Marker>(resource: &CustomResource<K>) -> CustomResource<K> {
     manifest.metadata.annotations = only(&resource.metadata.annotations, |key| {
         (key.starts_with(names::STRIMZI) || key.starts_with(names::OTTLA))
             && !TRANSIENT.contains(&key)
-            && !key.starts_with(crate::backup::RESTORE_PREFIX)
+            && !key.starts_with(crate::rules::backup::RESTORE_PREFIX)
     });
     manifest
 }

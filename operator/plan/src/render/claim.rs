@@ -13,10 +13,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 use ottla_model::names::{self, Keys};
 use ottla_model::{Object, ObjectKind};
 
-use crate::founding;
 use crate::model::{Cluster, Node, Pool, Volume, VolumeSource};
-use crate::reconfigure;
-use crate::resizing;
+use crate::rules::{founding, reconfigure, resizing};
 use crate::world::{self, World};
 
 /// Renders the claim templates of a pool.

@@ -9,10 +9,9 @@ use ottla_model::{Object, ObjectKind};
 use serde_json::{Value, json};
 
 use super::{mark, metadata, pod, properties};
-use crate::add_volume;
 use crate::model::{Cluster, Metadata, Node, Pool};
-use crate::reconfigure;
-use crate::upgrade::Origin;
+use crate::rules::upgrade::Origin;
+use crate::rules::{add_volume, reconfigure};
 use crate::validate::METADATA_VERSION;
 use crate::world::{self, World};
 
@@ -67,7 +66,7 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         _ => names::NO_INITIAL_CONTROLLERS.to_owned(),
     };
     data.insert(names::QUORUM_KEY.to_owned(), quorum);
-    data.extend(cluster.metrics.rules.clone().map(|rules| (crate::metrics::RULES_FILE.to_owned(), rules)));
+    data.extend(cluster.metrics.rules.clone().map(|rules| (crate::rules::metrics::RULES_FILE.to_owned(), rules)));
     let map = ConfigMap {
         metadata: metadata(cluster, &names::pool_config(&cluster.name, &pool.name), &labels, &template),
         data: Some(data),

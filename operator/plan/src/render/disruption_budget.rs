@@ -1,4 +1,4 @@
-//! The PodDisruptionBudget, which covers all pools of a cluster. [`crate::evictions`] decides what it allows.
+//! The PodDisruptionBudget, which covers all pools of a cluster. [`crate::rules::evictions`] decides what it allows.
 
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
@@ -7,8 +7,8 @@ use ottla_model::names::{self, Keys};
 use ottla_model::{Object, ObjectKind};
 
 use super::metadata;
-use crate::evictions::{self, Evictions};
 use crate::model::Cluster;
+use crate::rules::evictions::{self, Evictions};
 
 /// Renders the budget. It uses `minAvailable`, because `maxUnavailable` requires every pod to have a controller with a
 /// scale subresource, and pods have none while their StatefulSet is being replaced.

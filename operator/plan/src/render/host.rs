@@ -6,9 +6,9 @@ use ottla_model::names;
 use serde_json::Value;
 
 use super::rack::POD_PATH;
-use crate::hosts;
 use crate::model::{Cluster, Listener, ListenerType, Node, Pool};
 use crate::parts::POD_VOLUME;
+use crate::rules::hosts;
 
 /// The environment variable with the pod's `status.hostIP`.
 const HOST: &str = "OTTLA_MACHINE_ADDRESS";

@@ -27,7 +27,7 @@ pub struct WantedNode {
     pub stateful_set: String,
     /// Its `server.properties`.
     pub configuration: String,
-    /// The rules that name its metrics, for the file [`crate::metrics::RULES_FILE`] beside that one.
+    /// The rules that name its metrics, for the file [`crate::rules::metrics::RULES_FILE`] beside that one.
     #[serde(default)]
     pub metrics_rules: Option<String>,
     /// Its key and trusted certificates, by file name.

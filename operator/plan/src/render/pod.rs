@@ -20,7 +20,7 @@ use crate::model::{Cluster, ContainerTemplate, Listener, Metadata, Pool, VolumeS
 use crate::parts::{self, TMP_VOLUME, container_port, container_security, mount};
 use crate::platform::{CERTIFICATES_PATH, DATA_PATH};
 use crate::recovery::record;
-use crate::relabel;
+use crate::rules::relabel;
 use crate::settings::Settings;
 use crate::surroundings;
 

@@ -11,11 +11,9 @@ use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
 use super::security;
-use crate::addresses;
-use crate::hosts;
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
 use crate::platform;
-use crate::reconfigure;
+use crate::rules::{addresses, hosts, reconfigure};
 
 /// The controllers that a node contacts at startup.
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
@@ -92,7 +90,7 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
         .authorization
         .iter()
         .flat_map(|rules| security::authorization(&cluster.platform, &cluster.name, rules, pod));
-    authorization.chain(crate::console::token_settings(cluster, pod)).for_each(|(key, value)| set(&key, value));
+    authorization.chain(crate::rules::console::token_settings(cluster, pod)).for_each(|(key, value)| set(&key, value));
     set(RESERVED_PRINCIPALS, security::own_principals(&cluster.name).join(";"));
     set(UNBOUND_NODES, security::unbound_nodes(&cluster.name));
     let directory = |place: usize| cluster.platform.log_directory(pod, pool.storage.volumes[place].id, id);

@@ -13,11 +13,10 @@ use serde_json::Value;
 use super::{claim, metadata, pod};
 use crate::model::{Cluster, Pool};
 use crate::parts;
-use crate::reconfigure;
-use crate::relabel;
+use crate::rules::upgrade::{self, Origin};
+use crate::rules::{reconfigure, relabel};
 use crate::settings::Settings;
 use crate::surroundings;
-use crate::upgrade::{self, Origin};
 use crate::world::World;
 
 /// Renders the StatefulSet of a pool. Also returns the origin of its pod template.

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_model::users::IGNORED_USERS;
 
 use super::{ARCHITECTURE, KeyPattern, Settings, WATCHED_NAMESPACES};
-use crate::console::ConsoleSettings;
-use crate::settling;
+use crate::rules::settling;
+use crate::settings::ConsoleSettings;
 
 /// Typed access to the variables that a function returns by name. An empty variable counts as unset.
 pub struct Variables<'a>(pub &'a dyn Fn(&str) -> Option<String>);

@@ -5,9 +5,8 @@ use ottla_pki::Certificate;
 use serde_json::{Map, Value, json};
 
 use super::Report;
-use crate::addresses;
-use crate::metadata_version;
 use crate::model::{Cluster, Listener, Pool};
+use crate::rules::{addresses, metadata_version};
 use crate::validate::KAFKA_VERSION;
 
 pub(super) fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<String, Value>) {

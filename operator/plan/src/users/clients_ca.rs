@@ -5,8 +5,8 @@ use ottla_pki::{Authority, Identity, Role, Term};
 use ottla_vocabulary::Timestamp;
 
 use super::Fresh;
-use crate::certificates;
 use crate::model::UserController;
+use crate::rules::certificates;
 
 /// The entry with the CA certificates.
 const CERTIFICATES: &str = "ca.crt";

@@ -11,9 +11,9 @@ use ottla_pki::{Due, FORCE_RENEW, Identity, Policy, RenewalSettings, Role, Secre
 use ottla_vocabulary::Timestamp;
 
 use super::Inputs;
-use crate::certificates::without_request;
 use crate::model::Metadata;
 use crate::parts;
+use crate::rules::certificates::without_request;
 use crate::validate;
 
 /// The base name of the certificate entries `user.crt` and `user.key`.

@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use crate::model::Listener;
 use crate::outdated;
-use crate::reconfigure;
+use crate::rules::reconfigure;
 
 /// The prefixes of keys that the operator manages: Strimzi's list, followed by two keys of our own.
 const FORBIDDEN: &[&str] = &[

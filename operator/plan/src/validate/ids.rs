@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use super::nodes::replicas_of;
 use crate::model::{Node, Pool};
-use crate::ownership;
+use crate::rules::ownership;
 use crate::world::{self, World};
 
 /// More nodes than any pool has. It keeps a huge range from filling memory.

@@ -12,9 +12,9 @@ use serde_json::Value;
 
 use super::ids::{self, Ids};
 use super::{inherited, storage, template, unread};
-use crate::add_volume;
 use crate::layout;
 use crate::model::Pool;
+use crate::rules::add_volume;
 use crate::settings::Settings;
 use crate::world::{self, World};
 

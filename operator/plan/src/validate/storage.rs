@@ -10,8 +10,7 @@ use serde_json::Value;
 
 use super::ids;
 use crate::model::{Pool, Storage, Volume, VolumeSource};
-use crate::remove_volume;
-use crate::resizing;
+use crate::rules::{remove_volume, resizing};
 use crate::world::{self, World};
 
 /// Returns the storage of a pool and the volumes that are being removed, or `None` if the storage is refused.

@@ -78,7 +78,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::reconfigure::is_without_restart;
+    use crate::rules::reconfigure::is_without_restart;
 
     #[test]
     fn the_settings_of_the_plug_in_reach_the_brokers_by_a_restart() {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ottla_crds::Kafka;
 use ottla_model::ObjectKind;
 use ottla_model::console::{Publication, Publishing};
-use ottla_plan::console::ConsoleSettings;
+use ottla_plan::settings::ConsoleSettings;
 use ottla_plan::{Action, Question, plan_kafka};
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@
 use ottla_crds::Kafka;
 use ottla_model::ObjectKind;
 use ottla_plan::Action;
-use ottla_plan::roll::RestartReason;
+use ottla_plan::rules::roll::RestartReason;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, labelled, messages, pool, pooled, shown, smallest, state, with, write};

@@ -297,6 +297,10 @@ fn a_rejected_change_to_an_internal_topic_delays_restarts_only_for_a_while() {
         namespace.clock = clock;
         let plan = namespace.reconcile(&mut kafka, &mut []);
         assert!(plan.actions.iter().any(|action| matches!(action, Action::Replicate { .. })), "{plan}");
-        assert_eq!(!ottla_plan::roll::requests_restart(namespace.world.get(&key).unwrap()), is_restarted, "{plan}");
+        assert_eq!(
+            !ottla_plan::rules::roll::requests_restart(namespace.world.get(&key).unwrap()),
+            is_restarted,
+            "{plan}"
+        );
     }
 }

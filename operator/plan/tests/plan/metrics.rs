@@ -1,7 +1,7 @@
 //! `spec.kafka.metricsConfig`.
 
 use ottla_model::{Object, ObjectKind};
-use ottla_plan::metrics::{RULES_FILE, expiries};
+use ottla_plan::rules::metrics::{RULES_FILE, expiries};
 use ottla_plan::{Action, Plan};
 use serde_json::{Value, json};
 

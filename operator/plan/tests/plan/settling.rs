@@ -1,6 +1,6 @@
 //! A roll waits until DNS caches and load balancers have found the last pod.
 
-use ottla_plan::settling::SECONDS;
+use ottla_plan::rules::settling::SECONDS;
 use ottla_vocabulary::Timestamp;
 use serde_json::json;
 

@@ -10,7 +10,7 @@ use ottla_crds::resource::Marker;
 use ottla_metrics::Page;
 use ottla_model::hibernation::HIBERNATED;
 use ottla_model::names;
-use ottla_plan::backup::{BACKED_UP, BACKUP_TO};
+use ottla_plan::rules::backup::{BACKED_UP, BACKUP_TO};
 use serde::Deserialize;
 
 use crate::compact::CompactResource;

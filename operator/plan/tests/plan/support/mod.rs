@@ -202,7 +202,7 @@ impl Namespace {
             Question::Assignments(_) => Answer::Assignments(self.silence.clone().map_or(Ok(self.assignments()), Err)),
             Question::Members(_) => Answer::Members(self.silence.clone().map_or_else(|| Ok(self.members()), Err)),
             Question::Quorum(_) => Answer::Members(Ok(self.members())),
-            Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::metrics::check_rules(text)),
+            Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::rules::metrics::check_rules(text)),
             Question::DefaultQuotas(_) => {
                 Answer::DefaultQuotas(self.silence.clone().map_or(Ok(self.default_quotas.clone()), Err))
             }

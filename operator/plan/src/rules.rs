@@ -1,0 +1,33 @@
+//! The rules for the nodes and objects of a cluster.
+
+pub(crate) mod absences;
+pub(crate) mod add_volume;
+pub(crate) mod addresses;
+pub mod backup;
+pub(crate) mod certificates;
+pub mod console;
+pub(crate) mod evictions;
+pub(crate) mod failure_domains;
+pub(crate) mod founding;
+pub(crate) mod guards;
+pub(crate) mod hosts;
+pub(crate) mod internal_topics;
+pub mod logging;
+pub mod lost_disks;
+pub(crate) mod metadata_version;
+pub mod metrics;
+pub(crate) mod new_disks;
+pub(crate) mod orphans;
+pub(crate) mod ownership;
+pub(crate) mod pool_size;
+pub mod racks;
+pub(crate) mod reconfigure;
+pub mod relabel;
+pub(crate) mod removal;
+pub(crate) mod remove_volume;
+pub(crate) mod resizing;
+pub mod roll;
+pub(crate) mod services;
+pub mod settling;
+pub(crate) mod tiered;
+pub(crate) mod upgrade;

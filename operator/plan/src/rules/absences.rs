@@ -1,0 +1,69 @@
+//! Nodes that stay down although their volumes exist. `lost_disks` handles those whose volumes are gone.
+//!
+//! A broker that has no replicas left holds up nothing. The other cases need a person, because the operator cannot tell
+//! whether a silent machine is dead, or whether a volume is worthless. It warns and names the remedy.
+
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+use crate::model::{Cluster, Node};
+use crate::plan::Wait;
+use crate::rules::roll;
+use crate::upkeep::{self, EMPTIED_KEY};
+use crate::world::{self, World};
+
+/// How long a pod may outlast its termination grace period. A kubelet that runs removes it within seconds.
+const STOPPING_MS_MAX: i64 = 300_000;
+
+/// Marks the brokers that are overdue or emptied, and warns of the nodes that need a person.
+///
+/// Returns the waits for emptied brokers that are also controllers. They keep the cluster from being ready, because the
+/// quorum misses their votes. They hold up no restart, which checks the quorum itself.
+pub(crate) fn observe(cluster: &mut Cluster, world: &World, now: Timestamp, findings: &mut Findings) -> Vec<Wait> {
+    let listed = upkeep::entry(&cluster.upkeep, EMPTIED_KEY, world).unwrap_or_default();
+    let pod_of = |node: &Node| world.named(ObjectKind::Pod, &node.pod);
+    let is_up = |pod: &Value| world::is_ready(pod) && !world::is_terminating(pod);
+    let controllers = cluster.pools.iter().filter(|pool| pool.is_controller).flat_map(|pool| &pool.nodes);
+    let has_quorum = cluster.controller_count() < 2 * controllers.filter_map(pod_of).filter(|pod| is_up(pod)).count();
+    let (mut waits, mut warnings) = (Vec::new(), Vec::new());
+    for (pool, node) in cluster.pools.iter().flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node))) {
+        let (name, pod) = (&node.pod, pod_of(node));
+        if pod.is_some_and(is_up) {
+            continue;
+        }
+        // A local node has no times until its first status.
+        let since = pod.filter(|pod| !world::is_ready(pod)).map(world::down_since).filter(|since| 0 < since.0);
+        let is_overdue = since.is_some_and(|since| since.0 + cluster.upkeep.graces.broker_ms <= now.0);
+        let is_emptied = listed.as_array().is_some_and(|ids| ids.contains(&json!(node.id.0)));
+        if let Some(broker) = cluster.upkeep.brokers.get_mut(&node.id) {
+            (broker.is_overdue, broker.is_emptied) = (is_overdue, is_emptied);
+        }
+        let remedy =
+            format!("Repair it, or give it new disks with the annotation {}=true", names::DELETE_POD_AND_CLAIMS);
+        if let Some(machine) = pod.and_then(|pod| machine_that_keeps(pod, now)) {
+            warnings.push(format!(
+                "pod {name} does not stop, so node {machine} is most likely unreachable. The pod is not forced out, because \
+                 it may still write to its volumes. If that machine is off, delete the Node, or taint it with \
+                 node.kubernetes.io/out-of-service"
+            ));
+        } else if is_emptied {
+            warnings.push(format!("pod {name} is down, and its broker has no replicas. {remedy}"));
+        } else if is_overdue && pool.is_controller && has_quorum {
+            warnings.push(format!("pod {name} has long been down, and the quorum misses its controller. {remedy}"));
+        }
+        if is_emptied && pool.is_controller {
+            waits.extend(pod.map_or_else(|| Some(Wait::PodCreated(name.clone())), |pod| roll::outage_of(name, pod)));
+        }
+    }
+    warnings.into_iter().for_each(|message| findings.warn(&Subject::Kafka, Reason::Healing, message));
+    waits
+}
+
+/// Returns the machine of a pod that should long have stopped.
+fn machine_that_keeps(pod: &Value, now: Timestamp) -> Option<&str> {
+    // Kubernetes sets this to the end of the pod's termination grace period.
+    let deadline: k8s_openapi::jiff::Timestamp = pod["metadata"]["deletionTimestamp"].as_str()?.parse().ok()?;
+    pod["spec"]["nodeName"].as_str().filter(|_| deadline.as_millisecond() + STOPPING_MS_MAX <= now.0)
+}

@@ -1,0 +1,272 @@
+//! Scheduled backups, and the restore of a new cluster. Each is a Job, whose termination message becomes a condition.
+//!
+//! A finished Job stays until the next one is due, so it is the schedule's only state. A backup never affects the
+//! cluster's readiness. A new cluster is not ready, and its topics and users wait, until its restore has finished.
+
+mod annotations;
+mod job;
+
+use std::collections::BTreeSet;
+
+use k8s_openapi::jiff;
+use ottla_crds::Kafka;
+use ottla_model::{ObjectKey, ObjectKind, names};
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
+
+pub use self::annotations::BACKUP_TO;
+use self::annotations::{RESTORE_FROM, Request};
+pub(crate) use self::annotations::{RESTORE_PREFIX, check};
+use crate::model::Cluster;
+use crate::plan::{Action, Plan};
+use crate::question::Inquiry;
+use crate::rules::{reconfigure, roll};
+use crate::settings::Settings;
+use crate::world::{self, World};
+use crate::{difference, status};
+
+/// The condition with the outcome of the last backup.
+pub const BACKED_UP: &str = "BackedUp";
+const RESTORED: &str = "Restored";
+/// Marks the claims of a cluster that needs no restore. Unlike the status, they outlive the Kafka resource.
+const RESTORE_ENDED: &str = "ottla.io/restored";
+/// The field of the status that tells a cluster that has served from a new one.
+const HAS_SERVED: &str = "operatorLastSuccessfulVersion";
+/// How long a failed Job stays, with its logs.
+const RETRY_MS: i64 = 300_000;
+/// The number of intervals after which a successful backup no longer counts.
+const OVERDUE_INTERVALS: i64 = 3;
+/// Jobs are not watched.
+const POLL_MS: i64 = 10_000;
+
+/// The inputs for the Jobs of one cluster.
+pub(crate) struct Jobs<'a> {
+    pub(crate) kafka: &'a Kafka,
+    pub(crate) cluster: &'a Cluster,
+    pub(crate) inquiry: &'a Inquiry<'a>,
+    pub(crate) settings: &'a Settings,
+    pub(crate) now: Timestamp,
+}
+
+/// The state of a Job, with a message.
+enum State {
+    Pending(String),
+    /// Its pod has not started for too long.
+    Stuck(String),
+    Failed(String),
+    Completed(String),
+}
+
+/// Returns whether a cluster with this status may still wait for its restore.
+pub(crate) fn is_restoring(kafka: &Kafka, status: &Value, world: &World) -> bool {
+    kafka.annotation(RESTORE_FROM).is_some()
+        && status[HAS_SERVED].is_null()
+        && world.platform.machine().is_none()
+        && status::condition(status, RESTORED).is_none_or(|restored| restored["status"] != "True")
+}
+
+/// Keeps clients away during a restore, and records its end on the claims.
+pub(crate) fn observe(kafka: &Kafka, cluster: &mut Cluster, world: &World) {
+    // The claim of a node that was removed long ago says nothing about the disks of this cluster.
+    let is_marked = |(name, claim)| {
+        world::annotation(claim, RESTORE_ENDED).is_some()
+            && !world::is_terminating(claim)
+            && cluster.pools.iter().flat_map(|pool| &pool.nodes).any(|node| names::is_claim_of(name, &node.pod))
+    };
+    cluster.is_restoring =
+        is_restoring(kafka, &kafka.status, world) && !world.of_kind(ObjectKind::PersistentVolumeClaim).any(is_marked);
+    if kafka.annotation(RESTORE_FROM).is_some() && !cluster.is_restoring {
+        for pool in &mut cluster.pools {
+            pool.templates.claim.annotations.insert(RESTORE_ENDED.to_owned(), "true".to_owned());
+        }
+    }
+}
+
+/// Tells the topic and user controllers about the settings and passwords that a restore has written.
+pub(crate) fn inform_controllers(kafka: &Kafka, world: &World, plan: &mut Plan) {
+    if world.platform.machine().is_some() {
+        return;
+    }
+    if let Some(topics) = &mut plan.topics {
+        topics.restored = annotations::topic_config(kafka);
+    }
+    if let Some(users) = &mut plan.users {
+        users.restored = kafka.annotation(RESTORE_FROM).and(kafka.metadata.uid.clone());
+    }
+}
+
+/// Returns the dynamic settings that would override the spec if they were restored.
+fn own_keys(cluster: &Cluster) -> String {
+    let mut keys: BTreeSet<String> = reconfigure::changeable(cluster).into_keys().collect();
+    let coarse = cluster.config.keys().filter_map(|key| key.strip_suffix(".hours").or(key.strip_suffix(".minutes")));
+    keys.extend(coarse.map(|stem| format!("{stem}.ms")).chain([reconfigure::ALWAYS_SET.to_owned()]));
+    Vec::from_iter(keys).join(",")
+}
+
+/// Returns whether an object only serves backups.
+pub(crate) fn is_for_backups(key: &ObjectKey) -> bool {
+    matches!(key.kind, ObjectKind::Job | ObjectKind::NetworkPolicy) && key.name.ends_with("-backup")
+}
+
+impl Jobs<'_> {
+    /// Adds the steps and the conditions to a complete plan.
+    pub(crate) fn add_to(&self, mut plan: Plan) -> Plan {
+        let (old, world) = (&self.kafka.status, self.inquiry.world);
+        let backup = annotations::backup(self.kafka).transpose();
+        let restore = annotations::restore(self.kafka).ok().flatten();
+        let policy = job::policy(self.cluster);
+        let is_wanted = backup.is_some() || restore.is_some();
+        let was_wanted = world.get(&policy.key).is_some()
+            || [BACKED_UP, RESTORED].iter().any(|kind| status::condition(old, kind).is_some());
+        if world.platform.machine().is_some() || !(is_wanted || was_wanted) {
+            return plan;
+        }
+        if !(is_wanted && self.settings.network_policies) {
+            self.delete(&mut plan, &policy.key, world.get(&policy.key));
+        } else if world.get(&policy.key).is_none_or(|body| self.owns(body)) {
+            plan.actions.extend(difference::changes(&[policy], world).actions);
+        }
+        let restored = match restore {
+            Some(request) if self.cluster.is_restoring => Some(self.restore(&mut plan, request)),
+            Some(_) => status::condition(old, RESTORED).cloned(),
+            None => self.withdraw(&mut plan, "restore", RESTORED),
+        };
+        let backed_up = match backup {
+            Some(Ok(request)) => Some(self.back_up(&mut plan, &request)),
+            Some(Err(why)) => Some(State::Failed(why).condition(BACKED_UP)),
+            None => self.withdraw(&mut plan, "backup", BACKED_UP),
+        };
+        let others = plan.status["conditions"].as_array().into_iter().flatten().cloned();
+        plan.status["conditions"] = status::dated(others.chain(restored).chain(backed_up).collect(), old, self.now);
+        plan
+    }
+
+    fn back_up(&self, plan: &mut Plan, request: &Request) -> Value {
+        let last = status::condition(&self.kafka.status, BACKED_UP).filter(|last| last["status"] != "Unknown");
+        let succeeded =
+            last.filter(|last| last["status"] == "True").and_then(|last| time_of(&last["lastTransitionTime"]));
+        let overdue = succeeded
+            .filter(|time| request.every_ms.is_some_and(|every| time + OVERDUE_INTERVALS * every <= self.now.0));
+        match (self.advance(plan, request), last, overdue) {
+            (State::Pending(why), _, Some(time)) => {
+                let since = status::text_of(Timestamp(time));
+                let message = format!("no backup has succeeded since {since}: {why}; delete the Job if it hangs");
+                json!({"type": BACKED_UP, "status": "False", "reason": "Overdue", "message": message})
+            }
+            (State::Pending(_), Some(last), _) => last.clone(),
+            (state, ..) => state.condition(BACKED_UP),
+        }
+    }
+
+    fn restore(&self, plan: &mut Plan, mut request: Request) -> Value {
+        request.arguments.push(format!("--own-keys={}", own_keys(self.cluster)));
+        let state = self.advance(plan, &request);
+        let (is_stalled, reason, message) = match &state {
+            State::Completed(_) => {
+                plan.again_at = Some(self.now);
+                (false, "Restoring", "opening the listeners")
+            }
+            State::Pending(message) => (false, "Restoring", message.as_str()),
+            State::Stuck(message) | State::Failed(message) => (true, "RestoreFailed", message.as_str()),
+        };
+        if status::condition(&plan.status, "Ready").is_some() {
+            let others =
+                plan.status["conditions"].as_array().into_iter().flatten().filter(|one| one["type"] != "Ready");
+            plan.status["conditions"] =
+                status::unready(is_stalled, reason, message).into_iter().chain(others.cloned()).collect();
+            plan.status["phase"] = json!("Restoring");
+        }
+        plan.status.as_object_mut().map(|fields| fields.remove(HAS_SERVED));
+        // Registries and KafkaAccess resources wait for the addresses. A single record would spoil the restore.
+        plan.status.as_object_mut().map(|fields| fields.remove("listeners"));
+        plan.upkeep.iter_mut().for_each(|upkeep| upkeep.has_been_ready = false);
+        state.condition(RESTORED)
+    }
+
+    /// Creates a missing Job, and deletes one that is outdated or due again.
+    fn advance(&self, plan: &mut Plan, request: &Request) -> State {
+        let wanted = job::render(self.cluster, request, self.settings);
+        let key = wanted.key.clone();
+        let running = State::Pending(format!("waiting for {key}"));
+        let Some(job) = self.inquiry.object(&key) else {
+            if plan.status[HAS_SERVED].is_null() {
+                return State::Pending("waiting for the cluster".to_owned());
+            }
+            plan.actions.push(Action::Apply(wanted));
+            return running;
+        };
+        let soon = Some(self.now.0 + POLL_MS);
+        let is_current = world::annotation(job, names::APPLIED) == world::annotation(&wanted.body, names::APPLIED);
+        let ended = |kind| status::condition(&job["status"], kind).filter(|condition| condition["status"] == "True");
+        let created = time_of(&job["metadata"]["creationTimestamp"]).unwrap_or(self.now.0);
+        let pods = self
+            .inquiry
+            .world
+            .of_kind(ObjectKind::Pod)
+            .map(|(_, pod)| pod)
+            .filter(|pod| world::is_owned_by(pod, world::uid(job)));
+        let pod = pods.max_by_key(|pod| pod["metadata"]["creationTimestamp"].as_str()).unwrap_or(&Value::Null);
+        let containers = pod["status"]["containerStatuses"].as_array().map_or(&[][..], Vec::as_slice);
+        let own = containers.iter().find(|container| container["name"] == request.task);
+        let exit = &own.unwrap_or(&Value::Null)["state"]["terminated"];
+        let message = exit["message"].as_str();
+        // An injected sidecar keeps the Job from ending.
+        let code = exit["exitCode"].as_i64().filter(|_| 1 < containers.len());
+        let (state, due) = if !self.owns(job) {
+            (State::Failed(format!("{key} exists and does not belong to this resource; delete it")), soon)
+        } else if !is_current || world::is_terminating(job) {
+            (running, Some(self.now.0))
+        } else if ended("Complete").is_some() || code == Some(0) {
+            let message = message.map_or_else(|| format!("{key} has completed"), str::to_owned);
+            (State::Completed(message), request.every_ms.map(|every| (created / every + 1) * every))
+        } else if let Some(failure) = ended("Failed").or(code.map(|_| exit)) {
+            let why = message.or(failure["message"].as_str()).unwrap_or_default();
+            let failed_at = time_of(&failure["lastTransitionTime"]).or(time_of(&exit["finishedAt"])).unwrap_or(created);
+            (State::Failed(format!("{key} has failed and will be repeated: {why}")), Some(failed_at + RETRY_MS))
+        } else if created + RETRY_MS <= self.now.0 && (pod.is_null() || pod["status"]["phase"] == "Pending") {
+            let advice =
+                format!("check its events, and that the Secret {} has the key {}", request.secret, job::STORE_KEY);
+            (State::Stuck(format!("{key} does not start; {advice}. {}", roll::why_not_ready(pod))), soon)
+        } else {
+            (running, soon)
+        };
+        if due.is_some_and(|due| due <= self.now.0) {
+            self.delete(plan, &key, Some(job));
+        }
+        plan.again_at = plan.again_at.into_iter().chain(due.map(Timestamp)).min();
+        state
+    }
+
+    /// Deletes a Job that is no longer wanted. Its condition stays meanwhile, because Jobs are not listed.
+    fn withdraw(&self, plan: &mut Plan, task: &str, kind: &str) -> Option<Value> {
+        let key = ObjectKind::Job.named(job::name(self.cluster, task));
+        let job = self.inquiry.object(&key).filter(|job| self.owns(job))?;
+        self.delete(plan, &key, Some(job));
+        status::condition(&self.kafka.status, kind).cloned()
+    }
+
+    fn delete(&self, plan: &mut Plan, key: &ObjectKey, body: Option<&Value>) {
+        let body = body.filter(|body| self.owns(body) && !world::is_terminating(body));
+        plan.actions.extend(body.map(|body| Action::Delete { key: key.clone(), uid: world::uid(body).to_owned() }));
+    }
+
+    fn owns(&self, body: &Value) -> bool {
+        world::is_owned_by(body, &self.cluster.owner.uid)
+    }
+}
+
+impl State {
+    fn condition(&self, kind: &str) -> Value {
+        let (status, reason, message) = match self {
+            State::Pending(message) => ("Unknown", "Pending", message),
+            State::Stuck(message) => ("False", "NotStarted", message),
+            State::Failed(message) => ("False", "Failed", message),
+            State::Completed(message) => ("True", "Completed", message),
+        };
+        json!({"type": kind, "status": status, "reason": reason, "message": message.trim()})
+    }
+}
+
+fn time_of(value: &Value) -> Option<i64> {
+    value.as_str()?.parse().ok().map(jiff::Timestamp::as_millisecond)
+}

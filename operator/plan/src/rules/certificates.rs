@@ -1,0 +1,378 @@
+//! The certificates of a cluster: its two CAs, and the certificates that the cluster CA issues to nodes and to the
+//! operator. `ottla-pki` decides when each is due and what it contains. This module handles the Secrets that hold them
+//! and the pods that load them.
+//!
+//! It takes the validated cluster and the current Secrets, and returns the wanted Secrets in write order: a CA's key,
+//! its certificate, then the certificates it issued. The operator can therefore stop after any write. New keys are
+//! requested through [`crate::question`], and only when one is due.
+//!
+//! `issue` creates node certificates, or requests them through `cert_manager`. `own` copies user-provided certificates.
+//! `algorithm` chooses between RSA and ECDSA. `loaded` asks nodes which certificates they have loaded, which ends each
+//! step of a renewal.
+
+mod algorithm;
+mod cert_manager;
+mod copied;
+mod issue;
+pub(crate) mod loaded;
+mod own;
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::ByteString;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind, window};
+use ottla_pki::{
+    Authority, Carried, Cause, Certificate, FORCE_RENEW, FORCE_REPLACE, KeySize, Renewal, RenewalSettings, Role, Secret,
+};
+use ottla_vocabulary::Timestamp;
+
+use crate::model::{Authentication, Cluster};
+use crate::plan::Wait;
+use crate::question::Inquiry;
+use crate::render;
+use crate::rules::addresses;
+use crate::status;
+use crate::world::{self, World};
+
+/// The wanted certificates of a cluster.
+#[derive(Debug, Default)]
+pub(crate) struct Certificates {
+    /// The Secrets that the operator writes, in write order.
+    pub(crate) secrets: Vec<Object>,
+    /// The Certificate resources for cert-manager.
+    pub(crate) requests: Vec<Object>,
+    /// The waits for Certificates that a node or the operator still needs.
+    pub(crate) waits: Vec<Wait>,
+    /// The annotations of a pod that has loaded these Secrets: the CA generations that it trusts and uses.
+    pub(crate) carried: Keys,
+    /// The CAs that currently have more than one trusted key.
+    replacing: Vec<Role>,
+    /// The CA certificates that clients must trust, in PEM format.
+    pub(crate) authorities: Vec<String>,
+    /// A description of each certificate that is issued, with the reason.
+    pub(crate) issued: Vec<String>,
+    /// When the next certificate is due.
+    pub(crate) due_at: Option<Timestamp>,
+}
+
+/// The result of reading a CA.
+enum CaState {
+    /// Not known until a question is answered.
+    Nothing,
+    /// One of its Secrets cannot be read, for this reason.
+    Broken(String),
+    /// The CA as stored, with any due renewal applied.
+    Whole(Box<Authority>),
+}
+
+/// Plans all certificates of a cluster. Closes listeners that need an unavailable certificate.
+pub(crate) fn decide(
+    cluster: &mut Cluster,
+    inquiry: &Inquiry<'_>,
+    now: Timestamp,
+    findings: &mut Findings,
+) -> Certificates {
+    let mut certificates = Certificates::default();
+    let [cluster_ca, clients_ca] = [Role::Cluster, Role::Clients].map(|role| {
+        let pods = carried_by_pods(&cluster.name, role, inquiry.world);
+        let carried = pods.values().copied().collect();
+        let known = match &cluster.authority(role).cert_manager {
+            Some(manager) => {
+                cert_manager::check(cluster, role, manager, findings);
+                cert_manager::copy_authority(cluster, role, manager, carried, inquiry, now, &mut certificates)
+            }
+            None => keep(cluster, role, carried, inquiry, now, findings, &mut certificates),
+        };
+        if let CaState::Whole(authority) = &known {
+            warn_of_trust_expiry(cluster, role, authority, &pods, now, findings);
+            certificates.replacing.extend(authority.trusts_other_keys().then_some(role));
+        }
+        known
+    });
+    let fault = match &clients_ca {
+        CaState::Nothing => None,
+        CaState::Broken(fault) => Some(fault.clone()),
+        CaState::Whole(_) if cluster.clients_ca.cert_manager.is_some() => None,
+        CaState::Whole(authority) => authority.signer(now).err().map(|fault| fault.to_string()),
+    };
+    certificates.carried = match &clients_ca {
+        CaState::Whole(authority) if fault.is_none() => {
+            Carried { trusts: authority.key_generation(), uses: None }.annotations(Role::Clients)
+        }
+        _ => remembered(cluster, Role::Clients, inquiry.world),
+    };
+    if let Some(fault) = fault {
+        let complaint = complaint(cluster, Role::Clients, &fault);
+        close_without_authority(cluster, &clients_ca, &complaint, inquiry, findings);
+        findings.warn(&Subject::Kafka, Reason::CertificateAuthority, complaint);
+    }
+    read_named_secrets(cluster, inquiry, now, findings, &mut certificates);
+    crate::rules::console::find_token_key(cluster, inquiry);
+    issue::to_all(cluster, &cluster_ca, &clients_ca, inquiry, now, findings, &mut certificates);
+    algorithm::check_cipher_suites(cluster, findings);
+    cert_manager::hold_new_nodes(cluster, &certificates.waits, inquiry.world);
+    certificates.due_at = certificates.due_at.filter(|due| now < *due);
+    certificates
+}
+
+/// Reads the Secrets that listeners and the authorizer refer to. A new listener stays closed without them. If an open
+/// listener would have to close, the resource is refused instead, so that a wrong name or a late Secret does not
+/// disconnect clients.
+fn read_named_secrets(
+    cluster: &mut Cluster,
+    inquiry: &Inquiry<'_>,
+    now: Timestamp,
+    findings: &mut Findings,
+    certificates: &mut Certificates,
+) {
+    let (closed_before, warned_before) = (cluster.awaited.len(), findings.warnings.len());
+    copied::find(cluster, inquiry, findings);
+    own::find(cluster, inquiry, now, findings, certificates);
+    let mut closed = cluster.awaited.iter().skip(closed_before);
+    let Some(open) = closed.find(|listener| addresses::is_configured(cluster, listener, inquiry.world)) else { return };
+    let warnings = findings.warnings.extract_if(warned_before.., |warning| warning.reason == Reason::ListenerNotOpened);
+    let faults: Vec<String> = warnings.map(|warning| warning.message).collect();
+    // Each warning begins with an outcome that no longer applies.
+    let faults: Vec<&str> = faults.iter().filter_map(|text| text.split_once(": ")).map(|(_, fault)| fault).collect();
+    let message =
+        format!("{}; nothing is changed until then, so that listener {} stays open", faults.join("; "), open.name);
+    findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message);
+}
+
+/// Returns the generations of an authority that each pod of a cluster is known to have loaded.
+pub(crate) fn carried_by_pods<'a>(cluster: &str, role: Role, world: &'a World) -> BTreeMap<&'a str, Carried> {
+    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster));
+    pods.map(|(name, pod)| (name, Carried::read(role, &annotations(pod)))).collect()
+}
+
+/// Closes listeners with TLS client authentication if no clients CA is available to verify users.
+fn close_without_authority(
+    cluster: &mut Cluster,
+    clients_ca: &CaState,
+    problem: &str,
+    inquiry: &Inquiry<'_>,
+    findings: &mut Findings,
+) {
+    let is_known = |secret: String| {
+        stored(inquiry, &secret)
+            .is_none_or(|found| found.is_ok_and(|found| found.data.contains_key(names::CLIENTS_TRUSTSTORE)))
+    };
+    let mut brokers = cluster.pools.iter().filter(|pool| pool.is_broker);
+    let is_trusted = match clients_ca {
+        CaState::Whole(authority) if authority.trusted().next().is_some() => true,
+        _ => brokers.all(|pool| is_known(names::pool_certificates(&cluster.name, &pool.name))),
+    };
+    cluster.keep_open(|listener| {
+        let is_open = is_trusted || listener.authentication != Authentication::Tls;
+        if !is_open {
+            let path = listener.path.field("authentication").field("type");
+            let message = format!(
+                "listener {} is not opened: {path} is tls, and the certificates of users cannot be checked: {problem}",
+                listener.name
+            );
+            findings.warn(&Subject::Kafka, Reason::ListenerNotOpened, message);
+        }
+        is_open
+    });
+}
+
+/// Warns before the previous certificate of an authority expires while some pods have not loaded the new one.
+fn warn_of_trust_expiry(
+    cluster: &Cluster,
+    role: Role,
+    authority: &Authority,
+    pods: &BTreeMap<&str, Carried>,
+    now: Timestamp,
+    findings: &mut Findings,
+) {
+    let Some(at) = authority.trust_ends_at(cluster.authority(role).term, now) else { return };
+    let behind = pods.iter().filter(|(_, carried)| !authority.is_trusted_by(carried)).map(|(name, _)| *name);
+    let behind = behind.collect::<Vec<_>>().join(", ");
+    let message = format!(
+        "{}: the CA has a new key that these pods have not taken up yet: {behind}; if that is still so when the previous \
+         certificate expires at {}, connections will be refused; see their logs, or delete these pods one by one",
+        field(role),
+        status::text_of(at)
+    );
+    findings.warn(&Subject::Kafka, Reason::CertificateAuthority, message);
+}
+
+/// Reads a CA. If the operator manages it, also renews it when due and plans its Secrets.
+fn keep(
+    cluster: &Cluster,
+    role: Role,
+    pods: Vec<Carried>,
+    inquiry: &Inquiry<'_>,
+    now: Timestamp,
+    findings: &mut Findings,
+    certificates: &mut Certificates,
+) -> CaState {
+    let wanted = cluster.authority(role);
+    let names = names::authority(&cluster.name, role);
+    let plan = |secrets: [Secret; 2], certificates: &mut Certificates| {
+        if wanted.is_kept {
+            certificates.secrets.extend(secrets.map(|secret| render::authority(cluster, role, secret)));
+        }
+    };
+    let [Some(key), Some(certificate)] = names.each_ref().map(|name| stored(inquiry, name)) else {
+        plan(names.map(Secret::named), certificates);
+        return CaState::Nothing;
+    };
+    let (key, certificate) = match (key, certificate) {
+        (Ok(key), Ok(certificate)) => (key, certificate),
+        (Err(why), _) | (_, Err(why)) => return CaState::Broken(why),
+    };
+    let authority = match Authority::read(role, &certificate, &key, pods) {
+        Ok(authority) => authority,
+        Err(fault) => return CaState::Broken(fault.to_string()),
+    };
+    if !wanted.is_kept {
+        return CaState::Whole(Box::new(authority));
+    }
+    let Some(authority) = recover(authority, role, cluster, inquiry) else {
+        plan(names.map(Secret::named), certificates);
+        return CaState::Nothing;
+    };
+    let renewal = authority.decide_renewal(&renewal_settings(cluster, role, now), now);
+    let needs_key = matches!(renewal, Renewal::Create | Renewal::ReplaceKey(_));
+    let new_key =
+        if needs_key { inquiry.private_key(&names[0], algorithm::size(cluster, KeySize::Authority)) } else { None };
+    if needs_key && new_key.is_none() {
+        plan(names.map(Secret::named), certificates);
+        return CaState::Nothing;
+    }
+    match &renewal {
+        Renewal::Unneeded => {}
+        // Warn early, while the user can still open a maintenance window.
+        Renewal::Postponed(Cause::Expires(_), _) => {
+            findings.warn(&Subject::Kafka, Reason::CertificateAuthority, format!("Secret {}: {renewal}", names[1]));
+        }
+        Renewal::Postponed(..) => {}
+        _ => certificates.issued.push(format!("Secret {}: {renewal}", names[1])),
+    }
+    let new_key = || Ok(new_key.expect("it was asked for when a renewal needs it"));
+    let authority = match authority.execute(&renewal, wanted.term, now, new_key) {
+        Ok(authority) => authority.without_outdated(now),
+        Err(error) => {
+            findings.refuse_as(&Subject::Kafka, Reason::CertificateAuthority, format!("Secret {}: {error}", names[1]));
+            return CaState::Nothing;
+        }
+    };
+    let mut secrets = [
+        without_request(authority.key_secret(), &key, FORCE_REPLACE),
+        without_request(authority.certificate_secret(), &certificate, FORCE_RENEW),
+    ];
+    secrets[1].data.extend(authority.pkcs12_entries(&certificate));
+    plan(secrets, certificates);
+    let expires = authority.trusted().next().map(|certificate| certificate.expires);
+    certificates.is_due_at(expires.map(|expires| wanted.term.renewal_of(expires)));
+    CaState::Whole(Box::new(authority))
+}
+
+/// Recovers lost CA certificates from the Secrets of the nodes, which still trust them. A new cluster CA without them
+/// would disconnect the nodes from each other. Returns `None` until those Secrets have been read.
+fn recover(authority: Authority, role: Role, cluster: &Cluster, inquiry: &Inquiry<'_>) -> Option<Authority> {
+    if authority.trusted().next().is_some() {
+        return Some(authority);
+    }
+    let entry = if role == Role::Cluster { names::TRUSTSTORE } else { names::CLIENTS_TRUSTSTORE };
+    let mut trusted: Vec<Certificate> = Vec::new();
+    for pool in &cluster.pools {
+        let secret = stored(inquiry, &names::pool_certificates(&cluster.name, &pool.name))?;
+        let text = secret.ok().and_then(|mut secret| secret.data.remove(entry));
+        let certificates = text.and_then(|text| Certificate::read_all(&text).ok()).unwrap_or_default();
+        for certificate in certificates {
+            if !trusted.contains(&certificate) {
+                trusted.push(certificate);
+            }
+        }
+    }
+    Some(authority.recovering(trusted))
+}
+
+/// Clears a request annotation in the write that fulfils it; otherwise a crash between two writes would fulfil it
+/// twice.
+///
+/// Server-side apply can overwrite a user's annotation but cannot remove it. So it is first set to `false`, which makes
+/// the operator its owner, and the next plan removes it.
+pub(crate) fn without_request(mut secret: Secret, stored: &Secret, request: &str) -> Secret {
+    let is_open = secret.annotations.remove(request).is_some();
+    if !is_open && names::is_true(stored.annotations.get(request).map(String::as_str)) {
+        secret.annotations.insert(request.to_owned(), "false".to_owned());
+    }
+    secret
+}
+
+/// Returns the CA annotations of the current pod template. They stay unchanged while a CA cannot be read.
+fn remembered(cluster: &Cluster, role: Role, world: &World) -> Keys {
+    let set = cluster
+        .pools
+        .iter()
+        .find_map(|pool| world.named(ObjectKind::StatefulSet, &names::pool(&cluster.name, &pool.name)));
+    set.map(|set| Carried::read(role, &annotations(&set["spec"]["template"])).annotations(role)).unwrap_or_default()
+}
+
+impl Certificates {
+    fn is_due_at(&mut self, time: Option<Timestamp>) {
+        self.due_at = self.due_at.into_iter().chain(time).min();
+    }
+}
+
+/// Returns the renewal settings that apply now.
+fn renewal_settings(cluster: &Cluster, role: Role, now: Timestamp) -> RenewalSettings {
+    let authority = cluster.authority(role);
+    let window_open = window::allows_maintenance(&cluster.maintenance, now);
+    RenewalSettings { term: authority.term, policy: authority.policy, window_open }
+}
+
+/// Returns the message for a CA that cannot be used.
+fn complaint(cluster: &Cluster, role: Role, fault: &str) -> String {
+    let (field, wanted) = (field(role), cluster.authority(role));
+    match wanted.is_kept {
+        _ if wanted.cert_manager.is_some() => format!("{field}.certManager.caCert cannot be used: {fault}"),
+        true => fault.to_owned(),
+        false => format!("{field}.generateCertificateAuthority is false, and the CA cannot be used: {fault}"),
+    }
+}
+
+/// Returns the path of the field that configures a CA.
+fn field(role: Role) -> &'static str {
+    match role {
+        Role::Cluster => "spec.clusterCa",
+        Role::Clients => "spec.clientsCa",
+    }
+}
+
+/// Returns a stored Secret (empty if it does not exist), or why it cannot be read. Returns `None` while the question is
+/// open.
+pub(crate) fn stored(inquiry: &Inquiry<'_>, name: &str) -> Option<Result<Secret, String>> {
+    // No Secret has such a name, and it must not become part of a URL.
+    if !names::is_valid(name) {
+        return Some(Ok(Secret::named(name)));
+    }
+    let key = ObjectKind::Secret.named(name);
+    let body = inquiry.object(&key);
+    if let Some(why) = inquiry.world.why_unreadable(&key) {
+        return Some(Err(format!("{key} cannot be read: {why}")));
+    }
+    if !inquiry.world.knows(&key) {
+        return None;
+    }
+    Some(secret(name, body))
+}
+
+/// Decodes a Secret. The result is empty if the Secret does not exist.
+pub(crate) fn secret(name: &str, body: Option<&serde_json::Value>) -> Result<Secret, String> {
+    let Some(body) = body else { return Ok(Secret::named(name)) };
+    let data: Option<BTreeMap<String, ByteString>> = serde_json::from_value(body["data"].clone())
+        .map_err(|error| format!("Secret {name} cannot be read: its data is not base64 ({error})"))?;
+    let data = data.unwrap_or_default().into_iter().map(|(entry, value)| (entry, value.0)).collect();
+    Ok(Secret { name: name.to_owned(), annotations: annotations(body), data })
+}
+
+fn annotations(body: &serde_json::Value) -> Keys {
+    let annotations = body["metadata"]["annotations"].as_object().into_iter().flatten();
+    annotations.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
+}

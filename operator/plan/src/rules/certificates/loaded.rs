@@ -1,0 +1,158 @@
+//! Tracks which certificates running nodes have loaded. A step of a renewal or key replacement ends when all nodes have
+//! reported theirs.
+//!
+//! A node is asked only while its pod carries older generations than its Secret. Once it reports the fingerprints of
+//! that Secret, the pod is annotated, and `ottla-pki` derives the next step from the annotations. See decision 0029.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_config::broker::tls::{KEYSTORE_FINGERPRINT, TRUSTSTORE_FINGERPRINTS};
+use ottla_model::{ObjectKey, ObjectKind, names};
+use ottla_pki::{Carried, Certificate, Role, Secret};
+use serde_json::Value;
+
+use super::{Certificates, annotations, stored};
+use crate::access;
+use crate::model::{Authentication, Cluster, Node, Pool};
+use crate::plan::{Action, Wait};
+use crate::question::{Inquiry, Setting};
+use crate::render;
+use crate::rules::roll::RestartReason;
+use crate::world;
+
+/// The steps that follow from the nodes' reports.
+#[derive(Debug, Default)]
+pub(crate) struct Outcome {
+    /// Annotations for the pods that have caught up.
+    pub(crate) actions: Vec<Action>,
+    /// Waits for the pods that have not.
+    pub(crate) waits: Vec<Wait>,
+    /// The pods that cannot report, and must restart to load a new key.
+    pub(crate) restarts: BTreeMap<String, RestartReason>,
+}
+
+enum Report {
+    /// The node has loaded everything in its Secret.
+    Current,
+    /// The node is behind, or does not answer for the given reason.
+    Behind(Option<String>),
+    /// The node runs a release that does not report fingerprints.
+    Unsupported,
+}
+
+/// Compares the certificates of nodes with their Secrets. `pending` has the objects that the plan is about to change.
+pub(crate) fn decide(
+    cluster: &Cluster,
+    certificates: &Certificates,
+    pending: &BTreeSet<ObjectKey>,
+    inquiry: &Inquiry<'_>,
+) -> Outcome {
+    let mut outcome = Outcome::default();
+    // This includes the operator's own Secret, so no step leaves the operator behind.
+    if certificates.secrets.iter().any(|secret| pending.contains(&secret.key)) {
+        return outcome;
+    }
+    let checks_users = cluster.listeners.iter().any(|listener| listener.authentication == Authentication::Tls);
+    for (pool, node) in cluster.pools.iter().flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node))) {
+        let pod = inquiry.world.named(ObjectKind::Pod, &node.pod).filter(|pod| !world::is_terminating(pod));
+        let Some(pod) = pod else { continue };
+        let changes =
+            certificates.carried.iter().filter(|(key, value)| world::annotation(pod, key) != Some(value.as_str()));
+        let annotations: BTreeMap<_, _> = changes.map(|(key, value)| (key.clone(), Some(value.clone()))).collect();
+        if annotations.is_empty() {
+            continue;
+        }
+        let (is_renewed, new_key) = certificate_changes(certificates, pod, pool.is_broker && checks_users);
+        let report = if is_renewed || new_key.is_some() {
+            ask(cluster, pool, node, pod, inquiry)
+        } else {
+            Some(Report::Current)
+        };
+        let pod = node.pod.clone();
+        match (report, new_key) {
+            (None, _) => {}
+            (Some(Report::Behind(why)), _) => outcome.waits.push(Wait::Loaded(pod, why)),
+            (Some(Report::Unsupported), Some(reason)) => drop(outcome.restarts.insert(pod, reason)),
+            // Without a new key, no later step depends on when an old node reads its files.
+            (Some(Report::Current | Report::Unsupported), _) => {
+                outcome.actions.push(Action::Relabel { pod, labels: BTreeMap::new(), annotations });
+            }
+        }
+    }
+    outcome
+}
+
+/// Returns whether a pod's own certificate was renewed, and which key replacement waits for the pod.
+fn certificate_changes(certificates: &Certificates, pod: &Value, checks_users: bool) -> (bool, Option<RestartReason>) {
+    let present = annotations(pod);
+    let of = |role| {
+        (
+            Carried::read(role, &present),
+            Carried::read(role, &certificates.carried),
+            certificates.replacing.contains(&role),
+        )
+    };
+    let differs = |has: Option<u32>, wanted: Option<u32>| wanted.is_some() && has != wanted;
+    let (has, wanted, is_replacing) = of(Role::Cluster);
+    let is_renewed = differs(has.uses, wanted.uses);
+    if differs(has.trusts, wanted.trusts) || (is_renewed && is_replacing) {
+        return (is_renewed, Some(RestartReason::ClusterCaCertKeyReplaced));
+    }
+    // Pods of an earlier release lack this annotation. That does not matter while the clients CA has a single key.
+    let (has, wanted, is_replacing) = of(Role::Clients);
+    let is_new = checks_users && differs(has.trusts, wanted.trusts) && (has.trusts.is_some() || is_replacing);
+    (is_renewed, is_new.then_some(RestartReason::ClientCaCertKeyReplaced))
+}
+
+/// Asks a node for its fingerprints. Returns `None` while the question is open.
+fn ask(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value, inquiry: &Inquiry<'_>) -> Option<Report> {
+    if !render::has_certificates(pod) {
+        return Some(Report::Unsupported);
+    }
+    let secret = stored(inquiry, &names::pool_certificates(&cluster.name, &pool.name))?.ok()?;
+    let expected = expected(cluster, pool, node, &secret);
+    // A controller answers before it has a quorum. Use the pod's role, because the pool's roles may have changed since
+    // it started.
+    let is_controller = world::label(pod, names::CONTROLLER_ROLE) == Some("true");
+    let port = if is_controller { names::CONTROL_PLANE_PORT } else { names::REPLICATION_PORT };
+    let access = access::to_port(&cluster.name, &cluster.namespace, &node.pod, port, inquiry);
+    let is_loaded = |(key, setting): (&String, &Setting)| {
+        let loaded: BTreeSet<String> =
+            setting.value.iter().flat_map(|list| list.split(',')).map(str::to_owned).collect();
+        expected.get(key) == Some(&loaded)
+    };
+    // A listener that is missing from the answer is opened by a later start, which reads the files.
+    Some(match inquiry.settings(node.id, access, expected.keys().cloned().collect())? {
+        Err(why) => Report::Behind(Some(why.to_owned())),
+        Ok(found) if found.is_empty() => Report::Unsupported,
+        Ok(found) if found.iter().all(is_loaded) => Report::Current,
+        Ok(_) => Report::Behind(None),
+    })
+}
+
+/// Returns the fingerprints that a node reports once it has loaded its Secret, by configuration key.
+fn expected(cluster: &Cluster, pool: &Pool, node: &Node, secret: &Secret) -> BTreeMap<String, BTreeSet<String>> {
+    let fingerprints = |entry: &str, count_max: usize| -> BTreeSet<String> {
+        let certificates = secret.data.get(entry).and_then(|text| Certificate::read_all(text).ok());
+        certificates.iter().flatten().take(count_max).map(Certificate::fingerprint).collect()
+    };
+    let own = fingerprints(&names::keystore(&node.pod), 1);
+    let mut expected = BTreeMap::new();
+    for (name, port) in [("controlplane", names::CONTROL_PLANE_PORT), ("replication", names::REPLICATION_PORT)] {
+        let prefix = names::listener_prefix(&names::listener(name, port));
+        expected.insert(format!("{prefix}{KEYSTORE_FINGERPRINT}"), own.clone());
+        expected.insert(prefix + TRUSTSTORE_FINGERPRINTS, fingerprints(names::TRUSTSTORE, usize::MAX));
+    }
+    for listener in cluster.listeners.iter().filter(|listener| pool.is_broker && listener.has_tls) {
+        if listener.own_certificate.is_none() {
+            expected.insert(listener.prefix() + KEYSTORE_FINGERPRINT, own.clone());
+        }
+        if listener.authentication == Authentication::Tls {
+            expected.insert(
+                listener.prefix() + TRUSTSTORE_FINGERPRINTS,
+                fingerprints(names::CLIENTS_TRUSTSTORE, usize::MAX),
+            );
+        }
+    }
+    expected
+}

@@ -1,0 +1,250 @@
+//! Adjusts the replicas of the coordinators' three internal topics after the cluster has changed size. Brokers
+//! create these topics for the size at which they were started, and no resource describes them.
+//!
+//! After a scale-up the topics get more replicas; otherwise all groups and transactions of a cluster that began with
+//! one broker would still depend on that broker. A topic that does not exist yet is created here: a running broker
+//! would give it too few replicas, or too many after a scale-down, and restarting it to update its settings would erase
+//! ephemeral storage.
+//!
+//! Replicas that a forced scale-down left on removed brokers are dropped or replaced.
+//! `min.insync.replicas` is adjusted once the replicas are in place.
+//!
+//! The pools' ConfigMaps record the replica count that was last checked, so brokers are asked only after a change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_balance::{Broker, BrokerState, Mode, Move, Partition, Request};
+use ottla_config::catalogue;
+use ottla_model::{ObjectKind, names};
+use ottla_vocabulary::{NodeId, Timestamp, TopicName, TopicPartition};
+
+use crate::access::{self, Access};
+use crate::model::{Cluster, Pool};
+use crate::plan::{Action, Scope};
+use crate::question::{Assignments, Inquiry, Members, ObservedPartition};
+use crate::rules::reconfigure;
+use crate::rules::removal::INTERVAL_MS;
+use crate::rules::roll::RECOVERY_MS;
+use crate::world::{self, World};
+
+/// The topic setting for the number of replicas that must have a record before it is acknowledged.
+const IN_SYNC_MIN: &str = "min.insync.replicas";
+
+/// The most partitions of an internal topic that are copied at once. They are small, and groups depend on one broker until
+/// all of them are done.
+const MOVING_MAX: usize = 50;
+
+/// An internal topic, as brokers create it (see `auto_create` in the crate `api`).
+struct Internal {
+    name: &'static str,
+    /// The broker key for its replication factor.
+    factor: &'static str,
+    /// The broker key for its partition count.
+    partitions: &'static str,
+    /// Its settings that are the same in every cluster.
+    fixed: &'static [(&'static str, &'static str)],
+    /// Its other settings, each with the broker key that provides the value.
+    configured: &'static [(&'static str, &'static str)],
+    /// The annotations that record the replica count. The first one present is used.
+    records: &'static [&'static str],
+}
+
+const TOPICS: [Internal; 3] = [
+    Internal {
+        name: "__consumer_offsets",
+        factor: "offsets.topic.replication.factor",
+        partitions: "offsets.topic.num.partitions",
+        fixed: &[("cleanup.policy", "compact"), ("compression.type", "producer")],
+        configured: &[("segment.bytes", "offsets.topic.segment.bytes")],
+        records: &[names::OFFSETS_COPIES],
+    },
+    Internal {
+        name: "__transaction_state",
+        factor: "transaction.state.log.replication.factor",
+        partitions: "transaction.state.log.num.partitions",
+        fixed: &[
+            ("cleanup.policy", "compact"),
+            ("compression.type", "uncompressed"),
+            ("unclean.leader.election.enable", "false"),
+        ],
+        configured: &[
+            ("segment.bytes", "transaction.state.log.segment.bytes"),
+            (IN_SYNC_MIN, "transaction.state.log.min.isr"),
+        ],
+        records: &[names::TRANSACTIONS_COPIES, names::OFFSETS_COPIES],
+    },
+    Internal {
+        name: "__share_group_state",
+        factor: "share.coordinator.state.topic.replication.factor",
+        partitions: "share.coordinator.state.topic.num.partitions",
+        fixed: &[
+            ("cleanup.policy", "delete"),
+            ("compression.type", "producer"),
+            ("retention.bytes", "-1"),
+            ("retention.ms", "-1"),
+        ],
+        configured: &[
+            ("segment.bytes", "share.coordinator.state.topic.segment.bytes"),
+            (IN_SYNC_MIN, "share.coordinator.state.topic.min.isr"),
+        ],
+        records: &[names::SHARE_COPIES, names::OFFSETS_COPIES],
+    },
+];
+
+/// The replica count of an internal topic, and the next step towards the wanted count.
+#[derive(Debug, Default)]
+pub(crate) struct ReplicaCount {
+    /// The number of replicas that every partition is known to have; 0 until the topic was checked after a scale-down.
+    pub(crate) count: usize,
+    /// The next step for the topic.
+    pub(crate) action: Option<Action>,
+    /// When to plan again.
+    pub(crate) again_at: Option<Timestamp>,
+}
+
+/// Decides the next step for `__consumer_offsets`, `__transaction_state` and `__share_group_state`.
+pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> [ReplicaCount; 3] {
+    TOPICS.map(|topic| decide_for(&topic, cluster, inquiry, now))
+}
+
+/// Returns whether restarts wait for the changes to these topics, whose new replicas keep groups available during a restart.
+/// Changes begin when all brokers are ready. One that is still due minutes later is being rejected, and a restart may cure that.
+pub(crate) fn precede_restarts(cluster: &Cluster, world: &World, now: Timestamp) -> bool {
+    let brokers = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
+    let mut pods = brokers.filter_map(|node| world.named(ObjectKind::Pod, &node.pod));
+    pods.any(|pod| now.0 < world::ready_since(pod).0 + RECOVERY_MS)
+}
+
+fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> ReplicaCount {
+    let pools: Vec<&Pool> = cluster.pools.iter().filter(|pool| pool.is_broker).collect();
+    let brokers: usize = pools.iter().map(|pool| pool.wanted).sum();
+    let factor = cluster.config.get(topic.factor).and_then(|factor| factor.trim().parse().ok()).unwrap_or(brokers);
+    let wanted = brokers.min(factor);
+    let count = recorded(topic, cluster, &pools, wanted, inquiry.world);
+    let known = ReplicaCount { count, ..ReplicaCount::default() };
+    let nodes = pools.iter().flat_map(|pool| &pool.nodes[..pool.wanted]);
+    let is_open = |pool: &&Pool| {
+        // The controller rejects a move to a cordoned broker.
+        let takes = |pod| world::is_ready(pod) && !reconfigure::may_be_cordoned(cluster, pool, pod, inquiry.world);
+        pool.nodes.iter().all(|node| inquiry.world.named(ObjectKind::Pod, &node.pod).is_some_and(takes))
+    };
+    let is_leaving = pools.iter().any(|pool| pool.wanted < pool.nodes.len());
+    if count == wanted || is_leaving || !pools.iter().all(is_open) {
+        return known;
+    }
+    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
+    let again_at = Some(Timestamp(now.0 + INTERVAL_MS));
+    let (assignments, members) = match (inquiry.assignments(access.clone()), inquiry.members(access.clone())) {
+        (Some(Ok(assignments)), Some(Ok(members))) => (assignments, members),
+        (Some(Err(_)), _) | (_, Some(Err(_))) => return ReplicaCount { again_at, ..known },
+        _ => return known,
+    };
+    let Assignments { partitions, moving } = assignments;
+    let own: Vec<&ObservedPartition> = partitions.iter().filter(|partition| partition.topic() == topic.name).collect();
+    let staying: BTreeSet<NodeId> = nodes.clone().map(|node| node.id).collect();
+    let Some(pod) = nodes.map(|node| node.pod.clone()).next() else { return known };
+    let has_arrived = |partition: &&ObservedPartition| {
+        let kept = replicas_to_keep(partition, members, &staying).len();
+        wanted <= kept && kept == partition.replicas.len() && !moving.contains(&partition.name)
+    };
+    let action = if own.is_empty() {
+        // The controller would also put replicas on the brokers of a deleted pool.
+        let up = members.brokers.iter().filter(|broker| !broker.is_fenced).count();
+        (cluster.departing.is_empty() && wanted <= up).then(|| create(topic, cluster, wanted, pod, access)).flatten()
+    } else if own.iter().all(has_arrived) {
+        let Some(minimum) = new_minimum(topic, cluster, own[0]) else { return ReplicaCount { count: wanted, ..known } };
+        let settings = [(IN_SYNC_MIN.to_owned(), Some(minimum.to_string()))].into();
+        Some(Action::Configure { pod, access, scope: Scope::Topic(topic.name), settings })
+    } else {
+        let partitions = {
+            let settled = own.iter().filter(|partition| !moving.contains(&partition.name));
+            let kept = settled.map(|partition| replicas_to_keep(partition, members, &staying).len());
+            resize(topic.name, kept.fold(wanted, usize::max), assignments, members, &staying).unwrap_or_default()
+        };
+        (!partitions.is_empty()).then_some(Action::Replicate { pod, access, partitions })
+    };
+    ReplicaCount { action, again_at, ..known }
+}
+
+/// Returns a partition's replicas without those on removed brokers. If only removed brokers were in sync, there is
+/// nothing to copy from, and all replicas stay.
+fn replicas_to_keep(partition: &ObservedPartition, members: &Members, staying: &BTreeSet<NodeId>) -> Vec<NodeId> {
+    let exists = |id: &NodeId| staying.contains(id) || members.brokers.iter().any(|broker| broker.id == *id);
+    let has_source = partition.in_sync.iter().any(exists);
+    partition.replicas.iter().copied().filter(|id| !has_source || exists(id)).collect()
+}
+
+/// Creates the topic as a freshly started broker would.
+fn create(topic: &Internal, cluster: &Cluster, replicas: usize, pod: String, access: Access) -> Option<Action> {
+    let configured = topic.configured.iter().filter_map(|(name, key)| Some((*name, setting(cluster, key)?)));
+    let config = topic.fixed.iter().copied().chain(configured);
+    let config = config.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let partitions = setting(cluster, topic.partitions)?.parse().ok()?;
+    Some(Action::CreateTopic { pod, access, name: topic.name, partitions, replicas, config })
+}
+
+/// Returns the new `min.insync.replicas` of a topic, if it must change. A higher value was set on purpose, and stays as
+/// long as it leaves a replica to spare.
+fn new_minimum(topic: &Internal, cluster: &Cluster, partition: &ObservedPartition) -> Option<usize> {
+    let (_, key) = topic.configured.iter().find(|(name, _)| *name == IN_SYNC_MIN)?;
+    let (wanted, present) = (setting(cluster, key)?.parse().ok()?, partition.in_sync_min);
+    (present < wanted || (wanted < present && partition.replicas.len() <= present)).then_some(wanted)
+}
+
+/// Returns the value that brokers have for a key after their next start.
+fn setting<'a>(cluster: &'a Cluster, key: &str) -> Option<&'a str> {
+    cluster.config.get(key).map(|value| value.trim()).or_else(|| catalogue::broker_key(key)?.default.text())
+}
+
+/// Returns the lowest count that the pools record, or 0 if the cluster has shrunk since. While a cluster is being
+/// founded, a new pool needs no record: the topic will be created with `wanted` replicas.
+fn recorded(topic: &Internal, cluster: &Cluster, pools: &[&Pool], wanted: usize, world: &World) -> usize {
+    let record = |pool: &&Pool| {
+        let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
+        match config {
+            None if cluster.founding.is_allowed => wanted,
+            None => 1,
+            Some(config) => {
+                let record = topic.records.iter().find_map(|record| world::annotation(config, record));
+                record.and_then(|count| count.parse().ok()).unwrap_or(1)
+            }
+        }
+    };
+    pools.iter().map(record).map(|count| if count <= wanted { count } else { 0 }).min().unwrap_or(0)
+}
+
+/// Returns the new replicas of the next partitions of a topic. Also spreads their preferred leaders, which may all be on the
+/// first broker so far.
+fn resize(
+    topic: &str,
+    factor: usize,
+    Assignments { partitions, moving }: &Assignments,
+    members: &Members,
+    staying: &BTreeSet<NodeId>,
+) -> Option<BTreeMap<String, Vec<NodeId>>> {
+    let brokers = members.brokers.iter().map(|broker| {
+        let state = if staying.contains(&broker.id) { BrokerState::Active } else { BrokerState::Leaving };
+        Broker { rack: broker.rack.clone(), is_fenced: broker.is_fenced, state, ..Broker::new(broker.id) }
+    });
+    // Other topics are left out, so that the coordinators are spread evenly.
+    let (busy, settled): (Vec<_>, Vec<_>) =
+        partitions.iter().filter(|partition| partition.topic() == topic).partition(|one| moving.contains(&one.name));
+    let partitions = settled.into_iter().filter_map(|observed| {
+        let mut partition = Partition::new(TopicPartition::from_folder(&observed.name)?, &observed.replicas, 0);
+        partition.replicas.iter_mut().for_each(|one| one.is_in_sync = observed.in_sync.contains(&one.broker));
+        partition.leader = observed.in_sync.first().copied();
+        Some(partition)
+    });
+    let mut world = ottla_balance::World { brokers: brokers.collect(), partitions: partitions.collect() };
+    let request =
+        Request { replication_factors: [(TopicName::new(topic).ok()?, factor)].into(), ..Request::new(Mode::Evacuate) };
+    let mut moves = ottla_balance::plan(&world, &request).ok()?.moves;
+    moves.truncate(MOVING_MAX.saturating_sub(busy.len()));
+    world.complete(&moves);
+    let leaders = ottla_balance::plan(&world, &Request::new(Mode::Leaders)).ok()?.moves;
+    let target = |one: &Move| {
+        let reordered = leaders.iter().find(|other| other.partition == one.partition);
+        (one.partition.to_string(), reordered.unwrap_or(one).to.clone())
+    };
+    Some(moves.iter().map(target).collect())
+}

@@ -1,0 +1,207 @@
+//! Gives a node new volumes in place of those that are gone for good. The node keeps its id and copies its replicas back,
+//! so data is copied once.
+//!
+//! Only Kubernetes' own word counts as a loss: a claim in the phase `Lost`, or a volume that is tied to a machine which no
+//! longer exists. A machine that is merely down, or a zone without capacity, is none. Even then, nothing is deleted during an
+//! outage, or unless other nodes have all of the node's data (`new_disks`).
+
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
+use ottla_vocabulary::Timestamp;
+use serde_json::Value;
+
+use crate::access;
+use crate::model::{Cluster, Node, Pool};
+use crate::plan::{Action, Plan, Wait};
+use crate::question::Inquiry;
+use crate::rules::new_disks;
+use crate::rules::roll::{self, RestartReason};
+use crate::upkeep::{self, HEALING, Healing};
+use crate::world;
+
+/// How to find the one machine that a volume is tied to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MachineSelector<'a> {
+    /// The label that identifies the machine, or `None` for its name.
+    pub label: Option<&'a str>,
+    /// The value of the label, or the name.
+    pub value: &'a str,
+}
+
+/// The next step for lost volumes.
+#[derive(Debug, Default)]
+pub(crate) struct Replacement {
+    /// The deletion of one node's lost claims, followed by that of its pod.
+    actions: Vec<Action>,
+    /// The conditions that replacements wait for.
+    waits: Vec<Wait>,
+}
+
+/// A node with lost volumes.
+struct Loss<'a> {
+    pool: &'a Pool,
+    node: &'a Node,
+    pod: &'a Value,
+    /// The claims, each with the evidence.
+    claims: Vec<(&'a str, &'a Value, String)>,
+}
+
+impl Replacement {
+    /// Adds the step to a plan, unless that restarts a pod already.
+    pub(crate) fn add_to(self, plan: &mut Plan) {
+        let is_restart = |action: &Action| matches!(action, Action::RestartPod { .. });
+        if !plan.actions.iter().any(is_restart) {
+            plan.actions.extend(self.actions);
+        }
+        plan.waits.extend(self.waits);
+    }
+}
+
+/// Returns the machine that a PersistentVolume is tied to. Returns `None` if several machines can mount it.
+pub fn machine_of(volume: &Value) -> Option<MachineSelector<'_>> {
+    // Terms are alternatives.
+    let [term] = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"].as_array()?.as_slice() else {
+        return None;
+    };
+    let requirements = ["matchFields", "matchExpressions"].into_iter().filter_map(|list| term[list].as_array());
+    requirements.flatten().filter(|requirement| requirement["operator"] == "In").find_map(|requirement| {
+        let [value] = requirement["values"].as_array()?.as_slice() else { return None };
+        let (key, value) = (requirement["key"].as_str()?, value.as_str()?);
+        // Drivers of local volumes have their own labels, such as `topology.topolvm.io/node`.
+        let names_machine = matches!(key.rsplit('/').next(), Some("hostname" | "node" | "nodename"));
+        (names_machine || key == "metadata.name")
+            .then_some(MachineSelector { label: names_machine.then_some(key), value })
+    })
+}
+
+/// Decides which node gets new volumes now, and marks the brokers that have lost one.
+pub(crate) fn decide(
+    cluster: &mut Cluster,
+    inquiry: &Inquiry<'_>,
+    now: Timestamp,
+    findings: &mut Findings,
+) -> Replacement {
+    let nodes = cluster.pools.iter().flat_map(|pool| pool.nodes[..pool.wanted].iter().map(move |node| (pool, node)));
+    let losses: Vec<Loss<'_>> = nodes.filter_map(|(pool, node)| find_loss(pool, node, inquiry, findings)).collect();
+    let mut replacement = Replacement::default();
+    for loss in &losses {
+        let evidence: Vec<&str> = loss.claims.iter().map(|(_, _, why)| why.as_str()).collect();
+        let (pod, evidence) = (&loss.node.pod, evidence.join(", and "));
+        let is_automatic = cluster.upkeep.healing == Healing::Automatic;
+        let mut message = format!("pod {pod} has lost a volume: {evidence}");
+        if !is_automatic {
+            let approval = names::DELETE_POD_AND_CLAIMS;
+            message += &format!(
+                ". The annotation {HEALING} keeps the operator from replacing it. To approve, annotate the pod with {approval}=true"
+            );
+        }
+        findings.warn(&Subject::Kafka, Reason::Healing, message);
+        // The roll carries out a user's request.
+        if is_automatic && !new_disks::are_requested(loss.pod) {
+            match check(cluster, loss, inquiry, now) {
+                Ok(()) if replacement.actions.is_empty() => replacement.actions = replace(loss),
+                Ok(()) => {}
+                Err(wait) => replacement.waits.extend(wait),
+            }
+        }
+    }
+    let lost: Vec<_> = losses.iter().map(|loss| loss.node.id).collect();
+    for (id, broker) in &mut cluster.upkeep.brokers {
+        broker.is_volume_lost = lost.contains(id);
+    }
+    replacement
+}
+
+fn find_loss<'a>(pool: &'a Pool, node: &'a Node, inquiry: &Inquiry<'a>, findings: &mut Findings) -> Option<Loss<'a>> {
+    // A running broker has its volume mounted, whatever has become of the objects.
+    let pod = inquiry.world.named(ObjectKind::Pod, &node.pod);
+    let pod = pod.filter(|pod| !world::is_ready(pod) && !world::is_terminating(pod) && roll::is_stuck(pod))?;
+    let mut claims = Vec::new();
+    for name in world::claims_of(pod).filter(|name| names::is_claim_of(name, &node.pod)) {
+        let Some(claim) = inquiry.world.named(ObjectKind::PersistentVolumeClaim, name) else { continue };
+        let Some(volume) = claim["spec"]["volumeName"].as_str() else { continue };
+        if claim["status"]["phase"] == "Lost" {
+            claims.push((name, claim, format!("Kubernetes reports claim {name} as Lost")));
+        } else if pod["spec"]["nodeName"].is_null() {
+            match inquiry.missing_machine(volume) {
+                Some(Ok(Some(machine))) => {
+                    claims.push((
+                        name,
+                        claim,
+                        format!("claim {name} is tied to node {machine}, which no longer exists"),
+                    ));
+                }
+                Some(Err(why)) => {
+                    let message = format!("the operator cannot tell whether the volume of claim {name} is lost: {why}");
+                    findings.warn(&Subject::Kafka, Reason::Healing, message);
+                }
+                None | Some(Ok(None)) => {}
+            }
+        }
+    }
+    (!claims.is_empty()).then_some(Loss { pool, node, pod, claims })
+}
+
+/// Checks that the volumes may be replaced now. The error is the condition to wait for, if known.
+fn check(cluster: &Cluster, loss: &Loss<'_>, inquiry: &Inquiry<'_>, now: Timestamp) -> Result<(), Option<Wait>> {
+    let wait = |what: String| Err(Some(Wait::Disks(loss.node.pod.clone(), what)));
+    // Counting from the latest failure also replaces one node at a time, because a new pod starts the period again.
+    let pods = cluster.pools.iter().flat_map(|pool| &pool.nodes);
+    let pods = pods.filter_map(|node| inquiry.world.named(ObjectKind::Pod, &node.pod));
+    let latest = pods.filter(|pod| !world::is_ready(pod)).map(world::down_since).max().unwrap_or(now);
+    let due = Timestamp(latest.0 + cluster.upkeep.graces.volume_ms);
+    if now < due {
+        return wait(format!("its grace period ends at {}", crate::status::text_of(due)));
+    }
+    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
+    let (members, partitions) = match (inquiry.members(access.clone()), inquiry.partitions(access)) {
+        (Some(Ok(members)), Some(Ok(partitions))) => (members, partitions),
+        (Some(Err(why)), _) | (_, Some(Err(why))) => {
+            return wait(format!("the brokers say which of them are up: {why}"));
+        }
+        _ => return Err(None),
+    };
+    // A broker that healing has emptied may stay down for good.
+    let is_missed = |id| partitions.iter().any(|partition| partition.replicas.contains(&id));
+    let brokers = members.brokers.iter().filter(|broker| cluster.upkeep.brokers.contains_key(&broker.id));
+    let brokers = brokers.map(|broker| (broker.rack.as_deref(), broker.is_fenced && is_missed(broker.id)));
+    if let Some(why) = upkeep::outage(brokers) {
+        return wait(format!("the outage is over: {why}"));
+    }
+    new_disks::check_dispensable(cluster, loss.pool, loss.node, inquiry)
+}
+
+/// Deletes the lost claims and the pod in one plan. A pod without a machine does not protect its claims, so no later plan
+/// would see them terminating.
+fn replace(loss: &Loss<'_>) -> Vec<Action> {
+    let claims = loss.claims.iter().filter(|(_, claim, _)| !world::is_terminating(claim));
+    let deletions = claims.map(|(name, claim, _)| Action::Delete {
+        key: ObjectKind::PersistentVolumeClaim.named(*name),
+        uid: world::uid(claim).to_owned(),
+    });
+    let (pod, uid) = (loss.node.pod.clone(), world::uid(loss.pod).to_owned());
+    deletions.chain([Action::RestartPod { pod, uid, reasons: vec![RestartReason::VolumeLost] }]).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn only_a_volume_that_one_machine_can_mount_is_tied_to_it() {
+        let term =
+            |list: &str, key: &str, values: &[&str]| json!({list: [{"key": key, "operator": "In", "values": values}]});
+        let tied = |terms: &[Value]| {
+            let volume = json!({"spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}});
+            machine_of(&volume).map(|found| format!("{}={}", found.label.unwrap_or("name"), found.value))
+        };
+        let host = term("matchExpressions", "kubernetes.io/hostname", &["a"]);
+        assert_eq!(tied(std::slice::from_ref(&host)).unwrap(), "kubernetes.io/hostname=a");
+        assert_eq!(tied(&[term("matchFields", "metadata.name", &["a"])]).unwrap(), "name=a");
+        assert_eq!(tied(&[term("matchExpressions", "topology.kubernetes.io/zone", &["a"])]), None);
+        assert_eq!(tied(&[term("matchExpressions", "kubernetes.io/hostname", &["a", "b"])]), None);
+        assert_eq!(tied(&[host.clone(), host]), None);
+        assert_eq!(machine_of(&json!({"spec": {}})), None);
+    }
+}

@@ -1,0 +1,185 @@
+//! Turns `spec.kafka.metricsConfig` into the settings that name the nodes' metrics, and finds what the operator's own metrics
+//! report about a cluster.
+//!
+//! Nodes follow these settings and the file of rules without a restart. A mistake gets a warning, and the names stay as
+//! they were: monitoring must not go blind, or hold the cluster back, because of a typo.
+
+use ottla_config::Properties;
+use ottla_config::ottla::{METRICS_ALLOW_LIST, METRICS_RULES_FILE};
+use ottla_metrics::table::Process;
+use ottla_metrics::{AllowList, Rules};
+use ottla_model::document::Place;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
+use ottla_pki::{Certificate, Role};
+use ottla_vocabulary::Timestamp;
+use serde_json::Value;
+
+use crate::model::Cluster;
+use crate::model::metrics::{Naming, Source};
+use crate::question::{Answer, Inquiry, Question};
+use crate::rules::certificates;
+use crate::world::{self, World};
+
+/// The entry of a pool's ConfigMap with the rules, and their file beside a node's configuration.
+pub const RULES_FILE: &str = "metrics-config.yaml";
+
+/// What is served if `allowList` is not given: Strimzi 1.2's list, and in the last line what the alerts on disks need.
+const ALLOW_LIST: &str = "kafka_cluster_partition.*,kafka_controller_kafkacontroller.*,\
+    kafka_controller_controllerstats_uncleanleaderelectionspersec,kafka_log_log_size,kafka_network_requestmetrics.*,\
+    kafka_network_socketserver_networkprocessoravgidlepercent,kafka_server_brokertopicmetrics.*,\
+    kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent,kafka_server_kafkaserver_brokerstate,\
+    kafka_server_kafkaserver_linux.*,kafka_server_raft.*,kafka_server_replicamanager.*,kafka_server_socket_server.*,\
+    kafka_log_logmanager_offlinelogdirectorycount,kafka_log_logcleanermanager_uncleanable_partitions_count";
+
+/// The most unmatched rules that a warning quotes.
+const QUOTED_MAX: usize = 5;
+
+/// The result of checking a configuration of the JMX exporter against the nodes' metrics.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CheckedRules {
+    /// The parts that have no effect.
+    warnings: Vec<String>,
+    /// The index and pattern of each rule that matches no metric, or `None` if no rule matches any.
+    unmatched: Option<Vec<(usize, String)>>,
+}
+
+enum Spelling {
+    Default,
+    AllowList(String),
+    Rules(String),
+}
+
+/// Reads `metricsConfig` of `spec.kafka`, or else the older `metrics`.
+pub(crate) fn read(kafka: &Place<'_>) -> Naming {
+    let section = kafka.field("metricsConfig");
+    let text = |place: Place<'_>| place.text().unwrap_or_default().to_owned();
+    let source = match section.field("type").text() {
+        Some("strimziMetricsReporter") => {
+            let list = section.field("values").enter().field("allowList").enter();
+            Some((list.path().to_string(), Source::AllowList(list.elements().into_iter().map(text).collect())))
+        }
+        Some(_) => {
+            let reference = section.field("valueFrom").field("configMapKeyRef");
+            reference.field("optional").take();
+            let (config_map, key) = (text(reference.field("name")), text(reference.field("key")));
+            Some((reference.path().to_string(), Source::External { config_map, key }))
+        }
+        None => {
+            // An empty map only used to switch the metrics on.
+            let place = kafka.field("metrics");
+            let rules = place.take().filter(|rules| rules.as_object().is_some_and(|map| !map.is_empty()));
+            rules.map(|rules| (place.path().to_string(), Source::Inline(rules.to_string())))
+        }
+    };
+    Naming { source, rules: None }
+}
+
+/// Adds the settings for the metrics to the nodes' configuration.
+pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) {
+    let Some((path, source)) = &cluster.metrics.source else { return };
+    let mut warn = |reason, text: String| findings.warn(&Subject::Kafka, reason, format!("{path}: {text}"));
+    let wanted = match source {
+        Source::AllowList(entries) => allow_list(entries).map_err(|why| (Reason::Configuration, why)),
+        Source::Inline(text) => rules(cluster, text, "", inquiry, &mut warn),
+        Source::External { config_map, key } => match inquiry.config_map_entry(config_map, &[key]) {
+            Ok(text) => rules(cluster, &text, &format!("in ConfigMap {config_map}, "), inquiry, &mut warn),
+            Err(why) => Err((Reason::MissingResource, why)),
+        },
+    };
+    let spelling = wanted.unwrap_or_else(|(reason, why)| {
+        warn(reason, format!("{why}; the metrics keep their names until then"));
+        in_force(&cluster.name, inquiry.world)
+    });
+    for key in [METRICS_ALLOW_LIST, METRICS_RULES_FILE] {
+        if cluster.config.remove(key).is_some() {
+            warn(
+                Reason::ForbiddenConfiguration,
+                format!("takes precedence, so {key} in spec.kafka.config has no effect"),
+            );
+        }
+    }
+    match spelling {
+        Spelling::Default => {}
+        Spelling::AllowList(list) => drop(cluster.config.insert(METRICS_ALLOW_LIST.to_owned(), list)),
+        Spelling::Rules(text) => {
+            cluster.config.insert(METRICS_RULES_FILE.to_owned(), RULES_FILE.to_owned());
+            cluster.metrics.rules = Some(text);
+        }
+    }
+}
+
+/// Compiles a configuration of the JMX exporter, and tries each rule on the nodes' metrics.
+///
+/// # Errors
+/// If the configuration is invalid.
+pub fn check_rules(text: &str) -> Result<CheckedRules, String> {
+    let rules = Rules::parse(text)?;
+    let unmatched = rules.unmatched(Process::Node);
+    let unmatched = unmatched.map(|all| all.into_iter().map(|(index, pattern)| (index, pattern.to_owned())).collect());
+    Ok(CheckedRules { warnings: rules.warnings().to_vec(), unmatched })
+}
+
+/// Returns when the certificate of each of a cluster's CAs expires, as far as `world` has their Secrets.
+pub fn expiries(cluster: &str, world: &World) -> Vec<(Role, Timestamp)> {
+    let expiry = |role| {
+        let [_, name] = names::authority(cluster, role);
+        let secret = certificates::secret(&name, world.named(ObjectKind::Secret, &name)).ok()?;
+        Some((role, Certificate::read_all(secret.data.get(names::TRUSTSTORE)?).ok()?.first()?.expires))
+    };
+    [Role::Cluster, Role::Clients].into_iter().filter_map(expiry).collect()
+}
+
+fn allow_list(entries: &[String]) -> Result<Spelling, String> {
+    if let Some(entry) = entries.iter().find(|entry| entry.trim().is_empty() || entry.contains(',')) {
+        return Err(format!("an entry must not be empty or contain a comma; got \"{entry}\"; correct it"));
+    }
+    let list = if entries.is_empty() { ALLOW_LIST.to_owned() } else { entries.join(",") };
+    AllowList::parse(&list).map_err(|why| format!("each entry {why}; correct it"))?;
+    Ok(Spelling::AllowList(list))
+}
+
+/// Asks for the check of a configuration of the JMX exporter, and reports its result. `place` begins each message.
+fn rules(
+    cluster: &Cluster,
+    text: &str,
+    place: &str,
+    inquiry: &Inquiry<'_>,
+    warn: &mut impl FnMut(Reason, String),
+) -> Result<Spelling, (Reason, String)> {
+    let question = Question::MetricsRules(text.to_owned());
+    let Some(Answer::MetricsRules(checked)) = inquiry.world.answer(&question) else {
+        inquiry.ask(question);
+        return Ok(in_force(&cluster.name, inquiry.world));
+    };
+    let rules = checked.as_ref().map_err(|why| (Reason::Configuration, format!("{place}{why}; correct it")))?;
+    for warning in &rules.warnings {
+        warn(Reason::UnsupportedFields, format!("{place}{warning}"));
+    }
+    let Some(unmatched) = &rules.unmatched else {
+        let text = format!("{place}no rule matches a metric of the nodes, so all are served under their default names");
+        warn(Reason::Configuration, text);
+        return Ok(Spelling::Default);
+    };
+    if !unmatched.is_empty() {
+        let quoted = unmatched.iter().take(QUOTED_MAX).map(|(index, pattern)| format!("rules[{index}] ({pattern})"));
+        let others = unmatched.iter().skip(QUOTED_MAX).map(|(index, _)| format!("rules[{index}]"));
+        let list = quoted.chain(others).collect::<Vec<_>>().join(", ");
+        warn(Reason::Configuration, format!("{place}these rules match no metric of the nodes: {list}; remove them"));
+    }
+    Ok(Spelling::Rules(text.to_owned()))
+}
+
+/// Returns the spelling that the pools' ConfigMaps have now.
+fn in_force(cluster: &str, world: &World) -> Spelling {
+    let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
+    let mut pools = configs.filter(|config| world::has_our_labels(config, cluster));
+    let of_pool = |config: &Value| {
+        if let Some(text) = config["data"][RULES_FILE].as_str() {
+            return Some(Spelling::Rules(text.to_owned()));
+        }
+        let mut files = config["data"].as_object()?.values().filter_map(|text| Properties::parse(text.as_str()?).ok());
+        files.find_map(|mut file| file.remove(METRICS_ALLOW_LIST)).map(Spelling::AllowList)
+    };
+    pools.find_map(of_pool).unwrap_or(Spelling::Default)
+}

@@ -1,0 +1,310 @@
+//! Applies dynamic settings to running brokers. A restart interrupts clients and erases ephemeral storage, so it is
+//! reserved for settings that Kafka reads only at startup. The key table in `ottla-config` says which those are.
+//!
+//! A pod is annotated with the settings that it started with, and with those that it was given since. If they differ
+//! from the wanted ones, the broker is asked for its current values and sent the difference. A dynamic change stays in
+//! the metadata log and would override the configuration file of a later start, so those keys are recorded and checked
+//! after each start. The claims have a copy of the record, for a Kafka that is recreated on them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_config::key::{Default, Key, Support, Update};
+use ottla_config::{catalogue, layers, providers};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
+use serde_json::Value;
+
+use crate::access::{self, Access};
+use crate::model::{Cluster, Departing, Node, Pool};
+use crate::plan::{Action, Scope};
+use crate::question::{Inquiry, Setting};
+use crate::render;
+use crate::rules::remove_volume;
+use crate::validate;
+use crate::world::{self, World};
+
+/// Settings by key.
+pub(crate) type Settings = BTreeMap<String, String>;
+
+/// The steps that update the settings of running brokers.
+#[derive(Debug, Default)]
+pub(crate) struct Changes {
+    /// Commands to brokers, and the annotations that record them.
+    pub(crate) actions: Vec<Action>,
+    /// The pods that need a restart after all.
+    pub(crate) restarts: BTreeSet<String>,
+    /// Whether a broker did not answer and should be asked again.
+    pub(crate) is_unanswered: bool,
+}
+
+/// Returns whether a change of this key needs no restart, because brokers apply it dynamically or ignore it.
+pub(crate) fn is_without_restart(key: &str) -> bool {
+    // The authorizer and tiered storage read their keys at startup. They are not in the key table.
+    !ottla_config::broker::authorization::is_known(key)
+        && !providers::is_declaration(key)
+        && !key.starts_with(ottla_config::broker::tiered::PREFIX)
+        && row(key).is_none_or(|row| row.update != Update::ReadOnly || !matches!(row.support, Support::By(_)))
+}
+
+/// Returns whether a change of this key is sent to running brokers.
+pub(crate) fn is_changeable(key: &str) -> bool {
+    !providers::is_declaration(key)
+        && row(key).is_some_and(|row| row.update != Update::ReadOnly && matches!(row.support, Support::By(_)))
+}
+
+/// Returns the dynamic settings of a cluster.
+pub(crate) fn changeable(cluster: &Cluster) -> Settings {
+    let of_listeners = cluster.listener_settings().into_iter();
+    cluster.config.clone().into_iter().chain(of_listeners).filter(|(key, _)| is_changeable(key)).collect()
+}
+
+/// Adds a broker's own settings to those of the cluster: its cordoned directories and its advertised listeners.
+fn of_node(cluster: &Cluster, of_cluster: &Settings, pool: &Pool, node: &Node, pod: &Value) -> Settings {
+    let mut settings = of_cluster.clone();
+    let cordoned = match cluster.upkeep.cordoned.contains(&node.id) {
+        true => Some(ALL_DIRECTORIES.to_owned()),
+        false => remove_volume::cordoned(cluster, pool, node, pod).filter(|_| pool.is_broker),
+    };
+    settings.extend(cordoned.map(|directories| (CORDONED.to_owned(), directories)));
+    let was_checked = in_force(pod).is_some_and(|present| present.contains_key(ADVERTISED));
+    if pool.is_broker && (was_checked || cluster.has_own_addresses()) {
+        let advertised = render::advertised_by(cluster, pool, node, pod);
+        settings.extend(advertised.map(|text| (ADVERTISED.to_owned(), text)));
+    }
+    settings
+}
+
+/// A broker reads this key only at startup. It is compared per broker, so that a change of one broker's address does
+/// not restart the others.
+const ADVERTISED: &str = "advertised.listeners";
+
+/// The log directories of a broker that get no new replicas.
+const CORDONED: &str = "cordoned.log.dirs";
+/// The value of [`CORDONED`] for a broker that is leaving.
+const ALL_DIRECTORIES: &str = "*";
+
+/// Every metadata log sets this key from the beginning (KIP-966), which overrides the configuration file of later
+/// starts.
+pub(crate) const ALWAYS_SET: &str = "min.insync.replicas";
+
+/// The placeholder for the unknown keys that Strimzi has set, recorded until each broker of the pool has been checked. Strimzi
+/// removes every dynamic setting that its spec omits, so none of them is an administrator's.
+const ANY_KEY: &str = "*";
+
+/// Returns the keys that were ever changed at run time, including those that this plan changes.
+pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSet<String> {
+    let of_cluster = changeable(cluster);
+    let mut keys = remembered(cluster, pool, world);
+    let is_new = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name)).is_none();
+    if is_new && !cluster.founding.is_allowed {
+        keys.insert(ALWAYS_SET.to_owned()); // the cluster was founded under another configuration
+        // Cluster-wide values outlive the pools under which they were set.
+        let kinds = [ObjectKind::ConfigMap, ObjectKind::PersistentVolumeClaim];
+        let records = kinds.into_iter().flat_map(|kind| world.of_kind(kind)).map(|(_, body)| body);
+        keys.extend(records.filter(|body| world::has_our_labels(body, &cluster.name)).flat_map(recorded_keys));
+        keys.remove(ANY_KEY); // a claim that no node uses keeps it forever
+        let mut claims = world.of_kind(ObjectKind::PersistentVolumeClaim);
+        let is_of_pool = |claim: &str| pool.nodes.iter().any(|node| names::is_claim_of(claim, &node.pod));
+        if claims.any(|(name, claim)| world::is_strimzis(claim) && is_of_pool(name)) {
+            keys.insert(ANY_KEY.to_owned());
+        }
+    }
+    let is_checked = |node: &Node| {
+        world.named(ObjectKind::Pod, &node.pod).is_some_and(|pod| world::annotation(pod, names::CONFIGURED).is_some())
+    };
+    if !pool.is_broker || pool.nodes.iter().all(is_checked) {
+        keys.remove(ANY_KEY);
+    }
+    if !cluster.upkeep.cordoned.is_empty() {
+        // The setting outlives its broker, and any pool may use that broker's id again.
+        keys.insert(CORDONED.to_owned());
+    }
+    for node in &pool.nodes {
+        let pod = world.named(ObjectKind::Pod, &node.pod);
+        if let Some((pod, present)) = pod.and_then(|pod| Some((pod, in_force(pod)?))) {
+            let wanted = of_node(cluster, &of_cluster, pool, node, pod);
+            let has_changed = |key: &&String| *key != ADVERTISED && wanted.get(*key) != present.get(*key);
+            keys.extend(wanted.keys().chain(present.keys()).filter(has_changed).cloned());
+        }
+    }
+    keys
+}
+
+/// Decides which settings to send to running brokers.
+pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Changes {
+    let mut changes = Changes::default();
+    let of_cluster = changeable(cluster);
+    for pool in cluster.pools.iter().filter(|pool| pool.is_broker) {
+        let remembered = remembered(cluster, pool, inquiry.world);
+        for node in &pool.nodes {
+            let pod = inquiry.world.named(ObjectKind::Pod, &node.pod);
+            let Some(pod) = pod.filter(|pod| world::is_ready(pod) && !world::is_terminating(pod)) else { continue };
+            // A pod from an earlier release is restarted once anyway.
+            let Some(present) = in_force(pod) else { continue };
+            let wanted = of_node(cluster, &of_cluster, pool, node, pod);
+            let is_checked = remembered.is_empty() || annotated(pod, names::CONFIGURED).is_some();
+            if present == wanted && is_checked {
+                continue;
+            }
+            let keys: BTreeSet<String> = wanted.keys().chain(present.keys()).chain(&remembered).cloned().collect();
+            let asked = if keys.contains(ANY_KEY) { BTreeSet::new() } else { keys.clone() };
+            let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
+            match inquiry.settings(node.id, access.clone(), asked) {
+                None => {}
+                Some(Ok(found)) => {
+                    let (known, others) = found.clone().into_iter().partition(|(key, _)| keys.contains(key));
+                    changes.actions.extend(remove_leftovers(cluster, node, &access, &others));
+                    let started_with = annotated(pod, names::STARTED_WITH).unwrap_or_default();
+                    send_settings(node, &access, &wanted, &started_with, &known, &mut changes);
+                }
+                Some(Err(why)) => {
+                    changes.is_unanswered = true;
+                    if present != wanted {
+                        let message = format!(
+                            "the broker of pod {} has not taken up the latest spec.kafka.config yet, because the operator does \
+                             not reach it: {why}",
+                            node.pod
+                        );
+                        findings.warn(&Subject::Kafka, Reason::Configuration, message);
+                    }
+                }
+            }
+        }
+    }
+    for node in cluster.departing.iter().filter(|node| cluster.upkeep.cordoned.contains(&node.id)) {
+        cordon(cluster, node, inquiry, &mut changes);
+    }
+    changes
+}
+
+/// Returns whether a pod's broker was told to take no new replicas. A pod from an earlier release records no settings.
+pub(crate) fn is_cordoned(pod: &Value) -> Option<bool> {
+    Some(in_force(pod)?.get(CORDONED).is_some_and(|directories| directories == ALL_DIRECTORIES))
+}
+
+/// Returns whether a pod's broker may be cordoned. A new pod inherits the setting from an earlier broker with its id, until
+/// its settings have been checked.
+pub(crate) fn may_be_cordoned(cluster: &Cluster, pool: &Pool, pod: &Value, world: &World) -> bool {
+    let is_unchecked = in_force(pod).is_some() && annotated(pod, names::CONFIGURED).is_none();
+    is_cordoned(pod) == Some(true) || (is_unchecked && remembered(cluster, pool, world).contains(CORDONED))
+}
+
+/// Cordons a broker of a deleted pool, whose other settings stay as they are.
+fn cordon(cluster: &Cluster, node: &Departing, inquiry: &Inquiry<'_>, changes: &mut Changes) {
+    let pod = inquiry.world.named(ObjectKind::Pod, &node.pod);
+    let pod = pod.filter(|pod| world::is_ready(pod) && !world::is_terminating(pod) && is_cordoned(pod) == Some(false));
+    let Some(mut wanted) = pod.and_then(in_force) else { return };
+    wanted.insert(CORDONED.to_owned(), ALL_DIRECTORIES.to_owned());
+    let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
+    let settings = [(CORDONED.to_owned(), Some(ALL_DIRECTORIES.to_owned()))].into();
+    let (key, value) = (ObjectKind::Pod.named(&node.pod), Some(text(&wanted)));
+    changes.actions.extend([
+        Action::Configure { pod: node.pod.clone(), access, scope: Scope::Broker(node.id), settings },
+        Action::Annotate { key, annotation: names::CONFIGURED, value },
+    ]);
+}
+
+/// Removes the dynamic values among `found` that a spec could have set.
+fn remove_leftovers(cluster: &Cluster, node: &Node, access: &Access, found: &BTreeMap<String, Setting>) -> Vec<Action> {
+    let is_of_spec = |key: &str| {
+        is_changeable(key) && !catalogue::is_dynamic_only(key) && !validate::is_forbidden(key, &cluster.listeners)
+    };
+    let leftovers = || found.iter().filter(|(key, setting)| setting.is_dynamic && is_of_spec(key));
+    let of_broker = leftovers().filter(|(_, setting)| setting.is_per_broker).map(|(key, _)| key);
+    // A value for one broker may hide one for all.
+    let of_cluster = leftovers().map(|(key, _)| key).filter(|key| is_of_cluster(key));
+    let scopes = [(Scope::Broker(node.id), Vec::from_iter(of_broker)), (Scope::Cluster, of_cluster.collect())];
+    let removal = |(scope, keys): (Scope, Vec<&String>)| {
+        let settings = keys.into_iter().map(|key| (key.clone(), None)).collect();
+        Action::Configure { pod: node.pod.clone(), access: access.clone(), scope, settings }
+    };
+    scopes.into_iter().filter(|(_, keys)| !keys.is_empty()).map(removal).collect()
+}
+
+/// Sends a broker the settings that differ from the wanted values.
+fn send_settings(
+    node: &Node,
+    access: &Access,
+    wanted: &Settings,
+    started_with: &Settings,
+    found: &BTreeMap<String, Setting>,
+    changes: &mut Changes,
+) {
+    let (mut of_cluster, mut of_broker) = (BTreeMap::new(), BTreeMap::new());
+    for (name, setting) in found {
+        let Some(row) = row(name) else { continue };
+        let target = wanted.get(name).map(String::as_str).or(row.default.text());
+        if is_same(row, target, setting.value.as_deref()) {
+            continue;
+        }
+        let is_unset = target.is_none() && (!setting.is_dynamic || started_with.contains_key(name));
+        if is_unset || name == ADVERTISED {
+            // No value means "unset", so only a restart without the setting can restore that state.
+            changes.restarts.insert(node.pod.clone());
+            return;
+        }
+        let is_of_cluster = is_of_cluster(name);
+        if is_of_cluster && setting.is_per_broker {
+            // Strimzi and administrators set values for single brokers, which would hide the cluster-wide change.
+            of_broker.insert(name.clone(), None);
+        }
+        let change = if is_of_cluster { &mut of_cluster } else { &mut of_broker };
+        change.insert(name.clone(), target.map(str::to_owned));
+    }
+    let pod = &node.pod;
+    for (scope, settings) in [(Scope::Cluster, of_cluster), (Scope::Broker(node.id), of_broker)] {
+        if !settings.is_empty() {
+            changes.actions.push(Action::Configure { pod: pod.clone(), access: access.clone(), scope, settings });
+        }
+    }
+    changes.actions.push(Action::Annotate {
+        key: ObjectKind::Pod.named(pod),
+        annotation: names::CONFIGURED,
+        value: Some(text(wanted)),
+    });
+}
+
+/// Returns the current settings of a pod's broker, according to its annotations.
+fn in_force(pod: &Value) -> Option<Settings> {
+    annotated(pod, names::CONFIGURED).or_else(|| annotated(pod, names::STARTED_WITH))
+}
+
+fn annotated(pod: &Value, annotation: &str) -> Option<Settings> {
+    serde_json::from_str(world::annotation(pod, annotation)?).ok()
+}
+
+/// Serializes settings for an annotation.
+pub(crate) fn text(settings: &Settings) -> String {
+    serde_json::to_string(settings).expect("a map of texts is plain JSON")
+}
+
+fn remembered(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSet<String> {
+    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
+    config.map(recorded_keys).unwrap_or_default()
+}
+
+fn recorded_keys(object: &Value) -> BTreeSet<String> {
+    let text = world::annotation(object, names::SET_AT_RUN_TIME);
+    text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+}
+
+fn row(key: &str) -> Option<&'static Key> {
+    catalogue::broker_key(layers::listener_key(key).map_or(key, |(_, base)| base))
+}
+
+/// Returns whether the operator sets a key for all brokers at once.
+fn is_of_cluster(key: &str) -> bool {
+    layers::listener_key(key).is_none() && row(key).is_some_and(|row| row.update == Update::ClusterWide)
+}
+
+/// Returns whether two strings are the same value of a key.
+fn is_same(row: &Key, one: Option<&str>, other: Option<&str>) -> bool {
+    match (one, other) {
+        (Some(one), Some(other)) => {
+            one == other || matches!((row.parse(one), row.parse(other)), (Ok(one), Ok(other)) if one == other)
+        }
+        (None, None) => true,
+        // Brokers may describe a key without a default as an empty string.
+        (None, Some(text)) | (Some(text), None) => text.is_empty() && row.default == Default::Null,
+    }
+}

@@ -1,0 +1,357 @@
+//! Removes nodes from a cluster: those beyond their pool's replica count, and those of a deleted pool.
+//!
+//! A node leaves in steps: it is cordoned, its partitions move to other brokers (`drain`), it stops voting, its pod is
+//! deleted, and it is unregistered. Each plan derives the next step from the brokers and Kubernetes, so any step can be
+//! interrupted, and a node that is wanted again stays. The pool's ConfigMap lists the node until the last step.
+
+mod drain;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_crds::Kafka;
+use ottla_model::finding::Findings;
+use ottla_model::{ObjectKey, ObjectKind, names};
+use ottla_vocabulary::{NodeId, Timestamp};
+use serde_json::{Value, json};
+
+use crate::access::{self, Access};
+use crate::model::{Cluster, Departing, Node};
+use crate::plan::{Action, Wait};
+use crate::question::{Assignments, Inquiry, Members};
+use crate::rules::{new_disks, reconfigure};
+use crate::validate;
+use crate::world::{self, World};
+
+/// The interval at which brokers are polled for the progress of moves, which no watch reports.
+pub(crate) const INTERVAL_MS: i64 = 5_000;
+
+/// The next steps of all nodes that are leaving.
+#[derive(Debug, Default)]
+pub(crate) struct Removal {
+    /// The actions. They come first in the plan, because a node may leave its ConfigMap only after it was unregistered.
+    pub(crate) actions: Vec<Action>,
+    /// The conditions that leaving nodes wait for.
+    pub(crate) waits: Vec<Wait>,
+    /// Objects of deleted pools that their nodes still need.
+    pub(crate) held: BTreeSet<ObjectKey>,
+    /// When to plan again.
+    pub(crate) again_at: Option<Timestamp>,
+    /// The brokers that the balancer is to empty.
+    draining: BTreeSet<NodeId>,
+    /// The brokers that take no new replicas.
+    cordoned: BTreeSet<NodeId>,
+}
+
+/// Decides the next steps, and removes nodes from the pools of `cluster` once they have left.
+pub(crate) fn decide(
+    kafka: &Kafka,
+    cluster: &mut Cluster,
+    inquiry: &Inquiry<'_>,
+    now: Timestamp,
+    findings: &mut Findings,
+) -> Removal {
+    let deleted = deleted_pools(cluster, inquiry.world);
+    cluster.departing = departing(cluster, &deleted, inquiry.world);
+    let leaving = cluster.pools.iter().flat_map(|pool| &pool.nodes[pool.wanted..]).map(|node| (node.id, &node.pod));
+    let of_deleted = deleted.values().flatten().map(|node| (node.id, &node.pod));
+    let leaving: BTreeMap<NodeId, String> = leaving.chain(of_deleted).map(|(id, pod)| (id, pod.clone())).collect();
+    let Some(first) = leaving.values().next() else { return Removal::default() };
+    // Until the brokers say otherwise, those that are cordoned stay so.
+    let is_cordoned = |pod: &str| inquiry.world.named(ObjectKind::Pod, pod).and_then(reconfigure::is_cordoned);
+    let cordoned = leaving.iter().filter(|(_, pod)| is_cordoned(pod) == Some(true)).map(|(id, _)| *id);
+    let cordoned: BTreeSet<NodeId> = cordoned.collect();
+    let mut removal = Removal { draining: cordoned.clone(), cordoned, ..Removal::default() };
+    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
+    let is_forced = kafka.annotation(names::SKIP_SCALE_DOWN_CHECK) == Some("true");
+    let unknown = Assignments::default();
+    let departure = |assignments, members| Departure {
+        cluster,
+        leaving: &leaving,
+        deleted: &deleted,
+        assignments,
+        members,
+        access: &access,
+        inquiry,
+    };
+    let has_votes = cluster.departing.iter().any(|node| node.is_controller)
+        || cluster.pools.iter().any(|pool| pool.is_controller && pool.wanted < pool.nodes.len());
+    let mut reachable = Some(&access);
+    let needed = match (inquiry.assignments(access.clone()), inquiry.members(access.clone())) {
+        (Some(Ok(assignments)), Some(Ok(members))) => {
+            departure(assignments, members).decide(is_forced, &mut removal, findings)
+        }
+        // Forcing gives up replicas but never votes, because the quorum depends on them.
+        (Some(Err(_)), Some(Ok(members))) if is_forced => {
+            departure(&unknown, members).decide(true, &mut removal, findings)
+        }
+        (_, Some(Err(_))) if is_forced && !has_votes => {
+            // Unregistering would fail, and delay the pool's other changes, which may be what repairs the brokers.
+            reachable = None;
+            BTreeSet::new()
+        }
+        (Some(Err(why)), _) | (_, Some(Err(why))) => {
+            let what = format!("the brokers say which partitions it holds: {why}");
+            removal.waits.push(Wait::Removal(first.clone(), what));
+            removal.again_at = Some(Timestamp(now.0 + INTERVAL_MS));
+            stand_still(cluster, deleted.keys(), inquiry.world, &mut removal);
+            return removal.record_in(cluster);
+        }
+        _ => leaving.keys().copied().collect(),
+    };
+    take_from_pools(cluster, &needed, reachable, inquiry.world, &mut removal);
+    for (pool, nodes) in &deleted {
+        release(cluster, pool, nodes, &needed, reachable, inquiry, &mut removal);
+    }
+    removal.again_at = (!removal.waits.is_empty()).then(|| Timestamp(now.0 + INTERVAL_MS));
+    removal.record_in(cluster)
+}
+
+impl Removal {
+    /// Tells the later stages and the balancer which brokers are being emptied.
+    fn record_in(mut self, cluster: &mut Cluster) -> Removal {
+        cluster.upkeep.draining = std::mem::take(&mut self.draining);
+        cluster.upkeep.cordoned = std::mem::take(&mut self.cordoned);
+        self
+    }
+}
+
+/// Returns the nodes of deleted pools, for a plan that removes none.
+pub(crate) fn find_departing(cluster: &Cluster, world: &World) -> Vec<Departing> {
+    departing(cluster, &deleted_pools(cluster, world), world)
+}
+
+/// Returns the nodes of deleted pools, by pool.
+fn deleted_pools(cluster: &Cluster, world: &World) -> BTreeMap<String, Vec<Node>> {
+    let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
+    let sets = world.of_kind(ObjectKind::StatefulSet).map(|(_, set)| set);
+    let ours = configs.chain(sets).filter(|body| world::has_our_labels(body, &cluster.name));
+    let names: BTreeSet<&str> = ours.filter_map(|body| world::label(body, names::POOL_NAME)).collect();
+    let deleted = names.into_iter().filter(|name| cluster.pools.iter().all(|pool| pool.name != *name));
+    deleted.map(|name| (name.to_owned(), validate::started_nodes(&cluster.name, name, world))).collect()
+}
+
+/// Returns the nodes of deleted pools whose roles are still known.
+fn departing(cluster: &Cluster, deleted: &BTreeMap<String, Vec<Node>>, world: &World) -> Vec<Departing> {
+    let mut departing = Vec::new();
+    for (pool, nodes) in deleted {
+        let Some([is_broker, is_controller]) = validate::present_roles(&cluster.name, pool, world) else { continue };
+        let of_node = |node: &Node| Departing { id: node.id, pod: node.pod.clone(), is_broker, is_controller };
+        departing.extend(nodes.iter().map(of_node));
+    }
+    departing
+}
+
+/// The leaving nodes, and the brokers' view of the cluster.
+struct Departure<'a> {
+    cluster: &'a Cluster,
+    leaving: &'a BTreeMap<NodeId, String>,
+    deleted: &'a BTreeMap<String, Vec<Node>>,
+    assignments: &'a Assignments,
+    members: &'a Members,
+    access: &'a Access,
+    inquiry: &'a Inquiry<'a>,
+}
+
+impl Departure<'_> {
+    /// Decides what the brokers have to do next. Returns the nodes that are still needed.
+    fn decide(&self, is_forced: bool, removal: &mut Removal, findings: &mut Findings) -> BTreeSet<NodeId> {
+        let mut needed = match is_forced {
+            true => {
+                removal.draining.clear();
+                BTreeSet::new()
+            }
+            false => self.drain(removal, findings),
+        };
+        let voting = self.leaving.keys().copied().filter(|id| self.members.voters.contains_key(id));
+        let voting: BTreeSet<NodeId> = voting.collect();
+        if let Some(node) = self.next_to_retire(&needed, &voting) {
+            self.remove_voter(node, removal);
+        }
+        needed.extend(voting);
+        needed
+    }
+
+    /// Returns the next voter to remove: one whose pod can stop right afterwards. The others keep voting until their
+    /// turn, because a controller without a vote is not ready and soon asks to rejoin.
+    fn next_to_retire(&self, hosting: &BTreeSet<NodeId>, voting: &BTreeSet<NodeId>) -> Option<NodeId> {
+        let is_empty = |node: &&Node| !hosting.contains(&node.id);
+        // A StatefulSet removes its last pods first, and a deleted one removes all of them.
+        let of_pools = self.cluster.pools.iter().map(|pool| &pool.nodes[pool.wanted..]);
+        let last = of_pools.flat_map(|leaving| leaving.iter().rev().take_while(is_empty));
+        let of_deleted = self.deleted.values().filter(|nodes| nodes.iter().all(|node| is_empty(&node)));
+        let next = last.chain(of_deleted.flatten()).map(|node| node.id);
+        next.into_iter().find(|id| voting.contains(id))
+    }
+
+    /// Removes one voter, provided that all remaining controllers vote and are ready. In a smaller quorum, each of them
+    /// matters more.
+    fn remove_voter(&self, node: NodeId, removal: &mut Removal) {
+        let pod = &self.leaving[&node];
+        let controllers = self.cluster.pools.iter().filter(|pool| pool.is_controller);
+        let mut staying = controllers.flat_map(|pool| &pool.nodes[..pool.wanted]);
+        let is_missing = |other: &&Node| {
+            let pod = self.inquiry.world.named(ObjectKind::Pod, &other.pod);
+            !self.members.voters.contains_key(&other.id) || !pod.is_some_and(world::is_ready)
+        };
+        if let Some(other) = staying.find(is_missing) {
+            removal.waits.push(Wait::Removal(pod.clone(), format!("controller {} votes and is ready", other.pod)));
+            return;
+        }
+        let (pod, access, directory) = (pod.clone(), self.access.clone(), self.members.voters[&node].directory);
+        removal.waits.push(Wait::Removal(pod.clone(), "it has left the quorum".to_owned()));
+        removal.actions.push(Action::RemoveVoter { pod, access, node, directory });
+    }
+}
+
+/// Keeps everything as it is while brokers do not answer. In particular, a pod that was just stopped is not started
+/// again.
+fn stand_still<'a>(
+    cluster: &mut Cluster,
+    deleted: impl Iterator<Item = &'a String>,
+    world: &World,
+    removal: &mut Removal,
+) {
+    for pool in &mut cluster.pools {
+        let set = names::pool(&cluster.name, &pool.name);
+        let Some(body) = world.named(ObjectKind::StatefulSet, &set) else { continue };
+        let made = validate::pods_made((&set, body));
+        let last = pool.nodes.iter().rposition(|node| made.iter().any(|(pod, _)| *pod == node.pod));
+        pool.started = pool.started.min(pool.wanted).max(last.map_or(0, |last| last + 1));
+    }
+    for pool in deleted {
+        let config = ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, pool));
+        removal.held.extend([config, ObjectKind::StatefulSet.named(names::pool(&cluster.name, pool))]);
+    }
+}
+
+/// Stops the last nodes of each pool once they are no longer needed, and unregisters those that have stopped.
+fn take_from_pools(
+    cluster: &mut Cluster,
+    needed: &BTreeSet<NodeId>,
+    access: Option<&Access>,
+    world: &World,
+    removal: &mut Removal,
+) {
+    let (name, owner) = (&cluster.name, &cluster.owner.uid);
+    for pool in &mut cluster.pools {
+        let last = pool.nodes.iter().rposition(|node| needed.contains(&node.id)).map_or(0, |last| last + 1);
+        pool.started = pool.started.min(last.max(pool.wanted));
+        let set = names::pool(name, &pool.name);
+        let config = ObjectKind::ConfigMap.named(names::pool_config(name, &pool.name));
+        while let Some(node) = pool.nodes.get(pool.started.max(pool.wanted)..).and_then(<[Node]>::last) {
+            if !has_stopped(&set, node, world) {
+                removal.waits.push(Wait::Removal(node.pod.clone(), "it has stopped".to_owned()));
+                break;
+            }
+            if delete_claims(name, owner, node, world, removal) {
+                break;
+            }
+            let Some(access) = access else {
+                removal.waits.push(wait_to_unregister(node));
+                break;
+            };
+            forget(node, &config, access, removal);
+            pool.nodes.pop();
+        }
+    }
+}
+
+/// Removes the nodes of a deleted pool. They stop together once none of them is needed. Their StatefulSet outlives them,
+/// because a broker that is not cordoned can get a new topic until it has stopped, and must then return.
+fn release(
+    cluster: &Cluster,
+    pool: &str,
+    nodes: &[Node],
+    needed: &BTreeSet<NodeId>,
+    access: Option<&Access>,
+    inquiry: &Inquiry<'_>,
+    removal: &mut Removal,
+) {
+    let world = inquiry.world;
+    let set = names::pool(&cluster.name, pool);
+    let config = ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, pool));
+    // On one machine, only the deletion of a StatefulSet stops its nodes.
+    let scalable = world.named(ObjectKind::StatefulSet, &set).filter(|_| cluster.platform.machine().is_none());
+    let is_empty = scalable.map(|body| body["spec"]["replicas"] == 0);
+    if nodes.iter().any(|node| needed.contains(&node.id)) {
+        removal
+            .actions
+            .extend((is_empty == Some(true)).then(|| scale(&set, nodes.len(), "its nodes are needed again")));
+        removal.held.extend([config, ObjectKind::StatefulSet.named(set)]);
+        return;
+    }
+    if let Some(node) = nodes.iter().find(|node| !has_stopped(&set, node, world)) {
+        removal.waits.push(Wait::Removal(node.pod.clone(), "it has stopped".to_owned()));
+        if world.named(ObjectKind::StatefulSet, &set).is_none() {
+            // Without a StatefulSet, nothing else deletes these pods.
+            let pods = nodes.iter().filter_map(|node| Some((&node.pod, world.named(ObjectKind::Pod, &node.pod)?)));
+            let running =
+                pods.filter(|(_, pod)| world::has_our_labels(pod, &cluster.name) && !world::is_terminating(pod));
+            let delete = |(name, pod): (&String, &Value)| Action::Delete {
+                key: ObjectKind::Pod.named(name),
+                uid: world::uid(pod).to_owned(),
+            };
+            removal.actions.extend(running.map(delete));
+        }
+        removal.actions.extend((is_empty == Some(false)).then(|| scale(&set, 0, "its nodes stop")));
+        removal.held.extend(scalable.map(|_| ObjectKind::StatefulSet.named(&set)));
+        removal.held.insert(config);
+        return;
+    }
+    // The ConfigMap is the only record of the pool, so it is deleted last.
+    let certificates = ObjectKind::Secret.named(names::pool_certificates(&cluster.name, pool));
+    if let Some(secret) = inquiry.object(&certificates).filter(|secret| world::has_our_labels(secret, &cluster.name)) {
+        removal.actions.push(Action::Delete { key: certificates, uid: world::uid(secret).to_owned() });
+        removal.held.insert(config);
+        return;
+    }
+    let has_claims = |node: &&Node| delete_claims(&cluster.name, &cluster.owner.uid, node, world, removal);
+    // Unlike `any`, `count` visits every node.
+    if 0 < nodes.iter().filter(has_claims).count() {
+        removal.held.insert(config);
+        return;
+    }
+    let Some(access) = access else {
+        removal.waits.extend(nodes.iter().map(wait_to_unregister));
+        removal.held.insert(config);
+        return;
+    };
+    nodes.iter().for_each(|node| forget(node, &config, access, removal));
+}
+
+/// Sets the size of the StatefulSet of a deleted pool, which is not rendered.
+fn scale(set: &str, replicas: usize, because: &str) -> Action {
+    let (key, patch) = (ObjectKind::StatefulSet.named(set), json!({"spec": {"replicas": replicas}}));
+    Action::Patch { key, patch, because: because.to_owned() }
+}
+
+/// Returns whether a node's pod is gone and its StatefulSet will not create it again.
+fn has_stopped(set: &str, node: &Node, world: &World) -> bool {
+    let made = world.named(ObjectKind::StatefulSet, set).map(|body| validate::pods_made((set, body)));
+    let is_made = made.is_some_and(|pods| pods.iter().any(|(pod, _)| *pod == node.pod));
+    !is_made && world.named(ObjectKind::Pod, &node.pod).is_none()
+}
+
+/// Deletes a node's claims that have `deleteClaim`. Returns whether there are any. The node stays recorded until then,
+/// because nothing else refers to them.
+fn delete_claims(cluster: &str, owner: &str, node: &Node, world: &World, removal: &mut Removal) -> bool {
+    let goes = |claim: &Value| world::has_our_labels(claim, cluster) && world::is_owned_by(claim, owner);
+    let claims = new_disks::delete_claims(node, world, goes);
+    let has_any = !claims.is_empty();
+    if has_any {
+        removal.waits.push(Wait::Removal(node.pod.clone(), "its claims are deleted".to_owned()));
+        removal.actions.extend(claims);
+    }
+    has_any
+}
+
+/// Returns the wait of a stopped node while no broker answers.
+fn wait_to_unregister(node: &Node) -> Wait {
+    Wait::Removal(node.pod.clone(), "a broker answers and can unregister it".to_owned())
+}
+
+/// Unregisters a node.
+fn forget(node: &Node, config: &ObjectKey, access: &Access, removal: &mut Removal) {
+    let (pod, access, config) = (node.pod.clone(), access.clone(), config.clone());
+    removal.actions.push(Action::Unregister { pod, access, node: node.id, config });
+}

@@ -1,0 +1,233 @@
+//! Removes a volume from running nodes.
+//!
+//! All nodes of a pool keep the volume until it is empty on each of them, because a pod that is recreated in the
+//! meantime must find its replicas. The brokers cordon the volume (`cordoned.log.dirs`, set by `reconfigure`) and move
+//! its replicas to their other volumes. Then the StatefulSet is recreated without it, and the pods are restarted one at
+//! a time. Finally, claims with `deleteClaim` are deleted.
+//!
+//! Each plan derives the next step from the brokers and Kubernetes. The volume cannot be added again while any pod
+//! still has it.
+
+mod moves;
+
+use std::collections::BTreeSet;
+
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::{ObjectKind, names};
+use ottla_vocabulary::Timestamp;
+use serde_json::Value;
+
+use self::moves::Moves;
+use crate::access;
+use crate::model::{Cluster, Node, Pool, Storage, Volume, VolumeSource};
+use crate::plan::{Action, Wait};
+use crate::question::{Inquiry, ObservedDirectory};
+use crate::render;
+use crate::rules::removal::INTERVAL_MS;
+use crate::rules::{add_volume, new_disks, roll};
+use crate::world::{self, World};
+
+/// The next steps for all volumes that are being removed.
+#[derive(Debug, Default)]
+pub(crate) struct VolumeRemoval {
+    /// Commands to brokers to move replicas to their other volumes.
+    pub(crate) moves: Vec<Action>,
+    /// Actions that delete or annotate claims.
+    pub(crate) claims: Vec<Action>,
+    /// The waits for volumes to drain.
+    pub(crate) waits: Vec<Wait>,
+    /// Pods whose restart would take away a volume that still has replicas.
+    pub(crate) occupied: BTreeSet<String>,
+    /// When to plan again.
+    pub(crate) again_at: Option<Timestamp>,
+}
+
+/// Decides the next steps, and removes volumes from a pool's storage once they are empty on all of its nodes.
+pub(crate) fn decide(
+    cluster: &mut Cluster,
+    inquiry: &Inquiry<'_>,
+    now: Timestamp,
+    findings: &mut Findings,
+) -> VolumeRemoval {
+    let mut volume_removal = VolumeRemoval::default();
+    for place in 0..cluster.pools.len() {
+        let pool = &cluster.pools[place];
+        // All nodes drain concurrently, so this must not stop at the first one with data. Nodes that are not running
+        // count too.
+        let full =
+            pool.nodes.iter().filter(|node| !empty(cluster, pool, node, inquiry, now, &mut volume_removal, findings));
+        let full = full.count();
+        let mut removed = remembered(&cluster.name, pool, inquiry.world);
+        if full == 0 && !pool.leaving.is_empty() {
+            removed.extend(take_leaving(&mut cluster.pools[place], inquiry.world));
+        }
+        let pool = &cluster.pools[place];
+        removed.retain(|volume| settle_claims(cluster, pool, *volume, inquiry.world, &mut volume_removal.claims));
+        cluster.pools[place].removed = removed;
+    }
+    volume_removal.again_at = (!volume_removal.waits.is_empty()).then(|| Timestamp(now.0 + INTERVAL_MS));
+    volume_removal
+}
+
+/// Returns the value of `cordoned.log.dirs` for a pod: the directories that must get no new replicas.
+pub(crate) fn cordoned(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value) -> Option<String> {
+    let directories: Vec<String> = directories(cluster, pool, node, pod).into_iter().collect();
+    (!directories.is_empty()).then(|| directories.join(","))
+}
+
+/// Returns the volumes that the pods of a pool have.
+pub(crate) fn volumes_in_use(cluster: &str, pool: &str, world: &World) -> BTreeSet<Option<i64>> {
+    let is_of_pool =
+        |pod: &&Value| world::has_our_labels(pod, cluster) && world::label(pod, names::POOL_NAME) == Some(pool);
+    world.of_kind(ObjectKind::Pod).map(|(_, pod)| pod).filter(is_of_pool).flat_map(render::volumes_of).collect()
+}
+
+/// Returns the log directories that a pod is going to lose.
+fn directories(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value) -> BTreeSet<String> {
+    let stays = |id: &Option<i64>| pool.storage.ids().contains(id) && !pool.leaving.contains(id);
+    let volumes = render::volumes_of(pod).into_iter().filter(|id| !stays(id));
+    volumes.map(|id| cluster.platform.log_directory(&node.pod, id, &node.id.to_string())).collect()
+}
+
+/// Drains the volumes that a pod is going to lose. Returns whether they are empty.
+fn empty(
+    cluster: &Cluster,
+    pool: &Pool,
+    node: &Node,
+    inquiry: &Inquiry<'_>,
+    now: Timestamp,
+    volume_removal: &mut VolumeRemoval,
+    findings: &mut Findings,
+) -> bool {
+    if !pool.is_broker {
+        return true;
+    }
+    let pod = inquiry.world.named(ObjectKind::Pod, &node.pod);
+    let is_ready = pod.is_some_and(|pod| world::is_ready(pod) && !world::is_terminating(pod));
+    if !is_ready && pool.leaving.iter().all(|volume| was_never_there(pool, node, *volume, inquiry.world)) {
+        return true;
+    }
+    let Some(pod) = pod.filter(|pod| !world::is_terminating(pod)) else { return false };
+    let directories = directories(cluster, pool, node, pod);
+    if directories.is_empty() {
+        return true;
+    }
+    // A starting pod is awaited anyway. A pod that gets another volume first may need that space.
+    if (!is_ready && !roll::cannot_start(pod, now)) || add_volume::lacks_volume(pool, pod) {
+        return false;
+    }
+    let emptied = match is_ready {
+        true => relocate(cluster, (pool, node), &directories, inquiry, volume_removal, findings),
+        // This very volume may be what keeps the pod from starting.
+        false => new_disks::check_elsewhere(cluster, node, inquiry),
+    };
+    let Err(awaited) = emptied else { return true };
+    volume_removal.waits.extend(awaited.map(|what| Wait::Volume(node.pod.clone(), what)));
+    // While the volume still belongs to the storage, a restarted pod keeps it.
+    if is_ready && pool.leaving.is_empty() {
+        volume_removal.occupied.insert(node.pod.clone());
+    }
+    false
+}
+
+/// Returns whether a node never had a volume, for example because its claim could not be bound.
+fn was_never_there(pool: &Pool, node: &Node, volume: Option<i64>, world: &World) -> bool {
+    let claim = names::claim(&names::volume(volume), &node.pod);
+    let is_claimed = |one: &Volume| one.id == volume && matches!(one.source, VolumeSource::Claim { .. });
+    match pool.storage.volumes.iter().any(is_claimed) {
+        true => !world.named(ObjectKind::PersistentVolumeClaim, &claim).is_some_and(world::is_bound),
+        false => world.named(ObjectKind::Pod, &node.pod).is_none(),
+    }
+}
+
+/// Moves all replicas out of these directories. If any remain, the error describes what to wait for.
+fn relocate(
+    cluster: &Cluster,
+    (pool, node): (&Pool, &Node),
+    leaving: &BTreeSet<String>,
+    inquiry: &Inquiry<'_>,
+    volume_removal: &mut VolumeRemoval,
+    findings: &mut Findings,
+) -> Result<(), Option<String>> {
+    let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
+    let found = match inquiry.directories(access.clone()) {
+        None => return Err(None),
+        Some(Err(why)) => return Err(Some(format!("its broker reports the volume's contents: {why}"))),
+        Some(Ok(found)) => found,
+    };
+    let (from, to): (Vec<&ObservedDirectory>, Vec<_>) = found.iter().partition(|one| leaving.contains(&one.path));
+    if from.iter().any(|directory| directory.is_offline) {
+        return new_disks::check_elsewhere(cluster, node, inquiry);
+    }
+    if from.iter().any(|directory| !directory.is_cordoned) {
+        return Err(Some("its broker has cordoned it".to_owned()));
+    }
+    let Moves { left, targets, unplaceable } = moves::decide(node.id, &from, &to);
+    if left == 0 {
+        return Ok(());
+    }
+    if let Some((partition, bytes)) = unplaceable {
+        let message = format!(
+            "a volume of pod {} is not removed: partition {partition} has {} MiB, and no other volume of the pod has room for it. \
+             Make one larger{}",
+            node.pod,
+            bytes >> 20,
+            if pool.leaving.is_empty() { "" } else { ", or keep the volume" }
+        );
+        findings.warn(&Subject::Kafka, Reason::KafkaStorage, message);
+        return Err(None);
+    }
+    if !targets.is_empty() {
+        volume_removal.moves.push(Action::Relocate { pod: node.pod.clone(), access, partitions: targets });
+    }
+    Err(Some(format!("{left} partitions have moved to its other volumes")))
+}
+
+/// Returns the previously removed volumes that may still have claims.
+fn remembered(cluster: &str, pool: &Pool, world: &World) -> BTreeSet<Option<i64>> {
+    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(cluster, &pool.name));
+    let text = config.and_then(|config| world::annotation(config, names::REMOVED_VOLUMES));
+    let mut removed: BTreeSet<Option<i64>> = text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
+    removed.retain(|id| !pool.storage.ids().contains(id));
+    removed
+}
+
+/// Takes the leaving volumes out of the storage of a pool, and returns them.
+fn take_leaving(pool: &mut Pool, world: &World) -> BTreeSet<Option<i64>> {
+    let leaving = std::mem::take(&mut pool.leaving);
+    let metadata = pool.storage.metadata_volume();
+    let staying = pool.storage.volumes.iter().filter(|volume| !leaving.contains(&volume.id));
+    pool.storage = Storage::new(staying.cloned().collect(), metadata);
+    pool.storage_now = add_volume::storage_of_new_pods(pool, world);
+    leaving
+}
+
+/// Deletes the claims of a removed volume if they have `deleteClaim`, and marks the others as empty. Each claim waits
+/// until its pod no longer uses it. Returns whether any claims remain to be handled.
+fn settle_claims(
+    cluster: &Cluster,
+    pool: &Pool,
+    volume: Option<i64>,
+    world: &World,
+    actions: &mut Vec<Action>,
+) -> bool {
+    let goes =
+        |claim: &Value| world::has_our_labels(claim, &cluster.name) && world::is_owned_by(claim, &cluster.owner.uid);
+    let mut is_left = false;
+    for node in &pool.nodes {
+        let name = names::claim(&names::volume(volume), &node.pod);
+        let key = ObjectKind::PersistentVolumeClaim.named(name);
+        let is_marked = |claim: &Value| world::annotation(claim, names::EMPTIED) == Some("true");
+        let Some(claim) = world.get(&key).filter(|claim| goes(claim) || !is_marked(claim)) else { continue };
+        is_left = true;
+        let pod = world.named(ObjectKind::Pod, &node.pod);
+        if world::is_terminating(claim) || pod.is_some_and(|pod| render::volumes_of(pod).contains(&volume)) {
+            continue;
+        }
+        actions.push(match goes(claim) {
+            true => Action::Delete { key, uid: world::uid(claim).to_owned() },
+            false => Action::Annotate { key, annotation: names::EMPTIED, value: Some("true".to_owned()) },
+        });
+    }
+    is_left
+}

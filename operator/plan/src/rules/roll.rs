@@ -1,0 +1,379 @@
+//! Rolling restarts: which pods need a restart and why, and whether one may be restarted now.
+//!
+//! Takes the validated cluster and the world, and returns at most one restart, or else the conditions to wait for. The
+//! StatefulSets use `OnDelete`, so a pod gets the current template only after it is deleted.
+
+mod controllers;
+mod crashes;
+pub(crate) mod spare;
+
+use core::fmt;
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
+use ottla_vocabulary::{NodeId, Timestamp};
+use serde_json::Value;
+
+use crate::model::{Cluster, Node, Pool};
+use crate::plan::{Action, Wait};
+use crate::progress::needs;
+use crate::question::Inquiry;
+use crate::rules::{add_volume, new_disks, resizing};
+use crate::world::{self, World};
+
+/// Why a pod is restarted; the names are those of Strimzi's events.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RestartReason {
+    /// Its configuration has changed.
+    ConfigChangeRequiresRestart,
+    /// It was created from an older template.
+    PodHasOldRevision,
+    /// The cluster CA has a new key, and the pod's node is too old to report whether it has loaded it.
+    ClusterCaCertKeyReplaced,
+    /// The same for the clients CA.
+    ClientCaCertKeyReplaced,
+    /// A user asked for it by annotation.
+    ManualRollingUpdate,
+    /// A user asked for new disks by annotation.
+    NewDisks,
+    /// One of its volumes is gone for good.
+    VolumeLost,
+    /// Its volume was emptied while the pod lived, and only a new pod formats it.
+    VolumeEmpty,
+    /// One of its volumes has grown, and the file system grows only when it is mounted.
+    FileSystemResizeNeeded,
+    /// It changes between Strimzi and Ottla.
+    Adoption,
+}
+
+impl RestartReason {
+    /// Returns the reason used in the event that announces the restart.
+    pub const fn name(self) -> &'static str {
+        match self {
+            RestartReason::ConfigChangeRequiresRestart => "ConfigChangeRequiresRestart",
+            RestartReason::PodHasOldRevision => "PodHasOldRevision",
+            RestartReason::ClusterCaCertKeyReplaced => "ClusterCaCertKeyReplaced",
+            RestartReason::ClientCaCertKeyReplaced => "ClientCaCertKeyReplaced",
+            RestartReason::ManualRollingUpdate => "ManualRollingUpdate",
+            RestartReason::NewDisks => "NewDisks",
+            RestartReason::VolumeLost => "VolumeLost",
+            RestartReason::VolumeEmpty => "VolumeEmpty",
+            RestartReason::FileSystemResizeNeeded => "FileSystemResizeNeeded",
+            RestartReason::Adoption => "Adoption",
+        }
+    }
+}
+
+impl fmt::Display for RestartReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            RestartReason::ConfigChangeRequiresRestart => "its configuration has changed",
+            RestartReason::PodHasOldRevision => "it was made from an older template",
+            RestartReason::ClusterCaCertKeyReplaced => "the key of the cluster CA was replaced",
+            RestartReason::ClientCaCertKeyReplaced => "the key of the clients CA was replaced",
+            RestartReason::ManualRollingUpdate => "an annotation asks for it",
+            RestartReason::NewDisks => "an annotation asks for new disks",
+            RestartReason::VolumeLost => "a volume is lost, so it gets a new one and copies its replicas back",
+            RestartReason::VolumeEmpty => "a volume is empty, so it formats it and copies its replicas back",
+            RestartReason::FileSystemResizeNeeded => "a volume's file system grows only when it is mounted again",
+            RestartReason::Adoption => "an adoption, or its return, has changed its entry in the StrimziPodSet",
+        })
+    }
+}
+
+/// The inputs of restart decisions besides the cluster and the world.
+pub(crate) struct Inputs {
+    /// Objects that are about to change.
+    pub(crate) pending: BTreeSet<ObjectKey>,
+    /// Pods whose brokers cannot apply a changed setting at run time.
+    pub(crate) restarts: BTreeSet<String>,
+    /// Pods whose restart would take away a volume that still has replicas.
+    pub(crate) occupied: BTreeSet<String>,
+    /// Pods for which only a restart proves that they have a CA's new key.
+    pub(crate) new_keys: BTreeMap<String, RestartReason>,
+    /// The founder's pod, if it is waiting to join a cluster that does not exist.
+    pub(crate) outdated: Option<String>,
+    /// The current time.
+    pub(crate) now: Timestamp,
+}
+
+/// The next step of a rolling restart.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Roll {
+    /// The one restart that may be done now.
+    pub(crate) step: Option<Action>,
+    /// Claims that are deleted before a restart.
+    pub(crate) claims: Vec<Action>,
+    /// The conditions to wait for.
+    pub(crate) waits: Vec<Wait>,
+    /// The time of a deferred restart.
+    pub(crate) restart_at: Option<Timestamp>,
+    /// When to plan again for any other reason.
+    pub(crate) again_at: Option<Timestamp>,
+}
+
+/// How long a running but unready pod is left alone: it may be recovering its logs, or only appear to be down. This is
+/// also the interval between restarts of such pods.
+pub(crate) const RECOVERY_MS: i64 = 300_000;
+
+/// A pod that has to be restarted.
+struct Due<'a> {
+    pool: &'a Pool,
+    node: &'a Node,
+    pod: &'a Value,
+    reasons: Vec<RestartReason>,
+}
+
+/// Decides the next restart. A pool is skipped if its StatefulSet or one of its dependencies is in `pending`, because
+/// its pods would be recreated from objects that are about to change. Other pending objects delay nothing.
+pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs, inquiry: &Inquiry<'_>) -> Roll {
+    let world = inquiry.world;
+    let mut roll = Roll::default();
+    let mut due = Vec::new();
+    for pool in &cluster.pools {
+        if let Some(set) = stateful_set(cluster, pool, objects) {
+            due.extend(examine_pool(pool, set, objects, inputs, world, &mut roll));
+        }
+    }
+    roll.waits.retain(|wait| !wait.pod().is_some_and(|pod| cluster.upkeep.is_emptied(pod)));
+    // One at a time. Nodes that are down come first, because restarting them costs no availability. Controllers come
+    // before the brokers that depend on them, and the active controller is the last of them.
+    let active = active_controller(cluster, &due, inquiry);
+    let is_active = |due: &Due<'_>| Some(due.node.id) == active;
+    due.sort_by_key(|due| (world::is_ready(due.pod), !due.pool.is_controller, is_active(due), due.node.id));
+    let idle_since = idle_since(cluster, world);
+    let mut reason_to_wait = None;
+    for next in due {
+        let is_running = !world::is_ready(next.pod)
+            && !is_stuck(next.pod)
+            && inputs.outdated.as_deref() != Some(next.node.pod.as_str());
+        if let Some(again_at) = idle_since.map(|since| Timestamp(since.0 + RECOVERY_MS)).filter(|_| is_running)
+            && inputs.now < again_at
+        {
+            roll.again_at = Some(again_at);
+            continue;
+        }
+        let mut waits = roll.waits.clone();
+        waits.retain(|wait| !(next.pool.is_controller && controllers::may_cause(cluster, wait, world, inputs.now)));
+        let is_available = spare::check_availability(cluster, &next, is_running, &waits, inquiry);
+        let check_copies = |()| match next.reasons.contains(&RestartReason::VolumeEmpty) {
+            true => new_disks::check_dispensable(cluster, next.pool, next.node, inquiry),
+            false => new_disks::check_copies(cluster, next.pool, next.node, next.pod, inquiry),
+        };
+        let check_settled = |()| spare::check_settled(cluster, &next, world, inputs.now);
+        match is_available.and_then(check_copies).and_then(check_settled) {
+            Ok(()) => {
+                if new_disks::are_requested(next.pod) {
+                    roll.claims = new_disks::delete_claims(next.node, world, |_| true);
+                    // The restart follows once the claims are seen terminating.
+                    if !roll.claims.is_empty() {
+                        return roll;
+                    }
+                }
+                // The reason for the restart may be what keeps the pod from being ready, so do not wait for that.
+                roll.waits.retain(|wait| !matches!(wait, Wait::PodReady(name, _) if *name == next.node.pod));
+                let (pod, uid) = (next.node.pod.clone(), world::uid(next.pod).to_owned());
+                roll.step = Some(Action::RestartPod { pod, uid, reasons: next.reasons });
+                return roll;
+            }
+            Err(wait) => reason_to_wait = reason_to_wait.or(wait),
+        }
+    }
+    if let Some(Wait::Settling(_, _, end)) = reason_to_wait {
+        roll.again_at = Some(end);
+    }
+    roll.waits.extend(reason_to_wait);
+    roll
+}
+
+/// Returns the pods of a pool that need a restart, and adds the waits to `roll`.
+fn examine_pool<'a>(
+    pool: &'a Pool,
+    wanted: &Object,
+    objects: &[Object],
+    inputs: &Inputs,
+    world: &'a World,
+    roll: &mut Roll,
+) -> Vec<Due<'a>> {
+    let Inputs { pending, now, .. } = inputs;
+    let mut pods = pool.nodes.iter().map(|node| ObjectKind::Pod.named(&node.pod));
+    let is_changing = pending.contains(&wanted.key)
+        || needs(objects, &wanted.key).iter().any(|key| pending.contains(key))
+        || pods.any(|pod| pending.contains(&pod));
+    if !world.get(&wanted.key).is_some_and(is_observed) {
+        if !is_changing {
+            roll.waits.push(Wait::StatefulSetObserved(wanted.key.name.clone()));
+        } else {
+            // A node that is down holds back restarts in other pools, also while its StatefulSet is being replaced.
+            roll.waits.extend(pool.nodes.iter().take(pool.started).filter_map(|node| outage(node, world)));
+        }
+        return Vec::new();
+    }
+    let turn = world::annotation(&wanted.body, names::RESTART_AFTER).and_then(|text| text.parse().ok());
+    let turn = turn.map(Timestamp).filter(|turn| now < turn);
+    let mut due = Vec::new();
+    // Pods get an added volume in ordinal order, and none gets it while the StatefulSet is back on the old volumes; see
+    // `add_volume`.
+    let mut is_behind = pool.storage_now != pool.storage;
+    for node in pool.nodes.iter().take(pool.started) {
+        let Some(pod) = world.named(ObjectKind::Pod, &node.pod) else {
+            roll.waits.push(Wait::PodCreated(node.pod.clone()));
+            continue;
+        };
+        roll.waits.extend(outage(node, world));
+        if world::is_terminating(pod) {
+            continue;
+        }
+        let is_lacking = add_volume::lacks_volume(pool, pod);
+        let is_next = !(is_lacking && is_behind);
+        is_behind |= is_lacking;
+        let must_restart = inputs.restarts.contains(&node.pod);
+        let mut reasons = restart_reasons(&wanted.body, pod, must_restart, inputs.new_keys.get(&node.pod).copied());
+        reasons.extend(crashes::needs_format(pod).then_some(RestartReason::VolumeEmpty));
+        let must_remount = resizing::needs_remount(pod, world, *now);
+        reasons.extend(must_remount.then_some(RestartReason::FileSystemResizeNeeded));
+        if reasons.is_empty() || is_changing || !is_next || inputs.occupied.contains(&node.pod) {
+            continue;
+        }
+        match turn {
+            Some(turn)
+                if world::is_ready(pod)
+                    && !must_restart
+                    && !must_remount
+                    && !requests_restart(pod)
+                    && !new_disks::are_requested(pod) =>
+            {
+                roll.restart_at = Some(turn);
+            }
+            _ => due.push(Due { pool, node, pod, reasons }),
+        }
+    }
+    due
+}
+
+/// Returns the wait for a pod that exists and does not serve.
+fn outage(node: &Node, world: &World) -> Option<Wait> {
+    outage_of(&node.pod, world.named(ObjectKind::Pod, &node.pod)?)
+}
+
+/// Returns the wait for a pod, unless it serves.
+pub(crate) fn outage_of(name: &str, pod: &Value) -> Option<Wait> {
+    if world::is_terminating(pod) {
+        return Some(Wait::PodGone(name.to_owned()));
+    }
+    (!world::is_ready(pod)).then(|| Wait::PodReady(name.to_owned(), crashes::explain(pod, why_not_ready(pod))))
+}
+
+/// Propagates the restart requests of all pools.
+pub(crate) fn propagate_requests(cluster: &Cluster, world: &World) -> Vec<Action> {
+    let of_pool = |pool: &Pool| {
+        let pods = pool.nodes.iter().map(|node| node.pod.as_str());
+        propagate_request(&names::pool(&cluster.name, &pool.name), pods, world)
+    };
+    cluster.pools.iter().flat_map(of_pool).collect()
+}
+
+/// Copies a StatefulSet's restart request to its pods, and removes it once every pod has it. A pod's annotation
+/// disappears with the pod, so each pod is restarted once, however often the operator restarts.
+pub fn propagate_request<'a>(set: &str, pods: impl Iterator<Item = &'a str>, world: &World) -> Vec<Action> {
+    let (set, annotation) = (ObjectKind::StatefulSet.named(set), names::MANUAL_ROLLING_UPDATE);
+    if !world.get(&set).is_some_and(requests_restart) {
+        return Vec::new();
+    }
+    let pods = pods.map(|pod| ObjectKind::Pod.named(pod));
+    let pods = pods.filter(|key| world.get(key).is_some_and(|pod| !requests_restart(pod)));
+    let asked: Vec<Action> =
+        pods.map(|key| Action::Annotate { key, annotation, value: Some("true".to_owned()) }).collect();
+    if asked.is_empty() { vec![Action::Annotate { key: set, annotation, value: None }] } else { asked }
+}
+
+fn stateful_set<'a>(cluster: &Cluster, pool: &Pool, objects: &'a [Object]) -> Option<&'a Object> {
+    let key = ObjectKind::StatefulSet.named(names::pool(&cluster.name, &pool.name));
+    objects.iter().find(|object| object.key == key)
+}
+
+/// Returns whether an annotation of a pod or StatefulSet asks for a restart.
+pub fn requests_restart(object: &Value) -> bool {
+    names::is_true(world::annotation(object, names::MANUAL_ROLLING_UPDATE))
+}
+
+/// Returns the active controller, if several controllers are due for a restart.
+fn active_controller(cluster: &Cluster, due: &[Due<'_>], inquiry: &Inquiry<'_>) -> Option<NodeId> {
+    if due.iter().filter(|due| due.pool.is_controller && world::is_ready(due.pod)).count() < 2 {
+        return None;
+    }
+    controllers::quorum(cluster, inquiry)?.ok()?.active
+}
+
+/// Returns the latest time at which a running pod became unready.
+fn idle_since(cluster: &Cluster, world: &World) -> Option<Timestamp> {
+    let nodes = cluster.pools.iter().flat_map(|pool| &pool.nodes);
+    let pods = nodes.filter_map(|node| world.named(ObjectKind::Pod, &node.pod));
+    pods.filter(|pod| !world::is_ready(pod) && !is_stuck(pod)).map(world::ready_since).max()
+}
+
+/// Returns whether a pod's node is not running: the pod cannot be scheduled, or its containers cannot start or keep
+/// crashing. A node next to a broken sidecar still replicates and serves.
+pub(crate) fn is_stuck(pod: &Value) -> bool {
+    let mut containers = pod["status"]["containerStatuses"].as_array().into_iter().flatten();
+    let is_running = containers.any(|one| one["name"] == names::CONTAINER && one["state"]["running"].is_object());
+    !is_running && !why_not_ready(pod).is_empty()
+}
+
+/// Returns whether a pod is stuck rather than starting. Kubernetes gives the same reasons for a normal start as for a
+/// volume that cannot be mounted, so only time tells them apart.
+pub(crate) fn cannot_start(pod: &Value, now: Timestamp) -> bool {
+    let may_be_starting = matches!(why_not_ready(pod).as_str(), "PodInitializing" | "ContainerCreating");
+    is_stuck(pod) && !(may_be_starting && now.0 < world::ready_since(pod).0 + RECOVERY_MS)
+}
+
+/// Returns whether the StatefulSet controller has observed the latest spec, and so creates pods from the latest
+/// template.
+pub fn is_observed(stateful_set: &Value) -> bool {
+    let generation = stateful_set["metadata"]["generation"].as_i64().unwrap_or(0);
+    generation <= stateful_set["status"]["observedGeneration"].as_i64().unwrap_or(-1)
+}
+
+/// Returns why a pod must be restarted, given the wanted StatefulSet.
+pub fn restart_reasons(
+    wanted: &Value,
+    pod: &Value,
+    must_restart: bool,
+    new_key: Option<RestartReason>,
+) -> Vec<RestartReason> {
+    let template = &wanted["spec"]["template"];
+    let differs = |key: &str| world::annotation(template, key) != world::annotation(pod, key);
+    let mut reasons = Vec::new();
+    if must_restart || differs(names::CONFIGURATION_HASH) {
+        reasons.push(RestartReason::ConfigChangeRequiresRestart);
+    } else if differs(names::REVISION) {
+        reasons.push(RestartReason::PodHasOldRevision);
+    }
+    reasons.extend(new_key);
+    if requests_restart(pod) {
+        reasons.push(RestartReason::ManualRollingUpdate);
+    }
+    if new_disks::are_requested(pod) {
+        reasons.push(RestartReason::NewDisks);
+    }
+    reasons
+}
+
+/// Returns why a pod is not ready: it cannot be scheduled, or one of its containers is waiting.
+pub fn why_not_ready(pod: &Value) -> String {
+    let status = &pod["status"];
+    let conditions = status["conditions"].as_array().into_iter().flatten();
+    let unscheduled = conditions.into_iter().find(|c| c["type"] == "PodScheduled" && c["status"] == "False");
+    if let Some(condition) = unscheduled {
+        return reason_text(&condition["reason"], &condition["message"]);
+    }
+    let containers = ["initContainerStatuses", "containerStatuses"];
+    let mut containers = containers.iter().filter_map(|name| status[*name].as_array()).flatten();
+    let waiting = containers.find_map(|container| container["state"].get("waiting"));
+    waiting.map(|waiting| reason_text(&waiting["reason"], &waiting["message"])).unwrap_or_default()
+}
+
+fn reason_text(reason: &Value, message: &Value) -> String {
+    let parts: Vec<&str> = [reason, message].iter().filter_map(|part| part.as_str()).collect();
+    parts.join(": ")
+}

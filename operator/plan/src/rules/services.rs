@@ -1,0 +1,70 @@
+//! Warns when brokers cannot use an identity provider, a policy engine or the store of tiered storage.
+//!
+//! The operator never calls these services itself: it would have other network rules and trust than the brokers, and a manifest could
+//! make it call any address. Each broker reports its own failures.
+
+use std::collections::BTreeMap;
+
+use ottla_config::broker::service::FAILURES;
+use ottla_config::broker::tiered::STORE_FAILURES;
+use ottla_model::ObjectKind;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_vocabulary::Timestamp;
+
+use crate::model::{Authentication, Cluster, Listener};
+use crate::question::Inquiry;
+use crate::rules::tiered;
+use crate::{access, world};
+
+/// How often brokers are asked.
+const INTERVAL_MS: i64 = 30_000;
+
+/// Asks the brokers of a cluster that depends on such a service, and returns when to ask again.
+pub(crate) fn inspect(
+    cluster: &Cluster,
+    inquiry: &Inquiry<'_>,
+    now: Timestamp,
+    findings: &mut Findings,
+) -> Option<Timestamp> {
+    let listeners = cluster.listeners.iter().filter(|listener| uses_oauth(listener));
+    let mut fields: BTreeMap<String, String> = listeners
+        .map(|listener| (listener.prefix() + FAILURES, listener.path.field("authentication").to_string()))
+        .collect();
+    if cluster.authorization.as_ref().is_some_and(|authorization| !authorization.settings.is_empty()) {
+        fields.insert(FAILURES.to_owned(), "spec.kafka.authorization".to_owned());
+    }
+    if tiered::is_enabled(cluster) {
+        fields.insert(STORE_FAILURES.to_owned(), "spec.kafka.tieredStorage".to_owned());
+    }
+    if fields.is_empty() {
+        return None;
+    }
+    let mut failures = BTreeMap::new();
+    for node in cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes) {
+        if inquiry.world.named(ObjectKind::Pod, &node.pod).is_some_and(world::is_ready) {
+            let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
+            let reported = inquiry.settings(node.id, access, fields.keys().cloned().collect()).and_then(Result::ok);
+            let reported = reported.into_iter().flatten();
+            failures.extend(
+                reported.filter_map(|(key, setting)| Some((fields.get(key)?, (&node.pod, setting.value.as_ref()?)))),
+            );
+        }
+    }
+    for (field, (pod, error)) in failures {
+        let message = format!(
+            "{field}: pod {pod} reports that {error}; check the service, its URL, and the certificates and credentials for it"
+        );
+        findings.warn(&Subject::Kafka, Reason::ServiceUnavailable, message);
+    }
+    Some(Timestamp(now.0 + INTERVAL_MS))
+}
+
+fn uses_oauth(listener: &Listener) -> bool {
+    match &listener.authentication {
+        Authentication::OAuth { .. } => true,
+        Authentication::Custom { settings, .. } => {
+            settings.iter().any(|(key, value)| key.contains("oauth") || value.contains("oauth"))
+        }
+        _ => false,
+    }
+}
