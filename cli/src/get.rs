@@ -7,6 +7,7 @@ use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
 use ottla_crds::Kind;
 use ottla_local::{View, folder};
+use ottla_model::view::Status;
 use serde_json::{Value, json};
 
 use crate::clusters::{self, shown};
@@ -95,7 +96,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         (Format::Wide, ..) => {
             let ready = |document: &Value| {
                 let conditions = &document["status"];
-                let ready = ottla_plan::status::condition(conditions, "Ready").map(|ready| text(&ready["status"]));
+                let ready = Status::of(conditions).condition("Ready").map(|ready| ready.status().to_owned());
                 ready.unwrap_or_else(|| {
                     if conditions["conditions"].is_array() { "False".to_owned() } else { String::new() }
                 })

@@ -9,9 +9,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use ottla_model::names;
+use ottla_model::view::{Pod, Status};
 use ottla_plan::recovery::{self, Candidate, Contents, READER_PATH, RECOVERING, ReaderSettings, Recovery};
-use ottla_plan::rules::roll;
-use ottla_plan::status::condition;
 use ottla_plan::world;
 use serde_json::{Value, json};
 
@@ -149,7 +148,8 @@ fn read(
         let reader = candidate.reader();
         let started = wait(|| {
             let pod = kubectl.get(&["pod", &reader])?;
-            Ok((!world::is_ready(&pod)).then(|| format!("pod {reader} is not ready {}", roll::why_not_ready(&pod))))
+            let pod = Pod::of(&pod);
+            Ok((!pod.is_ready()).then(|| format!("pod {reader} is not ready {}", pod.why_not_ready())))
         });
         let command = ["exec", &reader, "--container", names::CONTAINER, "--", "/ottla-broker", "volume", READER_PATH];
         let output = started.and_then(|()| kubectl.run(&command));
@@ -252,8 +252,10 @@ fn start(kubectl: &Kubectl<'_>, cluster: &str, recovery: &Recovery) -> Result<()
         if status["phase"] == "Rejected" {
             bail!("{}", text(&status["conditions"][0]["message"]));
         }
-        let why = condition(status, "NotReady").map_or("no operator has seen it", |found| text(&found["message"]));
-        Ok(condition(status, "Ready").is_none().then(|| why.to_owned()))
+        let why = Status::of(status)
+            .condition("NotReady")
+            .map_or("no operator has seen it", |found| found.message().unwrap_or_default());
+        Ok(Status::of(status).condition("Ready").is_none().then(|| why.to_owned()))
     });
     started.with_context(|| format!("Kafka {cluster} is restored, but not ready; the operator keeps trying"))?;
     print_line(&format!("{cluster} is ready"));

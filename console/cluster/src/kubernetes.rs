@@ -54,11 +54,6 @@ fn text(value: &serde_json::Value) -> String {
     value.as_str().unwrap_or_default().to_owned()
 }
 
-fn time(value: &serde_json::Value) -> Option<ottla_vocabulary::Timestamp> {
-    let time = value.as_str()?.parse::<jiff::Timestamp>().ok()?;
-    Some(ottla_vocabulary::Timestamp(time.as_millisecond()))
-}
-
 fn list(value: &serde_json::Value) -> impl Iterator<Item = &serde_json::Value> + Clone {
     value.as_array().into_iter().flatten()
 }

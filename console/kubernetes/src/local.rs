@@ -11,8 +11,9 @@ use ottla_crds::{Kafka, Kind};
 use ottla_http_plan::RegistryApi;
 use ottla_local::{View, folder};
 use ottla_model::console::Publication;
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
-use ottla_plan::{Access, World, world};
+use ottla_plan::{Access, World};
 use ottla_vocabulary::Timestamp;
 use serde_json::json;
 
@@ -140,9 +141,9 @@ fn publication(kafka: &Kafka, world: &World) -> Option<Publication> {
         ("kafka.ssl.keystore.key", key),
     ]);
     let configs =
-        world.of_kind(ObjectKind::ConfigMap).filter(|(_, config)| world::has_our_labels(config, kafka.name()));
+        world.of_kind(ObjectKind::ConfigMap).filter(|(_, config)| Meta::of(config).has_our_labels(kafka.name()));
     let nodes = configs.filter_map(|(_, config)| {
-        serde_json::from_str::<BTreeMap<String, i32>>(world::annotation(config, names::NODE_IDS)?).ok()
+        serde_json::from_str::<BTreeMap<String, i32>>(Meta::of(config).annotation(names::NODE_IDS)?).ok()
     });
     let served = |controller: &str| {
         let sections = [&kafka.spec["entityOperator"][controller], &kafka.spec[controller]];

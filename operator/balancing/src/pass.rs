@@ -97,7 +97,7 @@ pub fn plan_pass(inputs: &Inputs<'_>, memory: &mut Memory) -> Pass {
         }
         match State::in_status(&update.status) {
             Some((State::ProposalReady, _)) => proposals += 1,
-            Some((State::Rebalancing, condition)) if condition["reason"] == "ClusterUnavailable" => {
+            Some((State::Rebalancing, condition)) if condition.reason() == "ClusterUnavailable" => {
                 waiting = Some("cluster_unavailable");
             }
             _ => {}

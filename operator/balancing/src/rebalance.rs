@@ -3,8 +3,8 @@
 use ottla_balance::{Bytes, Mode, Obstacle, Plan, Status, Wait, World, plan, plan_after};
 use ottla_crds::KafkaRebalance;
 use ottla_model::finding::{Finding, Reason, Subject};
-use ottla_model::{fingerprint, names};
-use ottla_plan::status;
+use ottla_model::view::Condition;
+use ottla_model::{condition, fingerprint, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -125,8 +125,8 @@ impl<'a> Rebalance<'a> {
 
     fn keep(&self, state: State) -> Next {
         let condition = State::in_status(&self.resource.status).map(|(_, condition)| condition);
-        let text = |field: &str| condition.and_then(|condition| condition[field].as_str()).unwrap_or_default();
-        Next::new(state, text("reason"), text("message"))
+        let message = condition.and_then(Condition::message).unwrap_or_default();
+        Next::new(state, condition.map_or("", Condition::reason), message)
     }
 
     /// Computes a proposal. Its message starts with `preface`.
@@ -230,14 +230,14 @@ impl<'a> Rebalance<'a> {
             _ => None,
         };
         let warnings = invalid.map(|message| (Reason::InvalidAnnotation.name(), message)).into_iter();
-        conditions.extend(warnings.chain(next.warnings.iter().cloned()).map(
-            |(reason, message)| json!({"type": "Warning", "status": "True", "reason": reason, "message": message}),
-        ));
-        conditions.extend(status::warnings(&self.warnings, &Subject::Rebalance));
+        conditions.extend(
+            warnings.chain(next.warnings.iter().cloned()).map(|(reason, message)| condition::warning(reason, &message)),
+        );
+        conditions.extend(condition::warnings(&self.warnings, &Subject::Rebalance));
         if matches!(next.state, State::PendingProposal | State::Rebalancing | State::NotReady) {
-            conditions.push(status::for_kstatus(next.state == State::NotReady, &next.reason, &next.message));
+            conditions.push(condition::for_kstatus(next.state == State::NotReady, &next.reason, &next.message));
         }
-        let mut status = status::with_conditions(self.resource, conditions, now);
+        let mut status = condition::with_conditions(self.resource, conditions, now);
         if !next.is_fulfilled {
             // A changed spec is still to be proposed.
             status["observedGeneration"] = self.resource.status["observedGeneration"].clone();
@@ -264,7 +264,7 @@ impl<'a> Rebalance<'a> {
         let event = change.map(|(state, condition)| Event {
             is_warning: state == State::NotReady,
             reason: state.name(),
-            note: condition["message"].as_str().unwrap_or(state.name()).to_owned(),
+            note: condition.message().unwrap_or(state.name()).to_owned(),
         });
         let stale = change.map_or(&[][..], |(state, _)| figures::on_entering(state, &mut entries));
         let has_config_map = status["progress"].is_object() && (!entries.is_empty() || !stale.is_empty());

@@ -2,6 +2,7 @@
 
 use ottla_crds::KafkaRebalance;
 use ottla_model::names;
+use ottla_model::view::{Condition, Status};
 use serde_json::Value;
 
 /// Annotation that users set on a KafkaRebalance: `approve`, `stop` or `refresh`. It is removed once it is obeyed.
@@ -90,9 +91,9 @@ impl State {
     }
 
     /// Returns the state in a status, with its condition.
-    pub(crate) fn in_status(status: &Value) -> Option<(State, &Value)> {
-        status["conditions"].as_array()?.iter().find_map(|condition| {
-            Some((State::ALL.into_iter().find(|state| condition["type"] == state.name())?, condition))
+    pub(crate) fn in_status(status: &Value) -> Option<(State, Condition<'_>)> {
+        Status::of(status).conditions().find_map(|condition| {
+            Some((State::ALL.into_iter().find(|state| condition.kind() == state.name())?, condition))
         })
     }
 
@@ -154,7 +155,7 @@ pub(crate) fn decide_intent(resource: &KafkaRebalance) -> (Intent, Reply) {
     let usual = match state {
         PendingProposal | ReconciliationPaused => Intent::Propose,
         // These checks are cheap, and what they find may be corrected outside of this resource.
-        NotReady if condition["reason"] == INVALID || condition["reason"] == NO_CLUSTER => Intent::Propose,
+        NotReady if condition.reason() == INVALID || condition.reason() == NO_CLUSTER => Intent::Propose,
         ProposalReady if is_auto_approved(resource) => Intent::Approve,
         Rebalancing => Intent::Run,
         ProposalReady | Ready | Stopped | NotReady => Intent::Keep(state),

@@ -4,7 +4,8 @@
 //! The plans of other resources read the record to find conflicts, because they do not see this resource's pods.
 
 use ottla_model::ObjectKind;
-use ottla_plan::{World, world};
+use ottla_model::view::Meta;
+use ottla_plan::World;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -114,7 +115,7 @@ pub(crate) fn properties(names: Names<'_>, world: &World) -> Option<ottla_config
 /// Returns the [`names::WORKER_BROKERS`] of a pod or its template. Those of older operators lack the annotation.
 pub(crate) fn brokers(pod: &Value, names: Names<'_>, world: &World) -> Option<String> {
     let configured = || properties(names, world)?.remove("bootstrap.servers");
-    world::annotation(pod, names::WORKER_BROKERS).map(str::to_owned).or_else(configured)
+    Meta::of(pod).annotation(names::WORKER_BROKERS).map(str::to_owned).or_else(configured)
 }
 
 /// Returns whether two values of [`names::WORKER_BROKERS`] are known to name the same cluster.
@@ -135,7 +136,7 @@ fn storage(names: Names<'_>, world: &World) -> Vec<Storage> {
     let pods = roll::pods(names, world).into_iter().map(|(_, pod)| pod);
     let mut all = Vec::new();
     for pod in pods.chain(set.map(|set| &set["spec"]["template"])) {
-        let Some(group) = world::annotation(pod, names::WORKER_GROUP) else { continue };
+        let Some(group) = Meta::of(pod).annotation(names::WORKER_GROUP) else { continue };
         // Only the group's name can have spaces.
         let mut topics: Vec<String> = group.rsplitn(4, ' ').map(str::to_owned).collect();
         let (Some(group_id), Some(brokers)) = (topics.pop(), brokers(pod, names, world)) else { continue };

@@ -5,16 +5,17 @@
 //! current inputs, `interim` decides about the workers.
 
 use ottla_crds::WorkerResource;
+use ottla_model::condition::Trouble;
 use ottla_model::names::{self as shared, Keys};
+use ottla_model::view::{Condition, Meta, Pod};
 use ottla_model::{Object, ObjectKey, ObjectKind, fingerprint};
 use ottla_plan::question::Inquiry;
-use ottla_plan::rules::roll;
-use ottla_plan::{Action, Settings, Wait, World, parts, world};
+use ottla_plan::{Action, Settings, Wait, World, parts};
 use serde_json::{Value, json};
 
 use crate::model::{Build, Output, Runtime, Workers};
 use crate::references::{LOGINS, References};
-use crate::trouble::{self, Trouble};
+use crate::trouble;
 use crate::{names, render};
 
 /// The image of the workers, or the steps towards it.
@@ -68,9 +69,9 @@ pub(crate) fn decide(
         return Step { actions, is_request_answered, ..waiting };
     }
     let revision = fingerprint::of_value(&json!([base, output.image, build.plugins]));
-    let is_current = |body: &&Value| world::annotation(body, names::BUILD_REVISION) == Some(&revision);
+    let is_current = |body: &&Value| Meta::of(body).annotation(names::BUILD_REVISION) == Some(&revision);
     let config = world.named(ObjectKind::ConfigMap, &names.config()).filter(is_current);
-    let recorded = config.and_then(|config| world::annotation(config, names::BUILD_IMAGE));
+    let recorded = config.and_then(|config| Meta::of(config).annotation(names::BUILD_IMAGE));
     let pushed = || pods_of(job.filter(is_current)?, world).find_map(pushed_image);
     if let Some(image) = recorded.or_else(pushed) {
         let record = shared::keys([(names::BUILD_REVISION, &revision), (names::BUILD_IMAGE, image)]);
@@ -81,16 +82,17 @@ pub(crate) fn decide(
     let wanted = render::build_job(workers, (build, output), (base, &revision), &logins, settings);
     let Some(job) = job else { return Step { job: Some(wanted), ..waiting } };
     // Other credentials or resources may be the remedy for a failure. A complete Job without its pod has lost the digest.
-    let is_outdated = world::annotation(job, shared::APPLIED) != world::annotation(&wanted.body, shared::APPLIED);
+    let is_outdated = Meta::of(job).annotation(shared::APPLIED) != Meta::of(&wanted.body).annotation(shared::APPLIED);
     if is_outdated || job_condition(job, "Complete").is_some() {
         return Step { actions: delete(&key, Some(job)), ..waiting };
     }
     let failure = pods_of(job, world).filter_map(trouble::of_download).last();
     if let Some(condition) = job_condition(job, "Failed") {
-        let why = failure.unwrap_or_else(|| condition["message"].as_str().unwrap_or_default().to_owned());
+        let why = failure.unwrap_or_else(|| condition.message().unwrap_or_default().to_owned());
         return Step { trouble: Some(trouble::of_build(&key.name, &why)), ..waiting };
     }
-    let why = failure.or_else(|| pods_of(job, world).map(roll::why_not_ready).last()).unwrap_or_default();
+    let why =
+        failure.or_else(|| pods_of(job, world).last().map(|pod| Pod::of(pod).why_not_ready())).unwrap_or_default();
     Step { wait: Some(Wait::Build(key.name.clone(), why)), ..waiting }
 }
 
@@ -104,7 +106,7 @@ fn start_over(
 ) -> Option<(Vec<Action>, bool)> {
     let names = workers.names();
     let (set, config) = (ObjectKind::StatefulSet.named(names.component()), ObjectKind::ConfigMap.named(names.config()));
-    let annotation = |key: &ObjectKey, name: &str| world.get(key).and_then(|body| world::annotation(body, name));
+    let annotation = |key: &ObjectKey, name: &str| world.get(key).and_then(|body| Meta::of(body).annotation(name));
     let [of_resource, of_set] = [resource.annotation(names::FORCE_REBUILD), annotation(&set, names::FORCE_REBUILD)]
         .map(ottla_model::names::is_true);
     if !of_resource && !of_set {
@@ -138,16 +140,16 @@ fn logins(build: &Build, output: &Output, settings: &Settings, references: &mut 
 }
 
 fn delete(key: &ObjectKey, job: Option<&Value>) -> Vec<Action> {
-    let job = job.filter(|job| !world::is_terminating(job));
-    job.map(|job| Action::Delete { key: key.clone(), uid: world::uid(job).to_owned() }).into_iter().collect()
+    let job = job.filter(|job| !Meta::of(job).is_terminating());
+    job.map(|job| Action::Delete { key: key.clone(), uid: Meta::of(job).uid().to_owned() }).into_iter().collect()
 }
 
 fn pods_of<'a>(job: &'a Value, world: &'a World) -> impl Iterator<Item = &'a Value> {
-    world.of_kind(ObjectKind::Pod).map(|(_, pod)| pod).filter(|pod| world::is_owned_by(pod, world::uid(job)))
+    world.of_kind(ObjectKind::Pod).map(|(_, pod)| pod).filter(|pod| Meta::of(pod).is_owned_by(Meta::of(job).uid()))
 }
 
-fn job_condition<'a>(job: &'a Value, kind: &str) -> Option<&'a Value> {
-    ottla_plan::status::condition(&job["status"], kind).filter(|condition| condition["status"] == "True")
+fn job_condition<'a>(job: &'a Value, kind: &str) -> Option<Condition<'a>> {
+    Meta::of(job).status().condition(kind).filter(|condition| condition.is_true())
 }
 
 /// Returns the image that a pod of the Job has pushed.

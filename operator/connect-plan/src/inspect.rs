@@ -1,13 +1,15 @@
 //! Checks the rendered objects against each other and against the world, before anything is written.
 
+use ottla_model::condition::Trouble;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names::{APPLIED, NAME};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_plan::question::Inquiry;
-use ottla_plan::{Failure, World, difference, world};
+use ottla_plan::{Failure, World, difference};
 use serde_json::Value;
 
-use crate::trouble::{IMAGE_VOLUMES_NEEDED, NO_IMAGE_VOLUMES, Trouble};
+use crate::trouble::{IMAGE_VOLUMES_NEEDED, NO_IMAGE_VOLUMES};
 use crate::workload::Workload;
 
 /// Refuses the resource if its objects are invalid, or if foreign objects are in the way.
@@ -60,13 +62,9 @@ pub fn check(
 pub(crate) fn dropped_image_volumes(objects: &[Object], world: &World) -> Option<Trouble> {
     let set = objects.iter().find(|object| has_image_volumes(&object.body))?;
     let stored = world.get(&set.key)?;
-    let is_applied = world::annotation(stored, APPLIED) == world::annotation(&set.body, APPLIED);
+    let is_applied = Meta::of(stored).annotation(APPLIED) == Meta::of(&set.body).annotation(APPLIED);
     let message = format!("Kubernetes has removed the image volumes from {}: {IMAGE_VOLUMES_NEEDED}", set.key);
-    (is_applied && !has_image_volumes(stored)).then_some(Trouble {
-        reason: NO_IMAGE_VOLUMES,
-        is_stalled: true,
-        message,
-    })
+    (is_applied && !has_image_volumes(stored)).then(|| Trouble::stalled(NO_IMAGE_VOLUMES, message))
 }
 
 /// Explains a failed write, if the API server has refused it because it knows no image volumes.
@@ -89,9 +87,9 @@ fn is_ours(workload: &Workload<'_>, key: &ObjectKey, body: &Value) -> bool {
     let is_of_resource = owners.all(|other| other["kind"] == owner.kind.as_str() && other["name"] == names.resource);
     // The cluster label of a KafkaUser names its Kafka.
     let has_labels = match key.kind {
-        ObjectKind::KafkaUser => world::label(body, NAME) == Some(&names.component()),
+        ObjectKind::KafkaUser => Meta::of(body).label(NAME) == Some(&names.component()),
         _ => names.has_labels(body),
     };
     // Pods are owned by their controller.
-    has_labels && (key.kind == ObjectKind::Pod || is_of_resource || world::is_owned_by(body, &owner.uid))
+    has_labels && (key.kind == ObjectKind::Pod || is_of_resource || Meta::of(body).is_owned_by(&owner.uid))
 }

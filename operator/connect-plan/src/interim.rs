@@ -4,8 +4,9 @@
 //! are *frozen*: they keep their pod template and their ConfigMap, and only follow `spec.replicas` and their credentials.
 
 use ottla_model::names::{self as shared, Keys};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind};
-use ottla_plan::{World, parts, world};
+use ottla_plan::{World, parts};
 use serde_json::{Value, json};
 
 use crate::model::{Properties, Workers};
@@ -14,10 +15,10 @@ use crate::{applied, names, roll};
 /// Returns the image that the workers have, with the annotations that record its build.
 pub(crate) fn present_image(workers: &Workers, world: &World) -> Option<(String, Keys)> {
     let config = world.named(ObjectKind::ConfigMap, &workers.names().config())?;
-    let entry = |key: &str| Some((key.to_owned(), world::annotation(config, key)?.to_owned()));
+    let entry = |key: &str| Some((key.to_owned(), Meta::of(config).annotation(key)?.to_owned()));
     let record: Keys = [names::BUILD_REVISION, names::BUILD_IMAGE].into_iter().filter_map(entry).collect();
     let unbuilt = || container(present_template(workers, world)?, workers)?["image"].as_str();
-    let image = world::annotation(config, names::BUILD_IMAGE).or_else(unbuilt)?;
+    let image = Meta::of(config).annotation(names::BUILD_IMAGE).or_else(unbuilt)?;
     Some((image.to_owned(), record))
 }
 
@@ -40,7 +41,7 @@ pub(crate) fn frozen_objects(workers: &Workers, rendered: &[Object], world: &Wor
     let Some(wanted) = rendered.iter().find(|object| object.key.kind == ObjectKind::StatefulSet) else {
         return Vec::new();
     };
-    let Some(set) = world.get(&wanted.key).filter(|set| !world::is_terminating(set)) else { return Vec::new() };
+    let Some(set) = world.get(&wanted.key).filter(|set| !Meta::of(set).is_terminating()) else { return Vec::new() };
     let credentials = ObjectKind::Secret.named(workers.names().credentials());
     let follows = |object: &&Object| object.key.kind == ObjectKind::PodDisruptionBudget || object.key == credentials;
     let mut objects: Vec<Object> = rendered.iter().filter(follows).cloned().collect();
@@ -48,13 +49,13 @@ pub(crate) fn frozen_objects(workers: &Workers, rendered: &[Object], world: &Wor
     if spec["replicas"] != 0 || may_resume(workers, &wanted.body, set, world) {
         spec["replicas"] = json!(workers.replicas);
     }
-    if let Some(inputs) = world::annotation(&wanted.body["spec"]["template"], names::WORKER_INPUTS) {
+    if let Some(inputs) = Meta::of(&wanted.body["spec"]["template"]).annotation(names::WORKER_INPUTS) {
         spec["template"]["metadata"]["annotations"][names::WORKER_INPUTS] = json!(inputs);
     }
     if spec != set["spec"] {
         // The observed metadata is not copied: applying it could bring back a request that has just been removed.
         let mut changed = wanted.clone();
-        let fixed = world::annotation(set, shared::FIXED).unwrap_or_default();
+        let fixed = Meta::of(set).annotation(shared::FIXED).unwrap_or_default();
         changed.body["metadata"]["annotations"][shared::FIXED] = json!(fixed);
         changed.body["spec"] = spec;
         parts::mark(&mut changed);
@@ -76,7 +77,7 @@ pub(crate) fn running_template<'a>(workers: &Workers, world: &'a World) -> Optio
 fn may_resume(workers: &Workers, wanted: &Value, set: &Value, world: &World) -> bool {
     let (old, new) = (&set["spec"]["template"], &wanted["spec"]["template"]);
     let brokers = |template: &Value| applied::brokers(template, workers.names(), world);
-    world::annotation(old, names::WORKER_GROUP) == world::annotation(new, names::WORKER_GROUP)
+    Meta::of(old).annotation(names::WORKER_GROUP) == Meta::of(new).annotation(names::WORKER_GROUP)
         && brokers(old) == brokers(new)
         && roll::decide_stop(workers, old, world).is_none()
 }

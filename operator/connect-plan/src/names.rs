@@ -5,6 +5,7 @@
 
 use ottla_crds::Kind;
 use ottla_model::names::{self as shared, Keys};
+use ottla_model::view::Meta;
 
 /// Annotation that users set on a resource or its StatefulSet: build the image again.
 pub const FORCE_REBUILD: &str = "strimzi.io/force-rebuild";
@@ -188,7 +189,7 @@ impl Names<'_> {
 
     /// Returns whether an object's labels say that this operator manages it for this resource.
     pub fn has_labels(self, body: &serde_json::Value) -> bool {
-        let label = |key| ottla_plan::world::label(body, key);
+        let label = |key| Meta::of(body).label(key);
         label(shared::MANAGED_BY) == Some(shared::OPERATOR)
             && label(shared::CLUSTER) == Some(self.resource)
             && label(shared::KIND) == Some(self.kind.name())

@@ -4,14 +4,16 @@
 //! The plan never calls the REST API, so a worker that hangs cannot delay the changes that would repair it.
 
 use ottla_crds::WorkerResource;
+use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::{Meta, Status};
 use ottla_model::{Object, ObjectKind, names as shared};
 use ottla_pki::CryptoError;
 use ottla_plan::platform::LOOPBACK;
 use ottla_plan::question::Inquiry;
 use ottla_plan::rules::{racks, relabel};
-use ottla_plan::status::{not_ready, with_failures};
-use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference, world};
+use ottla_plan::status::with_failures;
+use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -21,7 +23,7 @@ use crate::names::{self, Names};
 use crate::references::{self, Entries, References};
 use crate::render::{self, Wanted, WantedWorker};
 use crate::status::{self, Report};
-use crate::trouble::{self, Trouble};
+use crate::trouble;
 use crate::{applied, configuration, image, inspect, interim, revisions, roll, validate};
 
 /// The interval between plans while something is awaited that no watch reports: a Secret, a Job, a deadline, or the
@@ -100,8 +102,8 @@ impl WorkersPlan {
     /// Returns whether the resource is refused because of another one. Unless they are `held`, its connectors must then be
     /// left alone: workers that share a group see each other's connectors, and would delete them.
     pub fn is_conflicting(&self) -> bool {
-        let unready = ottla_plan::status::condition(&self.plan.status, "NotReady");
-        unready.is_some_and(|unready| unready["reason"] == Reason::ResourceConflict.name())
+        let unready = Status::of(&self.plan.status).condition("NotReady");
+        unready.is_some_and(|unready| unready.reason() == Reason::ResourceConflict.name())
     }
 
     /// Updates the status with the outcome of the actions.
@@ -110,11 +112,11 @@ impl WorkersPlan {
         *status = with_failures(status, &resource.status, &progress.failures, now);
         if let Some(why) = progress.failures.iter().find_map(|failure| inspect::refused_image_volumes(failure, objects))
         {
-            *status = not_ready(status, &resource.status, trouble::NO_IMAGE_VOLUMES, &why, now);
+            *status = condition::not_ready(status, &resource.status, trouble::NO_IMAGE_VOLUMES, &why, now);
         }
         let is_refused = progress.failures.iter().any(|failure| failure.reason.is_some());
         let is_rest_done = actions.len() <= progress.missing() && waits.is_empty();
-        if is_refused && (is_rest_done || ottla_plan::status::condition(status, "NotReady").is_some()) {
+        if is_refused && (is_rest_done || Status::of(status).condition("NotReady").is_some()) {
             status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
         }
     }
@@ -228,7 +230,7 @@ fn decide_changes(
     let difference::Changes { mut actions, mut waits } = difference::changes(&objects, world);
     let obstacle = inspect::dropped_image_volumes(&objects, world);
     let is_changing = actions.iter().any(is_needed_by_pods) || !waits.is_empty() || obstacle.is_some();
-    let is_ours = |body: &Value| workers.names().has_labels(body) && world::is_owned_by(body, &workers.owner.uid);
+    let is_ours = |body: &Value| workers.names().has_labels(body) && Meta::of(body).is_owned_by(&workers.owner.uid);
     // `image` deletes Jobs.
     let unwanted = difference::prune(&objects, is_ours, world).into_iter();
     actions.extend(unwanted.filter(|action| action.target().kind != ObjectKind::Job));
@@ -321,7 +323,7 @@ fn api(resource: &WorkerResource, workers: Option<&Workers>, world: &World) -> O
     let annotation = resource.annotation(validate::USE_CONNECTOR_RESOURCES).unwrap_or_default();
     // The last pod restarts last.
     let last = roll::pods(names, world).pop().map(|(_, pod)| pod);
-    let marks = [shared::REVISION, names::WORKER_INPUTS].map(|key| world::annotation(last?, key));
+    let marks = [shared::REVISION, names::WORKER_INPUTS].map(|key| Meta::of(last?).annotation(key));
     Some(Api {
         revision: marks.into_iter().flatten().collect(),
         url,

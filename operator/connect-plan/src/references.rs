@@ -9,9 +9,9 @@ use aws_lc_rs::digest::{Context, SHA256};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{EnvVar, KeyToPath, LocalObjectReference, Volume};
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_plan::question::Inquiry;
-use ottla_plan::world;
 use serde_json::Value;
 
 use crate::model::{ConfigMapEntry, Templates};
@@ -84,7 +84,7 @@ impl<'a> References<'a> {
 
     /// Makes an entry part of the [`References::digest`].
     pub(crate) fn track(&mut self, object: &ObjectKey, key: &str, value: &[u8]) {
-        let uid = self.find(object).map(world::uid).unwrap_or_default();
+        let uid = self.find(object).map(|body| Meta::of(body).uid()).unwrap_or_default();
         self.tracked.insert((uid.to_owned(), key.to_owned(), value.to_vec()));
         self.revisions.insert(format!("{}/{}/{key}", object.kind.name(), object.name), revision(uid, value));
     }
@@ -93,7 +93,7 @@ impl<'a> References<'a> {
     pub(crate) fn follow(&mut self, secret: &str) {
         let Some(body) = self.find(&ObjectKind::Secret.named(secret)) else { return };
         let content = format!("{:?}", entries(ObjectKind::Secret, body));
-        self.revisions.insert(format!("Secret/{secret}"), revision(world::uid(body), content.as_bytes()));
+        self.revisions.insert(format!("Secret/{secret}"), revision(Meta::of(body).uid(), content.as_bytes()));
     }
 
     /// Makes a random value of the operator part of the [`References::digest`]. It cannot be guessed, so it needs no salt.

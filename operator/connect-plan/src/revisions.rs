@@ -5,8 +5,9 @@
 
 use std::collections::BTreeMap;
 
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names as shared};
-use ottla_plan::{Action, world};
+use ottla_plan::Action;
 use serde_json::Value;
 
 use crate::names;
@@ -28,8 +29,8 @@ pub(crate) fn is_outdated(pod: &Value, template: &Value) -> bool {
 
 /// Adds the inputs that a pod has no revision of, so that their next change restarts it.
 pub(crate) fn decide_baseline(name: &str, pod: &Value, template: &Value) -> Option<Action> {
-    let stays = !world::is_terminating(pod)
-        && world::annotation(pod, shared::REVISION) == world::annotation(template, shared::REVISION);
+    let stays = !Meta::of(pod).is_terminating()
+        && Meta::of(pod).annotation(shared::REVISION) == Meta::of(template).annotation(shared::REVISION);
     let (started, mut all) = (of(pod), of(template));
     all.extend(started.clone());
     (stays && all != started).then(|| Action::Annotate {
@@ -40,6 +41,6 @@ pub(crate) fn decide_baseline(name: &str, pod: &Value, template: &Value) -> Opti
 }
 
 fn of(pod: &Value) -> Revisions {
-    let entries = world::annotation(pod, names::WORKER_INPUTS).unwrap_or_default().split(',');
+    let entries = Meta::of(pod).annotation(names::WORKER_INPUTS).unwrap_or_default().split(',');
     entries.filter_map(|entry| entry.split_once('=')).map(|(name, revision)| (name.into(), revision.into())).collect()
 }

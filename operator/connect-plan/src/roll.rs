@@ -2,9 +2,10 @@
 //!
 //! The StatefulSet uses `OnDelete`, so a pod gets the current template only after it is deleted.
 
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names as shared};
-use ottla_plan::rules::roll::{is_observed, restart_reasons, why_not_ready};
-use ottla_plan::{Action, Wait, World, world};
+use ottla_plan::rules::roll::restart_reasons;
+use ottla_plan::{Action, Wait, World};
 use serde_json::{Value, json};
 
 use crate::model::Workers;
@@ -15,19 +16,19 @@ use crate::{applied, revisions};
 /// Returns the pods of the workers by name, including those that are no longer wanted.
 pub fn pods<'a>(names: Names<'_>, world: &'a World) -> Vec<(&'a str, &'a Value)> {
     let component = names.component();
-    let is_worker = |pod: &Value| names.has_labels(pod) && world::label(pod, shared::NAME) == Some(&component);
+    let is_worker = |pod: &Value| names.has_labels(pod) && Meta::of(pod).label(shared::NAME) == Some(&component);
     world.of_kind(ObjectKind::Pod).filter(|(_, pod)| is_worker(pod)).collect()
 }
 
 /// Returns whether a pod serves requests.
 pub fn is_up(pod: &Value) -> bool {
-    world::is_ready(pod) && !world::is_terminating(pod)
+    Pod::of(pod).is_up()
 }
 
 /// Returns whether all pods were created from this template.
 pub(crate) fn are_current(workers: &Workers, template: &Value, world: &World) -> bool {
-    let revision = world::annotation(template, shared::REVISION);
-    pods(workers.names(), world).into_iter().all(|(_, pod)| world::annotation(pod, shared::REVISION) == revision)
+    let revision = Meta::of(template).annotation(shared::REVISION);
+    pods(workers.names(), world).into_iter().all(|(_, pod)| Meta::of(pod).annotation(shared::REVISION) == revision)
 }
 
 /// Returns whether all wanted workers are up, and were created from this template.
@@ -51,7 +52,7 @@ pub(crate) fn decide_stop(workers: &Workers, template: &Value, world: &World) ->
     // The old template counts too, because Kubernetes may create a pod from it at any time.
     let old = pods(workers.names(), world).into_iter().map(|(_, pod)| pod);
     let old: Vec<&Value> = old.chain(set.map(|set| &set["spec"]["template"])).collect();
-    let differs = |key: &str| old.iter().any(|pod| world::annotation(pod, key) != world::annotation(template, key));
+    let differs = |key: &str| old.iter().any(|pod| Meta::of(pod).annotation(key) != Meta::of(template).annotation(key));
     if let Some((_, why)) = rules.into_iter().find(|(key, _)| differs(key)) {
         return Some(Wait::WorkersStopped(why.to_owned()));
     }
@@ -60,17 +61,18 @@ pub(crate) fn decide_stop(workers: &Workers, template: &Value, world: &World) ->
         // The ConfigMap tells the cluster of a pod without the annotation only until the stop has begun.
         let is_unknown = is_stopping && pod["status"].is_object() && !has_brokers(pod);
         let both =
-            applied::brokers(pod, workers.names(), world).zip(world::annotation(template, names::WORKER_BROKERS));
+            applied::brokers(pod, workers.names(), world).zip(Meta::of(template).annotation(names::WORKER_BROKERS));
         is_unknown || both.is_some_and(|(old, new)| !applied::is_same_cluster(&old, new, &workers.namespace))
     };
     if old.iter().any(has_moved) {
         return Some(Wait::WorkersStopped("bootstrapServers may name another Kafka cluster".to_owned()));
     }
-    set.filter(|set| set["spec"]["replicas"] == 0 && !is_observed(set)).map(|_| Wait::StatefulSetObserved(name))
+    set.filter(|set| set["spec"]["replicas"] == 0 && !Meta::of(set).is_observed())
+        .map(|_| Wait::StatefulSetObserved(name))
 }
 
 fn has_brokers(pod: &Value) -> bool {
-    world::annotation(pod, names::WORKER_BROKERS).is_some()
+    Meta::of(pod).annotation(names::WORKER_BROKERS).is_some()
 }
 
 /// Decides the next restart, and returns it with the waits. Nothing is restarted while `is_changing`, because the new pod
@@ -82,7 +84,7 @@ pub(crate) fn decide_step(
     world: &World,
 ) -> (Option<Action>, Vec<Wait>) {
     let names = workers.names();
-    let is_seen = world.named(ObjectKind::StatefulSet, &names.component()).is_some_and(is_observed);
+    let is_seen = world.stateful_set(&names.component()).is_some_and(|set| set.is_observed());
     let (restart, mut waits) = decide_restart(&workers.workload(), template, is_seen && !is_changing, world);
     if !is_seen && !is_changing {
         waits.insert(0, Wait::StatefulSetObserved(names.component()));
@@ -107,14 +109,14 @@ pub fn decide_restart(
             waits.push(Wait::PodCreated(name.clone()));
             continue;
         };
-        if world::is_terminating(pod) {
+        if Meta::of(pod).is_terminating() {
             waits.push(Wait::PodGone(name.clone()));
             continue;
         }
-        if !world::is_ready(pod) {
-            waits.push(Wait::PodReady(name.clone(), why_not_ready(pod)));
+        if !Pod::of(pod).is_ready() {
+            waits.push(Wait::PodReady(name.clone(), Pod::of(pod).why_not_ready()));
         }
-        let reasons = restart_reasons(&set, pod, revisions::is_outdated(pod, template), None);
+        let reasons = restart_reasons(&set, Pod::of(pod), revisions::is_outdated(pod, template), None);
         if !reasons.is_empty() {
             due.push((name, pod, reasons));
         }
@@ -123,12 +125,12 @@ pub fn decide_restart(
     waits.extend(surplus.map(|(name, _)| Wait::PodGone(name.to_owned())));
     // A pod that is not ready comes first: its restart costs nothing, and the change may be what repairs it. A ready pod
     // waits until all others are up, so that a bad change takes down only one worker.
-    due.sort_by_key(|(_, pod, _)| world::is_ready(pod));
-    let may_restart = |pod: &Value| may && (!world::is_ready(pod) || waits.is_empty());
+    due.sort_by_key(|(_, pod, _)| Pod::of(pod).is_ready());
+    let may_restart = |pod: &Value| may && (!Pod::of(pod).is_ready() || waits.is_empty());
     let Some((name, pod, reasons)) = due.into_iter().next().filter(|(_, pod, _)| may_restart(pod)) else {
         return (None, waits);
     };
     waits.retain(|wait| wait.pod() != Some(name));
     waits.push(Wait::PodGone(name.clone()));
-    (Some(Action::RestartPod { pod: name.clone(), uid: world::uid(pod).to_owned(), reasons }), waits)
+    (Some(Action::RestartPod { pod: name.clone(), uid: Meta::of(pod).uid().to_owned(), reasons }), waits)
 }

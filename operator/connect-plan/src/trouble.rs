@@ -3,8 +3,9 @@
 //! Containers end with a termination message or, failing that, with the end of their log. On a machine, the last lines
 //! of a process are reported as the message of a waiting container.
 
+use ottla_model::condition::Trouble;
 use ottla_model::names as shared;
-use ottla_plan::world;
+use ottla_model::view::Pod;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -37,21 +38,10 @@ const UNREACHABLE: [&str; 5] = [
     "Timed out waiting to send the call",
 ];
 
-/// A problem that keeps a resource from being ready.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Trouble {
-    /// The reason of the condition.
-    pub reason: &'static str,
-    /// Whether it stays until a user changes something.
-    pub is_stalled: bool,
-    /// The cause and the remedy.
-    pub message: String,
-}
-
 /// Returns why a pod that is not ready will not become ready just by waiting.
 pub(crate) fn of_pod(workers: &Workers, name: &str, pod: &Value, now: Timestamp) -> Option<Trouble> {
     if let Some(why) = of_download(pod) {
-        return Some(stalled(
+        return Some(Trouble::stalled(
             "PluginsNotInstalled",
             format!("pod {name} cannot install the plugins of spec.build: {why}"),
         ));
@@ -60,15 +50,18 @@ pub(crate) fn of_pod(workers: &Workers, name: &str, pod: &Value, now: Timestamp)
         return Some(trouble);
     }
     if let Some(why) = waiting(pod, &["CreateContainerError"]).filter(|_| !workers.mounted_plugins.is_empty()) {
-        return Some(stalled(NO_IMAGE_VOLUMES, format!("pod {name} cannot start: {why}; {IMAGE_VOLUMES_NEEDED}")));
+        return Some(Trouble::stalled(
+            NO_IMAGE_VOLUMES,
+            format!("pod {name} cannot start: {why}; {IMAGE_VOLUMES_NEEDED}"),
+        ));
     }
     let worker = main_container(workers.names(), pod)?;
     let Some(exit) = last_exit(worker) else {
         let start_ms_max = if workers.runtime == Runtime::Java { JAVA_START_MS_MAX } else { NATIVE_START_MS_MAX };
-        let is_late = worker["state"]["running"].is_object() && world::ready_since(pod).0 + start_ms_max <= now.0;
+        let is_late = worker["state"]["running"].is_object() && Pod::of(pod).ready_since().0 + start_ms_max <= now.0;
         let message =
             format!("the worker of pod {name} runs but is not healthy; read its log, and {}", check_brokers(workers));
-        return is_late.then(|| passing("WorkerUnhealthy", message));
+        return is_late.then(|| Trouble::passing("WorkerUnhealthy", message));
     };
     if let Some(trouble) = out_of_memory(workers, name, exit) {
         return Some(trouble);
@@ -77,7 +70,7 @@ pub(crate) fn of_pod(workers: &Workers, name: &str, pod: &Value, now: Timestamp)
     if UNREACHABLE.iter().any(|sign| log.contains(sign)) || log.contains("AuthenticationException") {
         let message =
             format!("the worker of pod {name} cannot connect to its brokers: {cause}; {}", check_brokers(workers));
-        return Some(passing("BrokersUnreachable", message));
+        return Some(Trouble::passing("BrokersUnreachable", message));
     }
     let state =
         exit["exitCode"].as_i64().map_or("is down".to_owned(), |code| format!("has stopped with exit code {code}"));
@@ -87,20 +80,20 @@ pub(crate) fn of_pod(workers: &Workers, name: &str, pod: &Value, now: Timestamp)
         ""
     };
     let cause = if cause.is_empty() { cause } else { format!(": {cause}") };
-    Some(passing("WorkerFailed", format!("the worker of pod {name} {state}{cause}; read its log{own}")))
+    Some(Trouble::passing("WorkerFailed", format!("the worker of pod {name} {state}{cause}; read its log{own}")))
 }
 
 /// Returns the trouble of a pod that cannot pull an image.
 pub fn of_pull(name: &str, pod: &Value) -> Option<Trouble> {
     let why = waiting(pod, &PULL_FAILURES)?;
     let remedy = "check the name of the image, and spec.template.pod.imagePullSecrets";
-    Some(passing("ImagePullFailed", format!("pod {name} cannot pull an image: {why}; {remedy}")))
+    Some(Trouble::passing("ImagePullFailed", format!("pod {name} cannot pull an image: {why}; {remedy}")))
 }
 
 /// Returns a warning if the worker of a ready pod has recently run out of memory. It is back within seconds, so the
 /// cause would otherwise hardly ever be seen.
 pub(crate) fn recalled(workers: &Workers, name: &str, pod: &Value, now: Timestamp) -> Option<Trouble> {
-    let is_recent = now.0 < world::ready_since(pod).0 + RECALLED_MS;
+    let is_recent = now.0 < Pod::of(pod).ready_since().0 + RECALLED_MS;
     out_of_memory(workers, name, last_exit(main_container(workers.names(), pod)?)?).filter(|_| is_recent)
 }
 
@@ -120,7 +113,7 @@ pub(crate) fn of_build(job: &str, why: &str) -> Trouble {
         "Job {job} could not build the image: {why}; running workers keep their image, and the build is repeated when \
          spec.build changes, or after ten minutes"
     );
-    stalled("BuildFailed", message)
+    Trouble::stalled("BuildFailed", message)
 }
 
 /// Returns the status of a container or init container.
@@ -171,7 +164,7 @@ fn out_of_memory(workers: &Workers, name: &str, exit: &Value) -> Option<Trouble>
     } else {
         return None;
     };
-    Some(stalled("OutOfMemory", message))
+    Some(Trouble::stalled("OutOfMemory", message))
 }
 
 fn check_brokers(workers: &Workers) -> String {
@@ -194,14 +187,4 @@ fn shortened(message: &str) -> String {
 
 fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
-}
-
-/// Returns a problem that only a user can solve.
-pub fn stalled(reason: &'static str, message: String) -> Trouble {
-    Trouble { reason, is_stalled: true, message }
-}
-
-/// Returns a problem that may end by itself.
-pub fn passing(reason: &'static str, message: String) -> Trouble {
-    Trouble { reason, is_stalled: false, message }
 }

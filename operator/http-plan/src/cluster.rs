@@ -8,11 +8,11 @@ use ottla_connect_plan::validate::WORKERS;
 use ottla_crds::{Kafka, Kind, ServerResource};
 use ottla_model::finding::{Findings, Reason};
 use ottla_model::users::manages_acls;
+use ottla_model::view::{Condition, Status};
 use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::binding::ClientListener;
 use ottla_plan::model::Metadata;
 use ottla_plan::question::Inquiry;
-use ottla_plan::status::condition;
 use ottla_plan::{is_up_to_date, parts};
 use serde_json::{Value, json};
 
@@ -195,7 +195,7 @@ fn credentials(wanted: &Object, inquiry: &Inquiry<'_>) -> Result<Authentication,
     let status = &user["status"];
     let is_observed = status["observedGeneration"] == user["metadata"]["generation"];
     let Some(secret) = status["secret"].as_str().filter(|_| is_observed) else {
-        let why = condition(status, "NotReady").and_then(|unready| unready["message"].as_str());
+        let why = Status::of(status).condition("NotReady").and_then(Condition::message);
         let why = why.map(|why| format!(": {why}")).unwrap_or_default();
         return Err(format!("waiting for the credentials of {}{why}", wanted.key));
     };

@@ -5,9 +5,10 @@
 
 use ottla_connect_plan::validate::{Address, WORKERS, precedes};
 use ottla_crds::{Kind, ServerResource};
+use ottla_model::condition;
 use ottla_model::document::Document;
 use ottla_model::finding::{Findings, Reason};
-use ottla_plan::status::condition;
+use ottla_model::view::Status;
 
 use crate::cluster::kafka_of;
 use crate::validate::storage;
@@ -48,8 +49,10 @@ pub(crate) fn check(resource: &ServerResource, others: &[&ServerResource], findi
 /// those with which its servers run. A pause or a refusal keeps the two apart.
 fn claims(other: &ServerResource, resource: &ServerResource, wanted: &(String, String)) -> Vec<(String, String)> {
     let (is_first, asked) = (precedes(other, resource), storage_of(other));
-    let is_held = condition(&other.status, "ReconciliationPaused").is_some()
-        || condition(&other.status, "NotReady").is_some_and(|why| why["reason"] != Reason::ResourceConflict.name());
+    let is_held = Status::of(&other.status).condition(condition::PAUSED).is_some()
+        || Status::of(&other.status)
+            .condition("NotReady")
+            .is_some_and(|why| why.reason() != Reason::ResourceConflict.name());
     // Two registries that act as one and change together would wait for each other.
     let follows = asked == *wanted && !is_held;
     let is_new = running(resource).as_ref() != Some(wanted);

@@ -6,19 +6,19 @@
 use ottla_config::Properties;
 use ottla_connect_plan::names::{Names, WORKER_GROUP};
 use ottla_connect_plan::references::{self, References};
-use ottla_connect_plan::trouble::{self, Trouble};
 use ottla_connect_plan::validate::{Address, WORKERS};
 use ottla_connect_plan::{WantedWorker, inspect, roll};
 use ottla_crds::{Kafka, ServerResource};
+use ottla_model::condition::Trouble;
 use ottla_model::console::{Publication, Publishing};
 use ottla_model::finding::{Findings, Reason};
+use ottla_model::view::{Meta, Pod, Status};
 use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::CryptoError;
 use ottla_plan::question::Inquiry;
 use ottla_plan::rules::racks;
-use ottla_plan::rules::roll::why_not_ready;
 use ottla_plan::status::with_failures;
-use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference, world};
+use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -93,7 +93,7 @@ impl ServersPlan {
         *status = with_failures(status, &resource.status, &progress.failures, now);
         let is_rest_done = self.plan.actions.len() <= progress.missing() && self.plan.waits.is_empty();
         let is_refused = progress.failures.iter().any(|failure| failure.reason.is_some());
-        if is_refused && (is_rest_done || ottla_plan::status::condition(status, "NotReady").is_some()) {
+        if is_refused && (is_rest_done || Status::of(status).condition("NotReady").is_some()) {
             status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
         }
     }
@@ -177,7 +177,7 @@ fn decide(
         let plan = Plan { actions: difference::changes(&objects, world).actions, objects, ..Plan::default() };
         return (
             ServersPlan { plan, ..ServersPlan::default() },
-            attached.awaited.map(|why| trouble::passing(status::CREATING, why)),
+            attached.awaited.map(|why| Trouble::underway(status::CREATING, why)),
         );
     }
     if let Some(machine) = world.platform.machine() {
@@ -223,7 +223,7 @@ fn decide(
 /// Returns whether servers with another cluster, topic or group still exist. They must end before new ones start: see
 /// [`conflict`]. Besides, one Service would answer from two topics.
 fn has_other_storage(servers: &Servers, template: &Value, world: &World) -> bool {
-    let differs = |pod: &Value, key: &str| world::annotation(pod, key) != world::annotation(template, key);
+    let differs = |pod: &Value, key: &str| Meta::of(pod).annotation(key) != Meta::of(template).annotation(key);
     // The old template counts too, because Kubernetes may create a pod from it at any time.
     let mut old = slot::pods(servers.names(), world).chain(slot::template(servers.names(), world));
     old.any(|pod| {
@@ -264,15 +264,15 @@ fn token(inputs: &Inputs<'_>, servers: &Servers, inquiry: &Inquiry<'_>, findings
 
 /// Returns what the Deployment has yet to do. Pods are watched and Deployments are not, so this looks only at pods.
 fn rollout(servers: &Servers, template: &Value, world: &World) -> Vec<Wait> {
-    let revision = world::annotation(template, names::REVISION);
+    let revision = Meta::of(template).annotation(names::REVISION);
     let mut pods = roll::pods(servers.names(), world);
     // Evicted pods stay until the garbage collector needs their space.
-    pods.retain(|(_, pod)| !world::is_terminating(pod) && !status::has_ended(pod));
+    pods.retain(|(_, pod)| !Meta::of(pod).is_terminating() && !Pod::of(pod).has_ended());
     let (current, outdated): (Vec<_>, Vec<_>) =
-        pods.into_iter().partition(|(_, pod)| world::annotation(pod, names::REVISION) == revision);
-    let unready = current.iter().filter(|(_, pod)| !world::is_ready(pod));
+        pods.into_iter().partition(|(_, pod)| Meta::of(pod).annotation(names::REVISION) == revision);
+    let unready = current.iter().filter(|(_, pod)| !Pod::of(pod).is_ready());
     let mut waits: Vec<Wait> =
-        unready.map(|(name, pod)| Wait::PodReady((*name).to_owned(), why_not_ready(pod))).collect();
+        unready.map(|(name, pod)| Wait::PodReady((*name).to_owned(), Pod::of(pod).why_not_ready())).collect();
     let any = format!("{}-*", servers.names().component());
     match current.len().cmp(&usize::try_from(servers.replicas).unwrap_or(0)) {
         std::cmp::Ordering::Less => waits.push(Wait::PodCreated(any)),
@@ -290,7 +290,7 @@ fn prune(servers: &Servers, objects: &[Object], inquiry: &Inquiry<'_>) -> Vec<Ac
         inquiry.object(&ObjectKind::KafkaUser.named(&component));
     }
     let is_ours = |body: &Value| {
-        world::label(body, names::NAME) == Some(&component) && world::is_owned_by(body, &servers.owner.uid)
+        Meta::of(body).label(names::NAME) == Some(&component) && Meta::of(body).is_owned_by(&servers.owner.uid)
     };
     let (own, unwanted) = (servers.names(), difference::prune(objects, is_ours, inquiry.world));
     let step = |action: Action| {
@@ -303,7 +303,7 @@ fn prune(servers: &Servers, objects: &[Object], inquiry: &Inquiry<'_>) -> Vec<Ac
         // Secrets cannot be listed, so a slot's Secret is deleted first, while its ConfigMap still reveals the slot.
         let key = slot.secret(own);
         let secret = inquiry.object(&key).filter(|secret| is_ours(secret));
-        Some(secret.map_or(action, |secret| Action::Delete { key, uid: world::uid(secret).to_owned() }))
+        Some(secret.map_or(action, |secret| Action::Delete { key, uid: Meta::of(secret).uid().to_owned() }))
     };
     unwanted.into_iter().filter_map(step).collect()
 }

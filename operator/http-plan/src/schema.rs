@@ -5,14 +5,14 @@
 
 use ottla_connect_plan::connector::RestError;
 use ottla_connect_plan::references::References;
-use ottla_connect_plan::status::refusal;
 use ottla_connect_plan::validate::{WORKERS, process};
 use ottla_crds::{Kind, SchemaResource};
+use ottla_model::condition::{self, Trouble};
 use ottla_model::document::Document;
 use ottla_model::finding::{Finding, Findings, Reason};
+use ottla_model::view::Status;
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_plan::question::Inquiry;
-use ottla_plan::status::{condition, unready, warnings, with_conditions};
 use ottla_plan::validate::unread::report_with;
 use ottla_plan::{World, validate};
 use ottla_vocabulary::Timestamp;
@@ -80,15 +80,15 @@ pub fn without_registry(resource: &SchemaResource, now: Timestamp) -> Value {
         "spec.registry must name a SchemaRegistry in this namespace (got {:?}); create it, or correct the name",
         registry_of(resource)
     );
-    with_conditions(resource, unready(true, Reason::MissingResource.name(), &message), now)
+    condition::with_conditions(resource, condition::unready(true, Reason::MissingResource.name(), &message), now)
 }
 
 /// Returns the status of a Schema whose registry cannot be asked. One that is registered stays ready.
 fn unserved(resource: &SchemaResource, why: &str, now: Timestamp) -> Value {
     let is_observed = resource.status["observedGeneration"].as_i64() == resource.metadata.generation;
-    match is_observed && condition(&resource.status, "Ready").is_some() {
+    match is_observed && Status::of(&resource.status).condition("Ready").is_some() {
         true => resource.status.clone(),
-        false => with_conditions(resource, unready(false, REGISTRY_NOT_READY, why), now),
+        false => condition::with_conditions(resource, condition::unready(false, REGISTRY_NOT_READY, why), now),
     }
 }
 
@@ -104,11 +104,7 @@ impl<'a> Pass<'a> {
         now: Timestamp,
     ) -> Result<Pass<'a>, Value> {
         if names::is_true(resource.annotation(names::PAUSE)) {
-            return Err(with_conditions(
-                resource,
-                vec![json!({"type": "ReconciliationPaused", "status": "True"})],
-                now,
-            ));
+            return Err(condition::with_conditions(resource, vec![condition::paused()], now));
         }
         let mut findings = Findings::default();
         validate::check_spec(&resource.spec, Kind::Schema, WORKERS, &mut findings);
@@ -125,8 +121,8 @@ impl<'a> Pass<'a> {
             );
             findings.refuse_as(WORKERS, Reason::ResourceConflict, message);
         }
-        if let Some(trouble) = refusal(&findings) {
-            return Err(with_conditions(resource, unready(true, trouble.reason, &trouble.message), now));
+        if let Some(trouble) = Trouble::of_refusals(&findings.refusals) {
+            return Err(condition::with_conditions(resource, condition::readiness(Some(&trouble)), now));
         }
         // The level of an earlier subject is left alone, like its schemas.
         let is_same = resource.status["subject"].as_str().is_none_or(|last| last == subject);
@@ -182,7 +178,7 @@ impl<'a> Pass<'a> {
                 None => Call::Register,
                 Some(older) => {
                     let why = format!("the older Schema {older} of this subject comes first; correct it, or delete it");
-                    return Some(self.status(unready(false, OUT_OF_TURN, &why), now));
+                    return Some(self.status(condition::unready(false, OUT_OF_TURN, &why), now));
                 }
             },
             // Older registries answer with the id alone.
@@ -199,7 +195,7 @@ impl<'a> Pass<'a> {
     }
 
     fn registered(&self, found: &Value, now: Timestamp) -> Value {
-        let mut status = self.status(vec![json!({"type": "Ready", "status": "True"})], now);
+        let mut status = self.status(vec![condition::ready()], now);
         (status["subject"], status["id"], status["version"]) =
             (json!(self.subject), found["id"].clone(), found["version"].clone());
         status
@@ -213,19 +209,19 @@ impl<'a> Pass<'a> {
                 let why = format!("SchemaRegistry {} cannot be asked: {error}", registry_of(self.resource));
                 // The registry lacks this text. The generation does not show that a ConfigMap has changed.
                 if self.call == Call::Register || self.has_registered {
-                    return self.status(unready(false, REGISTRY_NOT_READY, &why), now);
+                    return self.status(condition::unready(false, REGISTRY_NOT_READY, &why), now);
                 }
                 return unserved(self.resource, &why, now);
             }
         };
         let message: String = message.chars().take(MESSAGE_LENGTH_MAX).collect();
         let message = format!("the registry has refused the schema for the subject {}: {message}", self.subject);
-        self.status(unready(true, reason, &message), now)
+        self.status(condition::unready(true, reason, &message), now)
     }
 
     fn status(&self, mut conditions: Vec<Value>, now: Timestamp) -> Value {
-        conditions.extend(warnings(&self.warnings, WORKERS));
-        let mut status = with_conditions(self.resource, conditions, now);
+        conditions.extend(condition::warnings(&self.warnings, WORKERS));
+        let mut status = condition::with_conditions(self.resource, conditions, now);
         status["compatibility"] = self.level.clone();
         status.as_object_mut().expect("a status is an object").retain(|_, value| !value.is_null());
         status

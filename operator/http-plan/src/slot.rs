@@ -6,11 +6,10 @@
 
 use ottla_connect_plan::names::Names;
 use ottla_connect_plan::roll;
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
-use ottla_plan::{World, world};
+use ottla_plan::World;
 use serde_json::Value;
-
-use crate::status::has_ended;
 
 /// One pair of a ConfigMap and a Secret.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -23,7 +22,7 @@ impl Slot {
             return Slot::default();
         }
         let mut known = template(names, world).into_iter().chain(pods(names, world));
-        if let Some(same) = known.find(|pod| world::annotation(pod, names::CONFIGURATION_HASH) == Some(fingerprint)) {
+        if let Some(same) = known.find(|pod| Meta::of(pod).annotation(names::CONFIGURATION_HASH) == Some(fingerprint)) {
             return Slot::of_pod(names, same);
         }
         let mut slot = Slot::default();
@@ -102,5 +101,5 @@ pub(crate) fn template<'a>(names: Names<'_>, world: &'a World) -> Option<&'a Val
 
 /// Returns the pods that have not ended.
 pub(crate) fn pods<'a>(names: Names<'_>, world: &'a World) -> impl Iterator<Item = &'a Value> + use<'a> {
-    roll::pods(names, world).into_iter().map(|(_, pod)| pod).filter(|pod| !has_ended(pod))
+    roll::pods(names, world).into_iter().map(|(_, pod)| pod).filter(|pod| !Pod::of(pod).has_ended())
 }

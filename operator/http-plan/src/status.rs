@@ -4,14 +4,15 @@
 //! is left to do.
 
 use ottla_connect_plan::roll;
-use ottla_connect_plan::status::{UPDATING, conditions_of, fields, holding, listed, refusal};
-use ottla_connect_plan::trouble::{self, NATIVE_START_MS_MAX, Trouble, passing, stalled};
+use ottla_connect_plan::status::{UPDATING, fields, listed};
+use ottla_connect_plan::trouble::{self, NATIVE_START_MS_MAX};
 use ottla_connect_plan::validate::WORKERS;
 use ottla_crds::ServerResource;
+use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::Findings;
+use ottla_model::view::{Meta, Pod, Status};
 use ottla_model::{ObjectKind, names};
-use ottla_plan::status::{condition, dated, warnings};
-use ottla_plan::{Plan, Wait, World, world};
+use ottla_plan::{Plan, Wait, World};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -41,18 +42,15 @@ pub(crate) fn of_servers(report: &Report<'_>) -> Value {
     let (old, mut status) = (&resource.status, fields(resource));
     let is_settled = plan.actions.is_empty() && plan.waits.is_empty();
     let is_up = |servers: &Servers| roll::pods(servers.names(), world).into_iter().any(|(_, pod)| roll::is_up(pod));
-    let keeps_serving = condition(old, "Ready").is_some() && report.servers.is_some_and(is_up);
-    let trouble = refusal(report.findings).or_else(|| report.obstacle.clone());
+    let keeps_serving = Status::of(old).condition("Ready").is_some() && report.servers.is_some_and(is_up);
+    let trouble = Trouble::of_refusals(&report.findings.refusals).or_else(|| report.obstacle.clone());
     let trouble = trouble.or_else(|| (!is_settled && !keeps_serving).then(|| unfinished(old, plan)));
-    let mut conditions = match &trouble {
-        Some(trouble) => conditions_of(trouble.is_stalled, trouble.reason, &trouble.message),
-        None => vec![json!({"type": "Ready", "status": "True"})],
-    };
+    let mut conditions = condition::readiness(trouble.as_ref());
     if trouble.is_none() && !plan.waits.is_empty() {
-        conditions.push(holding(UPDATING, "WaitingForServers", &listed(&plan.waits)));
+        conditions.push(condition::holding(UPDATING, "WaitingForServers", &listed(&plan.waits)));
     }
-    conditions.extend(warnings(&report.findings.warnings, WORKERS));
-    status["conditions"] = dated(conditions, old, report.now);
+    conditions.extend(condition::warnings(&report.findings.warnings, WORKERS));
+    status["conditions"] = condition::dated(conditions, old, report.now);
     if is_settled || trouble.is_some() {
         status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
     }
@@ -83,27 +81,24 @@ pub(crate) fn url(servers: &Servers, world: &World) -> String {
     format!("{}://{api}", servers.scheme())
 }
 
-/// Returns whether a pod has ended for good.
-pub(crate) fn has_ended(pod: &Value) -> bool {
-    matches!(pod["status"]["phase"].as_str(), Some("Failed" | "Succeeded"))
-}
-
 /// Returns why the pods of a template will not become ready just by waiting.
 pub(crate) fn trouble_of_pods(servers: &Servers, template: &Value, world: &World, now: Timestamp) -> Option<Trouble> {
-    let revision = world::annotation(template, names::REVISION);
+    let revision = Meta::of(template).annotation(names::REVISION);
     let mut pods = roll::pods(servers.names(), world);
     pods.retain(|(_, pod)| {
-        world::annotation(pod, names::REVISION) == revision && !world::is_terminating(pod) && !has_ended(pod)
+        Meta::of(pod).annotation(names::REVISION) == revision
+            && !Meta::of(pod).is_terminating()
+            && !Pod::of(pod).has_ended()
     });
-    let mut down = pods.iter().filter(|(_, pod)| !world::is_ready(pod));
+    let mut down = pods.iter().filter(|(_, pod)| !Pod::of(pod).is_ready());
     down.find_map(|(name, pod)| of_pod(servers, name, pod, now)).or_else(|| {
         let name = servers.names().component();
         let is_current =
-            |deployment: &&Value| world::annotation(&deployment["spec"]["template"], names::REVISION) == revision;
+            |deployment: &&Value| Meta::of(&deployment["spec"]["template"]).annotation(names::REVISION) == revision;
         let deployment = world.named(ObjectKind::Deployment, &name).filter(is_current)?;
-        let why = condition(&deployment["status"], "ReplicaFailure")?["message"].as_str()?;
+        let why = Meta::of(deployment).status().condition("ReplicaFailure")?.message()?;
         let is_short = pods.len() < usize::try_from(servers.replicas).unwrap_or(0);
-        is_short.then(|| passing("PodsRefused", format!("Deployment {name} cannot create its pods: {why}")))
+        is_short.then(|| Trouble::passing("PodsRefused", format!("Deployment {name} cannot create its pods: {why}")))
     })
 }
 
@@ -113,29 +108,30 @@ fn of_pod(servers: &Servers, name: &str, pod: &Value, now: Timestamp) -> Option<
     }
     let container = trouble::main_container(servers.names(), pod);
     let Some(exit) = container.and_then(trouble::last_exit) else {
-        let is_late = world::ready_since(pod).0 + NATIVE_START_MS_MAX <= now.0;
+        let is_late = Pod::of(pod).ready_since().0 + NATIVE_START_MS_MAX <= now.0;
         let message = format!(
             "the server of pod {name} runs but is not ready; read its log, and check that the brokers at {} run, and that tls and \
              authentication match their listener",
             servers.role.connection.bootstrap_servers
         );
-        return (container?["state"]["running"].is_object() && is_late).then(|| passing("ServerUnhealthy", message));
+        return (container?["state"]["running"].is_object() && is_late)
+            .then(|| Trouble::passing("ServerUnhealthy", message));
     };
     if exit["reason"] == "OOMKilled" {
         let message = format!(
             "the server of pod {name} was killed because it ran out of memory; raise spec.resources.limits.memory"
         );
-        return Some(stalled("OutOfMemory", message));
+        return Some(Trouble::stalled("OutOfMemory", message));
     }
     let cause = trouble::cause(exit["message"].as_str().unwrap_or_default());
     let own = if servers.image.is_some() { ", and check that spec.image is built on Ottla's" } else { "" };
-    Some(passing("ServerFailed", format!("the server of pod {name} is down: {cause}; read its log{own}")))
+    Some(Trouble::passing("ServerFailed", format!("the server of pod {name} is down: {cause}; read its log{own}")))
 }
 
 fn unfinished(old: &Value, plan: &Plan) -> Trouble {
-    let is_new =
-        old["conditions"].is_null() || condition(old, "NotReady").is_some_and(|last| last["reason"] == CREATING);
+    let is_new = old["conditions"].is_null()
+        || Status::of(old).condition("NotReady").is_some_and(|last| last.reason() == CREATING);
     let (reason, what) = if is_new { (CREATING, "deployed") } else { (UPDATING, "updated") };
     let waits = if plan.waits.is_empty() { String::new() } else { format!(": {}", listed(&plan.waits)) };
-    passing(reason, format!("the servers are being {what}{waits}"))
+    Trouble::underway(reason, format!("the servers are being {what}{waits}"))
 }

@@ -19,11 +19,11 @@ use std::time::Duration;
 
 use ottla_balancing::Cluster;
 use ottla_crds::Kafka;
+use ottla_model::view::Status;
 use ottla_model::{ObjectKind, names};
 use ottla_pki::{CryptoError, KeySize, PrivateKey};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::status::condition;
 use ottla_plan::{Action, Answer, Plan, Progress, Question, Settings, World, plan_kafka, world};
 use serde_json::Value;
 use tokio::sync::Notify;
@@ -277,7 +277,9 @@ impl Supervisor {
             }
         }
         self.settle_nodes(&kafka, &plan)?;
-        if condition(&kafka.status, "Ready").is_none() && condition(&plan.status, "Ready").is_some() {
+        if Status::of(&kafka.status).condition("Ready").is_none()
+            && Status::of(&plan.status).condition("Ready").is_some()
+        {
             // Topics and users that found no broker need not wait for their retry.
             if self.topics.are_behind() {
                 self.topics.make_due();

@@ -3,9 +3,11 @@
 //! - [`names`] has the names, labels and annotations of objects, and [`Object`] is one of them with its kind.
 //! - [`document`] reads a spec, and [`finding`] collects its faults. [`quantity`] and [`window`] parse two kinds of
 //!   its values.
+//! - [`view`] reads observed objects, and [`condition`] writes the conditions of statuses. Both use [`time`].
 //! - [`fingerprint`] detects changes.
 //! - [`hibernation`], [`users`] and [`console`] hold the facts on which the operator and the console must agree.
 
+pub mod condition;
 pub mod console;
 pub mod document;
 pub mod finding;
@@ -14,7 +16,9 @@ pub mod hibernation;
 pub mod names;
 mod object;
 pub mod quantity;
+pub mod time;
 pub mod users;
+pub mod view;
 pub mod window;
 
 pub use object::{Object, ObjectKey, ObjectKind};

@@ -6,14 +6,13 @@
 use core::fmt;
 use std::sync::Arc;
 
-use ottla_model::{ObjectKind, names};
-use serde_json::Value;
+use ottla_model::names;
 
 use crate::platform;
 use crate::question::Inquiry;
 use crate::render;
 use crate::rules::certificates::stored;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The address and credentials for a connection to brokers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,8 +46,8 @@ impl Access {
 
 /// Returns the access to any ready broker of a cluster.
 pub(crate) fn to_cluster(cluster: &str, namespace: &str, inquiry: &Inquiry<'_>) -> Access {
-    let pods = inquiry.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster));
-    let is_plaintext = pods.into_iter().any(|(_, pod)| !render::has_certificates(pod));
+    let mut pods = inquiry.world.pods_of(cluster);
+    let is_plaintext = pods.any(|(_, pod)| !render::has_certificates(pod));
     let address = match inquiry.world.platform.machine() {
         None => format!("{}.{namespace}.svc:{}", names::bootstrap_service(cluster), names::REPLICATION_PORT),
         Some(_) => brokers(cluster, inquiry.world),
@@ -58,9 +57,8 @@ pub(crate) fn to_cluster(cluster: &str, namespace: &str, inquiry: &Inquiry<'_>) 
 
 /// Returns the addresses of the brokers on one machine, ready brokers first.
 fn brokers(cluster: &str, world: &World) -> String {
-    let is_broker = |pod: &Value| world::label(pod, names::BROKER_ROLE) == Some("true");
-    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster) && is_broker(pod));
-    let mut pods: Vec<(bool, &str)> = pods.map(|(name, pod)| (!world::is_ready(pod), name)).collect();
+    let pods = world.pods_of(cluster).filter(|(_, pod)| pod.is_broker());
+    let mut pods: Vec<(bool, &str)> = pods.map(|(name, pod)| (!pod.is_ready(), name)).collect();
     pods.sort_unstable();
     let address = |(_, pod): (bool, &str)| {
         format!("{}:{}", platform::LOOPBACK, world.platform.port(pod, names::REPLICATION_PORT))
@@ -75,7 +73,7 @@ pub(crate) fn to_node(cluster: &str, namespace: &str, pod: &str, inquiry: &Inqui
 
 /// Returns the access to one of a pod's inter-node listeners.
 pub(crate) fn to_port(cluster: &str, namespace: &str, pod: &str, port: u16, inquiry: &Inquiry<'_>) -> Access {
-    let found = inquiry.world.named(ObjectKind::Pod, pod);
+    let found = inquiry.world.pod(pod);
     let is_plaintext = found.is_some_and(|pod| !render::has_certificates(pod));
     let platform = &inquiry.world.platform;
     let address = format!("{}:{}", platform.host(cluster, namespace, pod), platform.port(pod, port));

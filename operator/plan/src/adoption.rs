@@ -16,7 +16,10 @@ mod preview;
 use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::condition::PAUSED;
 use ottla_model::finding::Findings;
+use ottla_model::time::text_of;
+use ottla_model::view::{Meta, Status};
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
@@ -24,12 +27,12 @@ pub(crate) use self::nodes::{FROM_STRIMZI, is_from_strimzi, keep_user};
 pub use self::preview::{Change, Preview, preview};
 
 use self::members::Member;
+use crate::difference;
 use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
 use crate::rules::{hosts, racks};
 use crate::settings::Settings;
-use crate::world::{self, World};
-use crate::{difference, status};
+use crate::world::World;
 
 /// The user's request: `true`, a number of nodes, `false` or `confirm`.
 pub const ADOPT: &str = "ottla.io/adopt";
@@ -43,8 +46,6 @@ pub(crate) const VOTERS: &str = "ottla.io/adoption-voters";
 pub(crate) const MIXED: &str = "mixed";
 /// The stage after that.
 const CONFIRMED: &str = "confirmed";
-/// The condition with which Strimzi acknowledges a pause.
-const PAUSED: &str = "ReconciliationPaused";
 /// The polling interval while nodes are replaced. Strimzi's objects are not watched.
 const POLL_MS: i64 = 2_000;
 /// The polling interval while the user has to act.
@@ -85,7 +86,7 @@ struct Adoption<'a> {
 /// Returns whether Strimzi runs the workers or servers of a resource, and so writes its status.
 pub fn is_run_by_strimzi(world: &World) -> bool {
     let is_workload = |kind| matches!(kind, ObjectKind::Pod | ObjectKind::StrimziPodSet | ObjectKind::Deployment);
-    world.iter().any(|(key, body)| is_workload(key.kind) && world::is_strimzis(body))
+    world.iter().any(|(key, body)| is_workload(key.kind) && Meta::of(body).is_strimzis())
 }
 
 /// Plans for a cluster that Strimzi runs, or whose adoption is unfinished. Returns `None` for any other.
@@ -162,7 +163,7 @@ impl Adoption<'_> {
 
     /// Plans the next step towards a cluster whose first `count` nodes are Ottla's.
     fn take(&self, count: usize) -> Plan {
-        if status::condition(&self.kafka.status, PAUSED).is_none() {
+        if Status::of(&self.kafka.status).condition(PAUSED).is_none() {
             return self.moving("Adopting: waiting for Strimzi's operator to report that it has paused", Vec::new());
         }
         let (rendered, findings) = self.render();
@@ -182,8 +183,7 @@ impl Adoption<'_> {
         }
         let all = self.members.len();
         let next = if count == all { "confirm to finish" } else { "true to go on" };
-        let expiry =
-            self.expiry().map(|at| format!(", before Strimzi's certificates expire at {}", status::text_of(at)));
+        let expiry = self.expiry().map(|at| format!(", before Strimzi's certificates expire at {}", text_of(at)));
         let expiry = expiry.unwrap_or_default();
         let text = format!("Adopted {count} of {all} nodes; set {ADOPT} to {next}, or to false to return{expiry}");
         self.annotate([(PROGRESS, Some(text))])
@@ -223,8 +223,7 @@ impl Adoption<'_> {
     }
 
     fn has_stateful_sets(&self) -> bool {
-        let mut sets = self.inquiry.world.of_kind(ObjectKind::StatefulSet);
-        sets.any(|(_, set)| world::has_our_labels(set, self.kafka.name()))
+        self.inquiry.world.stateful_sets_of(self.kafka.name()).next().is_some()
     }
 
     /// Returns the static voters, unless the quorum is dynamic.

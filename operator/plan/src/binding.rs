@@ -10,7 +10,8 @@ use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, GROUP, Kafka, KafkaAccess, KafkaUser, Kind};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
-use ottla_model::{Object, ObjectKey, ObjectKind, names};
+use ottla_model::view::Meta;
+use ottla_model::{Object, ObjectKey, ObjectKind, condition, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -18,8 +19,7 @@ pub use self::listener::ClientListener;
 use crate::difference::is_up_to_date;
 use crate::model::Metadata;
 use crate::plan::Action;
-use crate::status::{warnings, with_conditions};
-use crate::{validate, world};
+use crate::validate;
 
 /// The validated spec of a KafkaAccess.
 #[derive(Clone, Debug)]
@@ -78,11 +78,7 @@ impl Binding {
     /// The status to write, if the resource is invalid or paused.
     pub fn read(resource: &KafkaAccess, now: Timestamp) -> Result<Binding, Value> {
         if names::is_true(resource.annotation(names::PAUSE)) {
-            return Err(with_conditions(
-                resource,
-                vec![json!({"type": "ReconciliationPaused", "status": "True"})],
-                now,
-            ));
+            return Err(condition::with_conditions(resource, vec![condition::paused()], now));
         }
         let mut findings = Findings::default();
         validate::check_schema(resource, Kind::KafkaAccess, &Subject::Access, &mut findings);
@@ -131,14 +127,14 @@ impl Binding {
         let failed = |finding: Finding| binding_failed(resource, finding.reason.name(), &finding.message, now);
         let own = observed.secrets.iter().filter(|secret| is_own(secret, resource));
         let delete =
-            |secret: &Object| Action::Delete { key: secret.key.clone(), uid: world::uid(&secret.body).to_owned() };
+            |secret: &Object| Action::Delete { key: secret.key.clone(), uid: Meta::of(&secret.body).uid().to_owned() };
         let (kafka, user) = match self.sources(observed) {
             Ok(sources) => sources,
             Err(finding) => {
                 // Strimzi requires no consent. Its Secrets are kept, so that a migration does not disconnect
                 // applications.
                 let copies =
-                    own.filter(|secret| world::label(&secret.body, names::MANAGED_BY) == Some(names::OPERATOR));
+                    own.filter(|secret| Meta::of(&secret.body).label(names::MANAGED_BY) == Some(names::OPERATOR));
                 let (actions, mut status): (Vec<Action>, _) = (copies.map(delete).collect(), failed(finding));
                 if actions.len() == observed.secrets.len() {
                     status.as_object_mut().map(|fields| fields.remove("binding"));
@@ -172,9 +168,9 @@ impl Binding {
         let is_written = present.is_some_and(|present| is_up_to_date(&wanted, &present.body));
         let mut actions = Vec::from_iter((!is_written).then_some(Action::Apply(wanted)));
         actions.extend(own.filter(|secret| secret.key != self.secret).map(delete));
-        let mut conditions = vec![json!({"type": "Ready", "status": "True", "reason": "Ready", "message": "Ready"})];
-        conditions.extend(warnings(&self.warnings, &Subject::Access));
-        let mut status = with_conditions(resource, conditions, now);
+        let mut conditions = vec![condition::holding("Ready", "Ready", "Ready")];
+        conditions.extend(condition::warnings(&self.warnings, &Subject::Access));
+        let mut status = condition::with_conditions(resource, conditions, now);
         status["binding"] = json!({"name": self.secret.name});
         BindingPlan { actions, status }
     }
@@ -191,7 +187,7 @@ impl Binding {
     /// Checks that a copied password may leave its namespace. The author of a KafkaUser can name any Secret as the
     /// source, so only that Secret can consent.
     fn check_password(&self, user: &KafkaUser, credentials: &Object) -> Result<(), Finding> {
-        let is_allowed = match world::annotation(&credentials.body, names::PASSWORD_CONSENT) {
+        let is_allowed = match Meta::of(&credentials.body).annotation(names::PASSWORD_CONSENT) {
             Some(list) => self.is_in(list),
             // Strimzi and earlier releases copied passwords without the annotation.
             None => authentication(user) != Some("scram-sha-512") || user.spec["authentication"]["password"].is_null(),
@@ -290,10 +286,10 @@ impl Binding {
 /// Returns the status of a KafkaAccess that is not ready. Unlike a Kafka, it uses `Ready=False`, as service bindings
 /// do.
 pub fn binding_failed(resource: &KafkaAccess, reason: &str, message: &str, now: Timestamp) -> Value {
-    let mut conditions = vec![json!({"type": "Ready", "status": "False", "reason": reason, "message": message})];
+    let mut conditions = vec![condition::with_status("Ready", "False", reason, message)];
     let is_stalled = [Reason::InvalidResource, Reason::ForeignObject].iter().any(|one| one.name() == reason);
-    conditions.extend(is_stalled.then(|| crate::status::for_kstatus(true, reason, message)));
-    with_conditions(resource, conditions, now)
+    conditions.extend(is_stalled.then(|| condition::for_kstatus(true, reason, message)));
+    condition::with_conditions(resource, conditions, now)
 }
 
 /// Reads a name. It becomes part of a URL, so it must be a valid Kubernetes name.

@@ -12,7 +12,7 @@ use ottla_vocabulary::NodeId;
 use crate::model::{Cluster, Pool};
 use crate::settings::KeyPattern;
 use crate::upkeep;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The entry of the balancer's ConfigMap with the warning about uneven load.
 pub const SKEW_KEY: &str = "skew.txt";
@@ -97,9 +97,9 @@ pub(crate) fn observe(cluster: &mut Cluster, world: &World, findings: &mut Findi
             }
         }
     }
-    let stored = world.named(ObjectKind::ConfigMap, &config_map(&cluster.name));
-    let stored = stored.filter(|stored| world::is_owned_by(stored, &cluster.owner.uid));
-    if let Some(message) = stored.and_then(|stored| stored["data"][SKEW_KEY].as_str()) {
+    let stored = world.config_map(&config_map(&cluster.name));
+    let stored = stored.filter(|stored| stored.is_owned_by(&cluster.owner.uid));
+    if let Some(message) = stored.and_then(|stored| stored.entry(SKEW_KEY)) {
         findings.warn(&Subject::Kafka, Reason::UnevenLoad, message.to_owned());
     }
 }

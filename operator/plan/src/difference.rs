@@ -5,12 +5,13 @@
 //! containers and volumes. So an object is up to date if it contains everything that is wanted, and its fingerprint
 //! annotation shows that nothing more was applied.
 
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, fingerprint, names, quantity};
 use serde_json::Value;
 
 use crate::parts::FIXED;
 use crate::plan::{Action, Wait};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The steps that bring the wanted objects up to date, in the order of the objects.
 #[derive(Debug, Default, PartialEq)]
@@ -28,10 +29,10 @@ pub fn changes(objects: &[Object], world: &World) -> Changes {
         let observed = world.get(&object.key);
         match observed {
             // Changes to a terminating object would be lost with it.
-            Some(observed) if world::is_terminating(observed) => changes.waits.push(Wait::Gone(object.key.clone())),
+            Some(observed) if Meta::of(observed).is_terminating() => changes.waits.push(Wait::Gone(object.key.clone())),
             Some(observed) => match fixed_difference(object, observed) {
                 Some(because) => {
-                    let uid = world::uid(observed).to_owned();
+                    let uid = Meta::of(observed).uid().to_owned();
                     changes.actions.push(Action::Replace { key: object.key.clone(), uid, because });
                 }
                 None if is_up_to_date(object, observed) => {}
@@ -56,10 +57,10 @@ pub fn prune(objects: &[Object], is_ours: impl Fn(&Value) -> bool, world: &World
     let observed = world.iter().filter(|(key, body)| {
         is_pruned(key.kind)
             && is_ours(body)
-            && !world::is_terminating(body)
+            && !Meta::of(body).is_terminating()
             && objects.iter().all(|object| object.key != **key)
     });
-    observed.map(|(key, body)| Action::Delete { key: key.clone(), uid: world::uid(body).to_owned() }).collect()
+    observed.map(|(key, body)| Action::Delete { key: key.clone(), uid: Meta::of(body).uid().to_owned() }).collect()
 }
 
 /// Returns why a StatefulSet must be recreated: an immutable field lacks something, or contains something that is no
@@ -79,15 +80,15 @@ fn fixed_difference(object: &Object, observed: &Value) -> Option<String> {
     if !fields.is_empty() {
         return Some(format!("spec.{} cannot be changed", fields.join(", spec.")));
     }
-    let made_with = world::annotation(observed, names::FIXED);
-    (made_with != world::annotation(&object.body, names::FIXED))
+    let made_with = Meta::of(observed).annotation(names::FIXED);
+    (made_with != Meta::of(&object.body).annotation(names::FIXED))
         .then(|| format!("one of spec.{} has outdated content and cannot be changed", FIXED.join(", spec.")))
 }
 
 /// Returns whether an observed object is up to date, or as close to that as admission control allows.
 pub fn is_up_to_date(object: &Object, observed: &Value) -> bool {
-    let remembered = world::annotation(observed, names::ADMITTED);
-    world::annotation(&object.body, names::APPLIED) == world::annotation(observed, names::APPLIED)
+    let remembered = Meta::of(observed).annotation(names::ADMITTED);
+    Meta::of(&object.body).annotation(names::APPLIED) == Meta::of(observed).annotation(names::APPLIED)
         && (contains(observed, &object.body)
             || remembered.is_some_and(|remembered| admitted(object, observed).as_deref() == Some(remembered)))
 }
@@ -104,7 +105,7 @@ pub fn admitted(object: &Object, written: &Value) -> Option<String> {
     }
     let mut wanted = object.body.clone();
     wanted["spec"]["template"]["spec"] = pod.clone();
-    let applied = world::annotation(&object.body, names::APPLIED)?;
+    let applied = Meta::of(&object.body).annotation(names::APPLIED)?;
     contains(written, &wanted).then(|| format!("{applied} {}", fingerprint::of_value(pod)))
 }
 

@@ -4,9 +4,11 @@
 //! restored, so they never mistake a sleeping node for one that has left. See decision 0086.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::condition::{self, RECONCILING};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::hibernation::{HIBERNATE, HIBERNATED, HIBERNATING, WAKING};
-use ottla_model::{ObjectKind, names};
+use ottla_model::names;
+use ottla_model::view::{Pod, StatefulSet, Status};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -18,7 +20,7 @@ use crate::settings::Settings;
 use crate::status;
 use crate::suspended;
 use crate::validate;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Annotation of a hibernating StatefulSet: the number of pods that it had before.
 const REPLICAS_AWAKE: &str = "ottla.io/replicas-awake";
@@ -47,7 +49,7 @@ impl Scaling {
 
 /// Returns whether hibernation has scaled a StatefulSet to zero.
 pub fn is_asleep(set: &Value) -> bool {
-    replicas_awake(set).is_some()
+    replicas_awake(StatefulSet::of(set)).is_some()
 }
 
 /// Returns whether a status has one of the three phases of hibernation.
@@ -60,7 +62,7 @@ pub(crate) fn is_dormant(cluster: &str, status: &Value, world: &World) -> bool {
     match status["phase"].as_str() {
         Some(HIBERNATING | HIBERNATED) => true,
         Some(WAKING) => status::count_brokers(cluster, None, world).0 == 0,
-        _ => ours(ObjectKind::StatefulSet, cluster, world).any(|(_, set)| is_asleep(set)),
+        _ => world.stateful_sets_of(cluster).any(|(_, set)| replicas_awake(set).is_some()),
     }
 }
 
@@ -79,8 +81,7 @@ pub(crate) fn plan(
     let (phase, actions, waits) = match is_wanted {
         true => {
             let actions = decide_stop(name, world);
-            let waits: Vec<Wait> =
-                ours(ObjectKind::Pod, name, world).map(|(pod, _)| Wait::PodGone(pod.to_owned())).collect();
+            let waits: Vec<Wait> = world.pods_of(name).map(|(pod, _)| Wait::PodGone(pod.to_owned())).collect();
             (if actions.is_empty() && waits.is_empty() { HIBERNATED } else { HIBERNATING }, actions, waits)
         }
         false if waking.is_empty() => (WAKING, waking, vec![await_nodes(kafka, world, now)?]),
@@ -90,10 +91,10 @@ pub(crate) fn plan(
     let renewal = suspended::decide_renewal(kafka, inquiry, settings, now, &mut findings);
     let mut conditions = conditions(phase, &waits);
     let of_pool =
-        |pool: &&KafkaNodePool| (pool.name().to_owned(), status::with_conditions(pool, conditions.clone(), now));
+        |pool: &&KafkaNodePool| (pool.name().to_owned(), condition::with_conditions(pool, conditions.clone(), now));
     let pool_statuses = pools.iter().map(of_pool).collect();
-    conditions.extend(status::warnings(&findings.warnings, &Subject::Kafka));
-    let mut status = status::with_conditions(kafka, conditions, now);
+    conditions.extend(condition::warnings(&findings.warnings, &Subject::Kafka));
+    let mut status = condition::with_conditions(kafka, conditions, now);
     status["phase"] = json!(phase);
     status["readyBrokers"] = json!(format!("{}/0", status::count_brokers(name, None, world).0));
     let mut plan = Plan { status, pool_statuses, waits, ..suspended::plan(kafka, inquiry, settings) };
@@ -116,14 +117,12 @@ pub(crate) fn plan(
 fn await_nodes(kafka: &Kafka, world: &World, now: Timestamp) -> Option<Wait> {
     let is_held = kafka.status["phase"] == WAKING && kafka.status["observedGeneration"] == 0;
     let since =
-        status::since(&kafka.status, "Reconciling").filter(|_| is_held && world.platform.machine().is_none())?;
-    if since.0 + WAKING_MS_MAX <= now.0
-        || ours(ObjectKind::Pod, kafka.name(), world).any(|(_, pod)| roll::cannot_start(pod, now))
-    {
+        Status::of(&kafka.status).since(RECONCILING).filter(|_| is_held && world.platform.machine().is_none())?;
+    if since.0 + WAKING_MS_MAX <= now.0 || world.pods_of(kafka.name()).any(|(_, pod)| roll::cannot_start(pod, now)) {
         return None;
     }
-    let mut pods = ours(ObjectKind::StatefulSet, kafka.name(), world).flat_map(validate::pods_made);
-    pods.find_map(|(name, _)| match world.named(ObjectKind::Pod, &name) {
+    let mut pods = world.stateful_sets_of(kafka.name()).flat_map(validate::pods_made);
+    pods.find_map(|(name, _)| match world.pod(&name) {
         Some(pod) => roll::outage_of(&name, pod),
         None => Some(Wait::PodCreated(name)),
     })
@@ -147,19 +146,19 @@ fn read(kafka: &Kafka, pools: &[&KafkaNodePool], world: &World) -> Result<bool, 
 
 /// Checks that every node will get all of its volumes back.
 fn check_volumes(cluster: &str, world: &World) -> Result<(), String> {
-    for (name, pod) in ours(ObjectKind::Pod, cluster, world) {
+    for (name, pod) in world.pods_of(cluster) {
         for id in render::volumes_of(pod) {
             let volume = names::volume(id);
             let claim = names::claim(&volume, name);
-            if world::claims_of(pod).all(|used| used != claim) {
+            if pod.claims().all(|used| used != claim) {
                 return Err(format!(
                     "all storage must be persistent, and volume {volume} of pod {name} is ephemeral; the cluster keeps \
                      running, so remove the annotation"
                 ));
             }
             let is_kept = set_of(cluster, pod, world)
-                .is_some_and(|set| render::volumes_of(&set["spec"]["template"]).contains(&id))
-                && !world.named(ObjectKind::PersistentVolumeClaim, &claim).is_some_and(world::is_terminating);
+                .is_some_and(|set| render::volumes_of(set.template()).contains(&id))
+                && !world.claim(&claim).is_some_and(|it| it.is_terminating());
             if !is_kept {
                 return Err(format!(
                     "the volumes of pod {name} are changing, and it might not get claim {claim} back; the cluster \
@@ -175,9 +174,7 @@ fn check_volumes(cluster: &str, world: &World) -> Result<(), String> {
 fn check_pools(cluster: &str, pools: &[&KafkaNodePool], world: &World) -> Result<(), String> {
     let exists =
         |name: &str| pools.iter().any(|pool| pool.name() == name) || (pools.is_empty() && name == names::VIRTUAL_POOL);
-    match ours(ObjectKind::Pod, cluster, world)
-        .find(|(_, pod)| !world::label(pod, names::POOL_NAME).is_some_and(exists))
-    {
+    match world.pods_of(cluster).find(|(_, pod)| !pod.label(names::POOL_NAME).is_some_and(exists)) {
         Some((pod, _)) => {
             Err(format!("the pool of pod {pod} was deleted; the cluster hibernates once that pod has left"))
         }
@@ -187,23 +184,22 @@ fn check_pools(cluster: &str, pools: &[&KafkaNodePool], world: &World) -> Result
 
 /// Stops the brokers, and then the controllers, which brokers need for a controlled shutdown.
 fn decide_stop(cluster: &str, world: &World) -> Vec<Action> {
-    let is_controller = |pod: &Value| world::label(pod, names::CONTROLLER_ROLE) == Some("true");
-    let have_brokers_stopped = ours(ObjectKind::Pod, cluster, world).all(|(_, pod)| is_controller(pod));
-    let stop = |(name, set): (&str, &Value)| {
-        let (replicas, awake) = (set["spec"]["replicas"].as_u64().unwrap_or(0), replicas_awake(set));
-        let is_due = have_brokers_stopped || !is_controller(&set["spec"]["template"]);
+    let have_brokers_stopped = world.pods_of(cluster).all(|(_, pod)| pod.is_controller());
+    let stop = |(name, set): (&str, StatefulSet<'_>)| {
+        let (replicas, awake) = (set.replicas().unwrap_or(0), replicas_awake(set));
+        let is_due = have_brokers_stopped || !set.template().is_controller();
         let scaling = Scaling::Hibernate(awake.unwrap_or(replicas));
         (is_due && (awake.is_none() || 0 < replicas)).then(|| Action::Scale { set: name.to_owned(), scaling })
     };
-    ours(ObjectKind::StatefulSet, cluster, world).filter_map(stop).collect()
+    world.stateful_sets_of(cluster).filter_map(stop).collect()
 }
 
 /// Restores the sizes of all StatefulSets at once.
 fn decide_start(cluster: &str, world: &World) -> Vec<Action> {
-    let start = |(name, set): (&str, &Value)| {
+    let start = |(name, set): (&str, StatefulSet<'_>)| {
         Some(Action::Scale { set: name.to_owned(), scaling: Scaling::Wake(replicas_awake(set)?) })
     };
-    ours(ObjectKind::StatefulSet, cluster, world).filter_map(start).collect()
+    world.stateful_sets_of(cluster).filter_map(start).collect()
 }
 
 fn conditions(phase: &str, waits: &[Wait]) -> Vec<Value> {
@@ -211,23 +207,19 @@ fn conditions(phase: &str, waits: &[Wait]) -> Vec<Value> {
         let message =
             format!("all pods are stopped and the claims are kept; to wake it, remove the annotation {HIBERNATE}");
         // Without `Reconciling` and `Stalled`, Flux sees that the resource is as its manifest asks.
-        let condition = |kind| json!({"type": kind, "status": "True", "reason": phase, "message": message});
+        let condition = |kind| condition::holding(kind, phase, &message);
         return ["NotReady", HIBERNATED].map(condition).into();
     }
     let awaited = waits.first().map(|wait| format!(": {wait}")).unwrap_or_default();
-    status::unready(false, phase, &format!("Kafka cluster is {}{awaited}", phase.to_lowercase()))
-}
-
-fn ours<'a>(kind: ObjectKind, cluster: &'a str, world: &'a World) -> impl Iterator<Item = (&'a str, &'a Value)> {
-    world.of_kind(kind).filter(move |(_, body)| world::has_our_labels(body, cluster))
+    condition::unready(false, phase, &format!("Kafka cluster is {}{awaited}", phase.to_lowercase()))
 }
 
 /// Returns the StatefulSet of a pod, unless it is being replaced.
-fn set_of<'a>(cluster: &str, pod: &Value, world: &'a World) -> Option<&'a Value> {
-    let set = world.named(ObjectKind::StatefulSet, &names::pool(cluster, world::label(pod, names::POOL_NAME)?));
-    set.filter(|set| !world::is_terminating(set))
+fn set_of<'a>(cluster: &str, pod: Pod<'_>, world: &'a World) -> Option<StatefulSet<'a>> {
+    let set = world.stateful_set(&names::pool(cluster, pod.label(names::POOL_NAME)?));
+    set.filter(|set| !set.is_terminating())
 }
 
-fn replicas_awake(set: &Value) -> Option<u64> {
-    world::annotation(set, REPLICAS_AWAKE)?.parse().ok()
+fn replicas_awake(set: StatefulSet<'_>) -> Option<u64> {
+    set.annotation(REPLICAS_AWAKE)?.parse().ok()
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::Role;
 use ottla_vocabulary::Timestamp;
@@ -35,7 +36,7 @@ use crate::status::{self, Report};
 use crate::suspended;
 use crate::upkeep;
 use crate::validate;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The retry interval for brokers that did not answer: short enough for a user who waits for a setting, but not every
 /// pass.
@@ -266,7 +267,7 @@ fn decide(
 /// Returns the deletions of the cluster's objects that are not wanted, except for those that the balancer manages.
 fn deletions(cluster: &Cluster, objects: &[Object], world: &World) -> impl Iterator<Item = Action> {
     let is_ours =
-        |body: &Value| world::has_our_labels(body, &cluster.name) && world::is_owned_by(body, &cluster.owner.uid);
+        |body: &Value| Meta::of(body).has_our_labels(&cluster.name) && Meta::of(body).is_owned_by(&cluster.owner.uid);
     let unwanted = difference::prune(objects, is_ours, world).into_iter();
     unwanted.filter(|action| !cruise_control::is_of_balancer(&action.target(), &cluster.name))
 }
@@ -290,7 +291,7 @@ fn decide_for_pods(
     let loaded = certificates::loaded::decide(cluster, certificates, &pending, inquiry);
     let settings = reconfigure::decide(cluster, inquiry, findings);
     let mut restarts = settings.restarts;
-    let founder = world.named(ObjectKind::Pod, &cluster.founding.founder).map(world::uid);
+    let founder = world.pod(&cluster.founding.founder).map(|pod| pod.uid());
     let is_outdated = founder.is_some() && founder == cluster.founding.outdated.as_deref();
     let outdated = is_outdated.then(|| cluster.founding.founder.clone());
     restarts.extend(outdated.clone());

@@ -6,14 +6,14 @@
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::{ObjectKind, names};
+use ottla_model::view::Meta;
+use ottla_model::{ObjectKind, condition, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 use crate::plan::Plan;
-use crate::status;
 use crate::validate::{self, has_role, replicas_of};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The pools of one cluster.
 pub(crate) struct Layout {
@@ -51,10 +51,8 @@ impl Layout {
                 names::NODE_POOLS,
                 kafka.name()
             );
-            let reason = Reason::UnsupportedFields.name();
-            let warning = json!({"type": "Warning", "status": "True", "reason": reason, "message": message});
-            let mut status =
-                status::with_conditions(pool, vec![json!({"type": "Ready", "status": "True"}), warning], now);
+            let warning = condition::warning(Reason::UnsupportedFields.name(), &message);
+            let mut status = condition::with_conditions(pool, vec![condition::ready(), warning], now);
             status["replicas"] = json!(0);
             status["nodeIds"] = json!([]);
             plan.pool_statuses.insert(pool.name().to_owned(), status);
@@ -108,8 +106,8 @@ fn lacks_controllers(kafka: &Kafka, pools: &[KafkaNodePool]) -> bool {
 /// Returns whether pools define the nodes already, or the claims of a cluster that is being recreated are theirs.
 fn are_in_use(kafka: &Kafka, pools: &[KafkaNodePool], world: &World) -> bool {
     let pools_in = |kind| {
-        let ours = world.of_kind(kind).filter(|(_, body)| world::has_our_labels(body, kafka.name()));
-        ours.filter_map(|(_, body)| world::label(body, names::POOL_NAME)).collect::<Vec<_>>()
+        let ours = world.of_kind(kind).filter(|(_, body)| Meta::of(body).has_our_labels(kafka.name()));
+        ours.filter_map(|(_, body)| Meta::of(body).label(names::POOL_NAME)).collect::<Vec<_>>()
     };
     let running = [ObjectKind::ConfigMap, ObjectKind::StatefulSet, ObjectKind::Pod].map(pools_in).concat();
     // Beside running nodes, claims may be those of nodes that have left.

@@ -79,5 +79,5 @@ pub use progress::{Failure, Progress};
 pub use question::{Answer, Question};
 pub use render::{Liveness, NodeState, WantedNode, WantedVolume};
 pub use settings::Settings;
-pub use status::{REFUSED, not_ready};
+pub use status::REFUSED;
 pub use world::World;

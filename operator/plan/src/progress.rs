@@ -7,12 +7,12 @@
 
 use std::collections::BTreeSet;
 
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::Role;
 use serde_json::Value;
 
 use crate::plan::Action;
-use crate::world;
 
 /// A step that failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -106,7 +106,7 @@ pub(crate) fn needs(objects: &[Object], key: &ObjectKey) -> BTreeSet<ObjectKey> 
 }
 
 fn cluster_of(objects: &[Object]) -> &str {
-    objects.iter().find_map(|object| world::label(&object.body, names::CLUSTER)).unwrap_or_default()
+    objects.iter().find_map(|object| Meta::of(&object.body).label(names::CLUSTER)).unwrap_or_default()
 }
 
 /// Returns the Secret that must be written before this one: a CA's key before its certificate, and that before the

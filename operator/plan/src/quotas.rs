@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::{ObjectKind, names};
+use ottla_model::names;
+use ottla_model::view::Pod;
 use ottla_vocabulary::Timestamp;
 
 use crate::access;
 use crate::model::Cluster;
 use crate::plan::Action;
 use crate::question::Inquiry;
-use crate::world;
 
 /// Quotas by Kafka's keys.
 pub type Quotas = BTreeMap<String, f64>;
@@ -86,13 +86,12 @@ pub fn changes(present: &Quotas, wanted: &Quotas) -> QuotaChanges {
 /// Decides how the default quotas of users change.
 pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp, findings: &mut Findings) -> Defaults {
     let world = inquiry.world;
-    let mut configs =
-        world.of_kind(ObjectKind::ConfigMap).filter(|(_, config)| world::has_our_labels(config, &cluster.name));
-    let is_recorded = configs.any(|(_, config)| world::annotation(config, names::DEFAULT_QUOTAS).is_some());
+    let mut configs = world.config_maps_of(&cluster.name);
+    let is_recorded = configs.any(|(_, config)| config.annotation(names::DEFAULT_QUOTAS).is_some());
     let wanted = &cluster.default_quotas;
     let unchanged = Defaults { may_be_set: is_recorded || !wanted.is_empty(), ..Defaults::default() };
     let mut brokers = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes[..pool.wanted]);
-    let ready = brokers.find(|node| world.named(ObjectKind::Pod, &node.pod).is_some_and(world::is_ready));
+    let ready = brokers.find(|node| world.pod(&node.pod).is_some_and(Pod::is_ready));
     // The record is written first, so that no quota is ever set without it.
     let Some(node) = ready.filter(|_| is_recorded) else { return unchanged };
     let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);

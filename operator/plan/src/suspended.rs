@@ -6,6 +6,8 @@ pub(crate) mod healing;
 use ottla_crds::Kafka;
 use ottla_model::document::Document;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::time::text_of;
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
 use ottla_pki::Certificate;
 use ottla_vocabulary::Timestamp;
@@ -23,7 +25,6 @@ use crate::rules::{addresses, console, hosts, ownership, racks, removal};
 use crate::settings::{KeyPattern, Settings};
 use crate::status;
 use crate::validate;
-use crate::world;
 
 /// How long before expiry a refused cluster reports its certificates: the default of `renewalDays`.
 const NOTICE_MS: i64 = 30 * 24 * 60 * 60 * 1000;
@@ -103,7 +104,7 @@ pub(crate) fn report_expiry(kafka: &Kafka, inquiry: &Inquiry<'_>, now: Timestamp
     if let Some(first) = chain.unwrap_or_default().first().filter(|first| first.expires.0 - NOTICE_MS <= now.0) {
         let message = format!(
             "no certificate is renewed until the resource is corrected, and the one in Secret {name} expires at {}",
-            status::text_of(first.expires)
+            text_of(first.expires)
         );
         findings.refuse_as(&Subject::Kafka, Reason::CertificateAuthority, message);
     }
@@ -134,8 +135,9 @@ pub(crate) fn is_deployed(kafka: &Kafka, inquiry: &Inquiry<'_>) -> bool {
     let service = inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name()));
     let uid = kafka.metadata.uid.as_deref().unwrap_or_default();
     // Strimzi's Service has the same name and the same owner.
-    let is_ours = |body: &Value| world::has_our_labels(body, kafka.name()) && world::is_owned_by(body, uid);
-    service.is_some_and(|body| is_ours(body) && !world::is_terminating(body))
+    service
+        .map(Meta::of)
+        .is_some_and(|it| it.has_our_labels(kafka.name()) && it.is_owned_by(uid) && !it.is_terminating())
 }
 
 /// Returns the user controller according to the last accepted spec. If that is unknown, users are served but none is

@@ -24,13 +24,12 @@ use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Fault, KafkaTopic, Kind, Path};
 use ottla_model::document::setting_text;
 use ottla_model::finding::Reason;
-use ottla_model::names;
+use ottla_model::{condition, names};
 use ottla_vocabulary::{Timestamp, TopicName, Uuid};
 use serde_json::{Value, json};
 
 use crate::effect;
 use crate::outdated;
-use crate::status::with_conditions;
 
 /// Settings that reassignment tools set temporarily. They are left alone.
 const THROTTLES: [&str; 2] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
@@ -145,7 +144,7 @@ pub fn plan_limited_topic(
         return TopicPlan { topic, control, ..TopicPlan::default() };
     }
     if is_paused(resource) {
-        let status = status(resource, vec![json!({"type": "ReconciliationPaused", "status": "True"})], None, now);
+        let status = status(resource, vec![condition::paused()], None, now);
         return TopicPlan { topic, control, status: Some(status), ..TopicPlan::default() };
     }
     if !is_managed(resource) {
@@ -192,7 +191,7 @@ pub fn topic_failed(resource: &KafkaTopic, message: &str, now: Timestamp) -> Val
 /// Like [`topic_failed`], for settings that the brokers will never accept.
 pub fn topic_rejected(resource: &KafkaTopic, message: &str, now: Timestamp) -> Value {
     let (mut others, _) = check(resource, &[]);
-    others.push(crate::status::for_kstatus(true, "KafkaError", message));
+    others.push(condition::for_kstatus(true, "KafkaError", message));
     status(resource, not_ready(&others, "KafkaError", message), None, now)
 }
 
@@ -231,7 +230,7 @@ fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Value>, Option<
     let problems = Kind::KafkaTopic.schema().check(&json!({ "spec": spec }));
     let (unknown, wrong): (Vec<_>, Vec<_>) =
         problems.iter().partition(|problem| matches!(problem.fault, Fault::Unknown { .. }));
-    let warning = |reason: &str, message: String| json!({"type": "Warning", "status": "True", "reason": reason, "message": message});
+    let warning = |reason: &str, message: String| condition::warning(reason, &message);
     let mut warnings = Vec::new();
     if !unknown.is_empty() {
         warnings.push(warning("UnknownFields", joined(&unknown)));
@@ -449,22 +448,22 @@ fn is_managed(resource: &KafkaTopic) -> bool {
 
 /// Returns the conditions of a topic that is not ready. Unlike clusters, topics use `Ready=False`.
 fn not_ready(warnings: &[Value], reason: &str, message: &str) -> Vec<Value> {
-    let mut conditions = vec![json!({"type": "Ready", "status": "False", "reason": reason, "message": message})];
+    let mut conditions = vec![condition::with_status("Ready", "False", reason, message)];
     conditions.extend_from_slice(warnings);
     // An error from the brokers may pass, and a topic may be applied before its cluster.
     let may_pass = ["KafkaError", "NotServed"].contains(&reason);
-    conditions.extend((!may_pass).then(|| crate::status::for_kstatus(true, reason, message)));
+    conditions.extend((!may_pass).then(|| condition::for_kstatus(true, reason, message)));
     conditions
 }
 
 fn ready(warnings: &[Value]) -> Vec<Value> {
-    let mut conditions = vec![json!({"type": "Ready", "status": "True"})];
+    let mut conditions = vec![condition::ready()];
     conditions.extend_from_slice(warnings);
     conditions
 }
 
 fn status(resource: &KafkaTopic, conditions: Vec<Value>, observed: Option<&ObservedTopic>, now: Timestamp) -> Value {
-    let mut status = with_conditions(resource, conditions, now);
+    let mut status = condition::with_conditions(resource, conditions, now);
     if let Some(observed) = observed {
         status["topicName"] = json!(topic_name(resource));
         status["topicId"] = json!(observed.id.to_string());

@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use ottla_model::ObjectKind;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::time::text_of;
+use ottla_model::view::{Condition, Pod, Status};
 use ottla_model::window::{self, Window};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::{Value, json};
@@ -16,7 +17,7 @@ use crate::model::Cluster;
 use crate::plan::Wait;
 use crate::rules::roll::RestartReason;
 use crate::status;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Annotation that users set on a cluster: `automatic`, `propose` or `off`.
 pub const HEALING: &str = "ottla.io/healing";
@@ -206,8 +207,8 @@ pub(crate) fn observe(cluster: &mut Cluster, world: &World, findings: &mut Findi
     });
     let departing = cluster.departing.iter().filter(|node| node.is_broker).map(|node| (node.id, &node.pod, true));
     let broker = |(id, pod, is_leaving): (NodeId, &String, bool)| {
-        let found = world.named(ObjectKind::Pod, pod);
-        let is_ready = found.is_some_and(|pod| world::is_ready(pod) && !world::is_terminating(pod));
+        let found = world.pod(pod);
+        let is_ready = found.is_some_and(Pod::is_up);
         (id, Broker { pod: pod.clone(), is_ready, is_leaving, ..Broker::default() })
     };
     cluster.upkeep.brokers = of_pools.chain(departing).map(broker).collect();
@@ -230,15 +231,15 @@ pub(crate) fn conclude(
     upkeep.awaited_partition = waits
         .iter()
         .find_map(|wait| if let Wait::InSync(_, partition) = wait { Some(partition.clone()) } else { None });
-    let restart = status::condition(status, status::RESTARTING);
-    let restart = restart.filter(|condition| condition["reason"] != RestartReason::VolumeLost.name());
-    let pod = restart.and_then(status::restarted_pod);
+    let restart = Status::of(status).condition(status::RESTARTING);
+    let restart = restart.filter(|condition| condition.reason() != RestartReason::VolumeLost.name());
+    let pod = restart.and_then(Condition::message).and_then(status::restarted_pod);
     upkeep.is_rolling = restart.is_some() || waits.iter().any(|wait| matches!(wait, Wait::Settling(..)));
     upkeep.restarting = upkeep.brokers.iter().find(|(_, broker)| Some(broker.pod.as_str()) == pod).map(|(id, _)| *id);
-    upkeep.has_been_ready = status["operatorLastSuccessfulVersion"].is_string();
+    upkeep.has_been_ready = Status::of(status).has_been_ready();
     let before = status.as_object_mut().and_then(|status| status.remove("autoRebalance"));
     if !upkeep.modes.is_empty() {
-        let idle = || json!({"state": "Idle", "lastTransitionTime": status::text_of(now)});
+        let idle = || json!({"state": "Idle", "lastTransitionTime": text_of(now)});
         status["autoRebalance"] = entry(&upkeep, STATUS_KEY, world).or(before).unwrap_or_else(idle);
     }
     upkeep
@@ -246,9 +247,9 @@ pub(crate) fn conclude(
 
 /// Returns an entry of the healing ConfigMap, unless that is left over from an earlier cluster of the same name.
 pub(crate) fn entry(upkeep: &Upkeep, key: &str, world: &World) -> Option<Value> {
-    let config = world.named(ObjectKind::ConfigMap, &config_map(&upkeep.cluster));
-    let config = config.filter(|config| world::is_owned_by(config, &upkeep.owner.uid))?;
-    serde_json::from_str(config["data"][key].as_str()?).ok()
+    let config = world.config_map(&config_map(&upkeep.cluster));
+    let config = config.filter(|config| config.is_owned_by(&upkeep.owner.uid))?;
+    serde_json::from_str(config.entry(key)?).ok()
 }
 
 #[cfg(test)]

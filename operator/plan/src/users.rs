@@ -17,7 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_authorization::Rule;
 use ottla_crds::{KafkaUser, Kind};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
-use ottla_model::{Object, ObjectKey, ObjectKind, names};
+use ottla_model::view::{Meta, Status};
+use ottla_model::{Object, ObjectKey, ObjectKind, condition, names};
 use ottla_pki::{CryptoError, PrivateKey, random_password};
 use ottla_vocabulary::{Secret, Timestamp};
 use serde_json::{Value, json};
@@ -31,9 +32,7 @@ use crate::plan::Action;
 use crate::quotas::{self, QuotaChanges, Quotas};
 use crate::rules::certificates;
 use crate::settings::Settings;
-use crate::status::{unready, warnings, with_conditions};
 use crate::validate;
-use crate::world;
 
 /// The inputs that all users of a cluster share.
 #[derive(Clone, Copy, Debug)]
@@ -143,8 +142,8 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
         return UserPlan::default();
     }
     if names::is_true(resource.annotation(names::PAUSE)) {
-        let paused = vec![json!({"type": "ReconciliationPaused", "status": "True"})];
-        return UserPlan { status: Some(with_conditions(resource, paused, now)), ..UserPlan::default() };
+        let paused = vec![condition::paused()];
+        return UserPlan { status: Some(condition::with_conditions(resource, paused, now)), ..UserPlan::default() };
     }
     let mut findings = Findings::default();
     validate::check_schema(resource, Kind::KafkaUser, &Subject::User, &mut findings);
@@ -174,9 +173,9 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
             return UserPlan { change, is_waiting: true, ..refused(resource, &findings, now) };
         }
     };
-    let mut conditions = vec![json!({"type": "Ready", "status": "True"})];
-    conditions.extend(warnings(&findings.warnings, &Subject::User));
-    let mut status = with_conditions(resource, conditions, now);
+    let mut conditions = vec![condition::ready()];
+    conditions.extend(condition::warnings(&findings.warnings, &Subject::User));
+    let mut status = condition::with_conditions(resource, conditions, now);
     status["username"] = json!(asked.username);
     match asked.authentication {
         Authentication::Certificate(_) | Authentication::Password(_) => {
@@ -189,17 +188,17 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
 
 /// Returns the status of a KafkaUser whose changes were refused or could not be sent.
 pub fn user_failed(resource: &KafkaUser, message: &str, now: Timestamp) -> Value {
-    with_conditions(resource, unready(false, "KafkaError", message), now)
+    condition::with_conditions(resource, condition::unready(false, "KafkaError", message), now)
 }
 
 /// Returns the status of a KafkaUser whose brokers cannot be reached, as while its cluster is created.
 pub fn user_waiting(resource: &KafkaUser, message: &str, now: Timestamp) -> Value {
-    with_conditions(resource, crate::status::underway("KafkaError", message), now)
+    condition::with_conditions(resource, condition::underway("KafkaError", message), now)
 }
 
 /// Returns the status of a KafkaUser that no cluster serves.
 pub fn user_unserved(resource: &KafkaUser, message: &str, now: Timestamp) -> Value {
-    with_conditions(resource, unready(true, "NotServed", message), now)
+    condition::with_conditions(resource, condition::unready(true, "NotServed", message), now)
 }
 
 type Decided<T> = Result<T, Finding>;
@@ -269,8 +268,9 @@ fn credentials(
 ) -> Decided<(Option<Action>, Option<String>, Option<PasswordChange>)> {
     let (key, _) = secrets(resource, around.controller);
     let present = observed.secret.map(|secret| &secret.body);
-    let is_own = present
-        .is_some_and(|secret| is_made_for(secret, resource) && world::annotation(secret, names::BORROWED_BY).is_none());
+    let is_own = present.is_some_and(|secret| {
+        is_made_for(secret, resource) && Meta::of(secret).annotation(names::BORROWED_BY).is_none()
+    });
     let lender = observed.secret.filter(|_| !is_own && matches!(asked.authentication, Authentication::Password(_)));
     let lent = lender.and_then(|secret| borrowed::source(secret, resource));
     let stored = certificates::secret(&key.name, present.filter(|_| is_own || lent.is_some()));
@@ -289,7 +289,8 @@ fn credentials(
         Authentication::ForeignCertificate | Authentication::Other => None,
     };
     let Some(contents) = contents else {
-        let uid = present.filter(|secret| is_own && !world::is_terminating(secret)).map(world::uid);
+        let uid =
+            present.filter(|secret| is_own && !Meta::of(secret).is_terminating()).map(|body| Meta::of(body).uid());
         let delete = uid.map(|uid| Action::Delete { key, uid: uid.to_owned() });
         return Ok((delete, None, observed.has_password.ok().filter(|has| *has).map(|_| PasswordChange::Delete)));
     };
@@ -317,7 +318,7 @@ fn credentials(
 
 /// Returns whether a user has a status that does not say `Ready`.
 fn may_have_failed(resource: &KafkaUser) -> bool {
-    resource.status["conditions"].is_array() && crate::status::condition(&resource.status, "Ready").is_none()
+    resource.status["conditions"].is_array() && Status::of(&resource.status).condition("Ready").is_none()
 }
 
 /// Returns the change to the password on the brokers. The password is set before the Secret is written, so brokers know
@@ -336,11 +337,11 @@ fn password_change(
     let has_password = has_password
         .map_err(|why| refusal(Reason::NotSupported, format!("the brokers keep no passwords of users: {why}")))?;
     // A restored cluster may have the name of its source, and an older password.
-    let restored = world::annotation(&wanted.body, names::PASSWORD_SENT_TO);
+    let restored = Meta::of(&wanted.body).annotation(names::PASSWORD_SENT_TO);
     let is_of_cluster = |present: &Value| {
-        world::annotation(present, names::APPLIED).is_some()
-            && (restored.is_none() || world::annotation(present, names::PASSWORD_SENT_TO) == restored)
-            && world::label(present, names::CLUSTER) == world::label(&wanted.body, names::CLUSTER)
+        Meta::of(present).annotation(names::APPLIED).is_some()
+            && (restored.is_none() || Meta::of(present).annotation(names::PASSWORD_SENT_TO) == restored)
+            && Meta::of(present).label(names::CLUSTER) == Meta::of(&wanted.body).label(names::CLUSTER)
     };
     // Others may have added entries.
     let is_stored = contents.data.iter().all(|(entry, value)| stored.get(entry) == Some(value));
@@ -391,20 +392,20 @@ fn own_password(source: &PasswordSource, secret: Option<&Object>, findings: &mut
 /// Returns whether a Secret was created, by us or by Strimzi, for this KafkaUser or a deleted one of the same name,
 /// or is borrowed by it.
 pub(crate) fn is_made_for(secret: &Value, resource: &KafkaUser) -> bool {
-    if let Some(user) = world::annotation(secret, names::BORROWED_BY) {
+    if let Some(user) = Meta::of(secret).annotation(names::BORROWED_BY) {
         return user == resource.name();
     }
     let uid = resource.metadata.uid.as_deref().unwrap_or_default();
     let mut owners = secret["metadata"]["ownerReferences"].as_array().into_iter().flatten();
     let is_of_name = |owner: &Value| owner["kind"] == Kind::KafkaUser.name() && owner["name"] == resource.name();
-    world::is_owned_by(secret, uid)
-        || (world::label(secret, names::KIND) == Some(Kind::KafkaUser.name()) && owners.all(is_of_name))
+    Meta::of(secret).is_owned_by(uid)
+        || (Meta::of(secret).label(names::KIND) == Some(Kind::KafkaUser.name()) && owners.all(is_of_name))
 }
 
 fn refused(resource: &KafkaUser, findings: &Findings, now: Timestamp) -> UserPlan {
     let texts: Vec<&str> = findings.refusals.iter().map(|finding| finding.message.as_str()).collect();
     let reason = findings.refusals.first().map_or(Reason::InvalidResource, |finding| finding.reason);
-    let mut conditions = unready(true, reason.name(), &texts.join("; "));
-    conditions.extend(warnings(&findings.warnings, &Subject::User));
-    UserPlan { status: Some(with_conditions(resource, conditions, now)), ..UserPlan::default() }
+    let mut conditions = condition::unready(true, reason.name(), &texts.join("; "));
+    conditions.extend(condition::warnings(&findings.warnings, &Subject::User));
+    UserPlan { status: Some(condition::with_conditions(resource, conditions, now)), ..UserPlan::default() }
 }

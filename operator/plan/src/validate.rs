@@ -34,8 +34,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference}
 use ottla_crds::{CustomResource, Fault, Kafka, KafkaNodePool, Kind, Path, Problem};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::fingerprint;
 use ottla_model::names::{self, Keys};
-use ottla_model::{ObjectKind, fingerprint};
+use ottla_model::view::Claim;
 use ottla_vocabulary::Uuid;
 use serde_json::{Value, json};
 
@@ -52,7 +53,7 @@ use crate::image::Image;
 use crate::model::{Cluster, Listener, TopicController};
 use crate::rules::{founding, metadata_version, ownership};
 use crate::settings::{Settings, WATCHED_NAMESPACES};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The default reconciliation interval for topics and users, as in Strimzi.
 const INTERVAL_MS: i64 = 120_000;
@@ -295,10 +296,10 @@ pub fn inherited(metadata: &ObjectMeta, settings: &Settings) -> Keys {
 /// record the id, so the user may have to provide it.
 fn cluster_id(kafka: &Kafka, world: &World, findings: &mut Findings) -> Uuid {
     let adopted = kafka.annotation(names::ADOPT_CLAIMS);
-    let claims = world.of_kind(ObjectKind::PersistentVolumeClaim).map(|(_, claim)| claim);
-    let claims: Vec<&Value> =
-        claims.filter(|claim| ownership::is_claim_of(kafka.name(), adopted.is_some(), claim)).collect();
-    let of_claims = claims.iter().find_map(|claim| world::annotation(claim, names::CLUSTER_ID)?.parse().ok());
+    let claims = world.claims().map(|(_, claim)| claim);
+    let claims: Vec<Claim<'_>> =
+        claims.filter(|claim| ownership::is_claim_of(kafka.name(), adopted.is_some(), *claim)).collect();
+    let of_claims = claims.iter().find_map(|claim| claim.annotation(names::CLUSTER_ID)?.parse().ok());
     let of_status = || kafka.status["clusterId"].as_str().and_then(|text| text.parse().ok());
     let of_user = || adopted.and_then(|text| text.parse().ok());
     let known = of_claims.or_else(of_status).or_else(of_user);

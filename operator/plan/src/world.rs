@@ -6,9 +6,8 @@
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::jiff;
+use ottla_model::view::{Claim, ConfigMap, Meta, Pod, StatefulSet};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
-use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use crate::platform::Platform;
@@ -97,6 +96,64 @@ impl World {
     pub fn of_kind(&self, kind: ObjectKind) -> impl Iterator<Item = (&str, &Value)> {
         self.objects.iter().filter(move |(key, _)| key.kind == kind).map(|(key, body)| (key.name.as_str(), body))
     }
+
+    /// Returns a pod.
+    pub fn pod(&self, name: &str) -> Option<Pod<'_>> {
+        self.named(ObjectKind::Pod, name).map(Pod::of)
+    }
+
+    /// Iterates over all pods.
+    pub fn pods(&self) -> impl Iterator<Item = (&str, Pod<'_>)> {
+        self.of_kind(ObjectKind::Pod).map(|(name, body)| (name, Pod::of(body)))
+    }
+
+    /// Iterates over the pods that [have the labels](Meta::has_our_labels) of a Kafka.
+    pub(crate) fn pods_of(&self, cluster: &str) -> impl Iterator<Item = (&str, Pod<'_>)> {
+        self.pods().filter(move |(_, pod)| pod.has_our_labels(cluster))
+    }
+
+    /// Returns a claim.
+    pub(crate) fn claim(&self, name: &str) -> Option<Claim<'_>> {
+        self.named(ObjectKind::PersistentVolumeClaim, name).map(Claim::of)
+    }
+
+    /// Iterates over all claims.
+    pub(crate) fn claims(&self) -> impl Iterator<Item = (&str, Claim<'_>)> {
+        self.of_kind(ObjectKind::PersistentVolumeClaim).map(|(name, body)| (name, Claim::of(body)))
+    }
+
+    /// Returns a StatefulSet.
+    pub fn stateful_set(&self, name: &str) -> Option<StatefulSet<'_>> {
+        self.named(ObjectKind::StatefulSet, name).map(StatefulSet::of)
+    }
+
+    /// Iterates over the StatefulSets that have the labels of a Kafka.
+    pub(crate) fn stateful_sets_of(&self, cluster: &str) -> impl Iterator<Item = (&str, StatefulSet<'_>)> {
+        let all = self.of_kind(ObjectKind::StatefulSet).map(|(name, body)| (name, StatefulSet::of(body)));
+        all.filter(move |(_, set)| set.has_our_labels(cluster))
+    }
+
+    /// Returns a ConfigMap.
+    pub(crate) fn config_map(&self, name: &str) -> Option<ConfigMap<'_>> {
+        self.named(ObjectKind::ConfigMap, name).map(ConfigMap::of)
+    }
+
+    /// Returns the ConfigMap of a pool.
+    pub(crate) fn pool_config(&self, cluster: &str, pool: &str) -> Option<ConfigMap<'_>> {
+        self.config_map(&names::pool_config(cluster, pool))
+    }
+
+    /// Iterates over the ConfigMaps that have the labels of a Kafka.
+    pub(crate) fn config_maps_of(&self, cluster: &str) -> impl Iterator<Item = (&str, ConfigMap<'_>)> {
+        let all = self.of_kind(ObjectKind::ConfigMap).map(|(name, body)| (name, ConfigMap::of(body)));
+        all.filter(move |(_, config)| config.has_our_labels(cluster))
+    }
+
+    /// Returns the StrimziPodSets of a Kafka.
+    pub(crate) fn pod_sets(&self, cluster: &str) -> Vec<(&str, Meta<'_>)> {
+        let all = self.of_kind(ObjectKind::StrimziPodSet).map(|(name, body)| (name, Meta::of(body)));
+        all.filter(|(_, set)| set.label(names::CLUSTER) == Some(cluster) && !set.is_of_other_kind()).collect()
+    }
 }
 
 impl fmt::Debug for World {
@@ -106,96 +163,42 @@ impl fmt::Debug for World {
     }
 }
 
-/// Returns the uid of an observed object.
+/// Calls [`Meta::uid`] on a document.
 pub fn uid(body: &Value) -> &str {
-    body["metadata"]["uid"].as_str().unwrap_or_default()
+    Meta::of(body).uid()
 }
 
-/// Returns a label of an observed object.
+/// Calls [`Meta::label`] on a document.
 pub fn label<'a>(body: &'a Value, key: &str) -> Option<&'a str> {
-    body["metadata"]["labels"][key].as_str()
+    Meta::of(body).label(key)
 }
 
-/// Returns an annotation of an observed object.
+/// Calls [`Meta::annotation`] on a document.
 pub fn annotation<'a>(body: &'a Value, key: &str) -> Option<&'a str> {
-    body["metadata"]["annotations"][key].as_str()
+    Meta::of(body).annotation(key)
 }
 
-/// Returns the storage request of a claim.
-pub fn claimed(claim: &Value) -> Option<&str> {
-    claim["spec"]["resources"]["requests"]["storage"].as_str()
-}
-
-/// Returns whether a claim is bound to a volume.
-pub(crate) fn is_bound(claim: &Value) -> bool {
-    claim["spec"]["volumeName"].is_string()
-}
-
-/// Returns whether an object is being deleted.
+/// Calls [`Meta::is_terminating`] on a document.
 pub fn is_terminating(body: &Value) -> bool {
-    body["metadata"]["deletionTimestamp"].is_string()
+    Meta::of(body).is_terminating()
 }
 
-/// Returns whether an object has an owner with this uid.
+/// Calls [`Meta::is_owned_by`] on a document.
 pub fn is_owned_by(body: &Value, owner: &str) -> bool {
-    let owners = body["metadata"]["ownerReferences"].as_array();
-    !owner.is_empty() && owners.is_some_and(|owners| owners.iter().any(|reference| reference["uid"] == owner))
+    Meta::of(body).is_owned_by(owner)
 }
 
-/// Returns whether an object's labels say that this operator manages it for this cluster. Owners are not checked:
-/// claims have none, and neither do pods while their StatefulSet is being replaced.
+/// Calls [`Meta::has_our_labels`] on a document.
 pub fn has_our_labels(body: &Value, cluster: &str) -> bool {
-    label(body, names::MANAGED_BY) == Some(names::OPERATOR)
-        && label(body, names::CLUSTER) == Some(cluster)
-        && !is_of_other_kind(body)
+    Meta::of(body).has_our_labels(cluster)
 }
 
-/// Returns whether Strimzi's operator manages an object.
-pub(crate) fn is_strimzis(body: &Value) -> bool {
-    label(body, names::MANAGED_BY) == Some(names::STRIMZI_OPERATOR)
-}
-
-/// Returns the StrimziPodSets of a Kafka cluster, with their names.
-pub(crate) fn pod_sets<'a>(cluster: &str, world: &'a World) -> Vec<(&'a str, &'a Value)> {
-    let is_its = |set| label(set, names::CLUSTER) == Some(cluster) && !is_of_other_kind(set);
-    world.of_kind(ObjectKind::StrimziPodSet).filter(|(_, set)| is_its(set)).collect()
-}
-
-/// Returns whether an object was created for a resource other than a Kafka. A KafkaConnect may have the same name as a
-/// Kafka, and then their objects have the same cluster label.
+/// Calls [`Meta::is_of_other_kind`] on a document.
 pub fn is_of_other_kind(body: &Value) -> bool {
-    label(body, names::KIND).is_some_and(|kind| kind != "Kafka")
+    Meta::of(body).is_of_other_kind()
 }
 
-/// Returns the claims that a pod uses.
+/// Calls [`Pod::claims`] on a document.
 pub fn claims_of(pod: &Value) -> impl Iterator<Item = &str> {
-    let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
-    volumes.filter_map(|volume| volume["persistentVolumeClaim"]["claimName"].as_str())
-}
-
-/// Returns whether a pod is ready.
-pub fn is_ready(pod: &Value) -> bool {
-    readiness(pod).is_some_and(|condition| condition["status"] == "True")
-}
-
-/// Returns when a pod's readiness last changed.
-pub fn ready_since(pod: &Value) -> Timestamp {
-    let since = readiness(pod).and_then(|condition| condition["lastTransitionTime"].as_str());
-    let since = since.and_then(|text| text.parse::<jiff::Timestamp>().ok());
-    Timestamp(since.map_or(0, |since| since.as_millisecond()))
-}
-
-/// Returns since when a pod has been unready. A pod without a machine reports no readiness.
-pub(crate) fn down_since(pod: &Value) -> Timestamp {
-    ready_since(pod).max(created(pod))
-}
-
-/// Returns the creation time of an object, or the epoch if it has none.
-pub(crate) fn created(body: &Value) -> Timestamp {
-    let time = body["metadata"]["creationTimestamp"].as_str().and_then(|text| text.parse::<jiff::Timestamp>().ok());
-    Timestamp(time.map_or(0, jiff::Timestamp::as_millisecond))
-}
-
-fn readiness(pod: &Value) -> Option<&Value> {
-    pod["status"]["conditions"].as_array()?.iter().find(|condition| condition["type"] == "Ready")
+    Pod::of(pod).claims()
 }

@@ -11,8 +11,9 @@ use ottla_connect_plan::validate;
 use ottla_crds::{KafkaConnector, Kind};
 use ottla_local::check::{Planned, check};
 use ottla_local::manifests::{Level, Manifests, escaped, survey};
+use ottla_model::condition;
+use ottla_model::view::Status;
 use ottla_plan::Settings;
-use ottla_plan::status::condition;
 use serde_json::Value;
 
 use crate::owner::Owner;
@@ -63,7 +64,7 @@ fn of_plan(Planned { kind, resource, mut plan, unanswered, connectors }: Planned
     text.extend(connectors.iter().map(configuration));
     // A registry that waits for its Kafka has no objects yet.
     let is_accepted = match Kind::SERVERS.contains(&kind) {
-        true => condition(&plan.status, "Stalled").is_none(),
+        true => Status::of(&plan.status).condition(condition::STALLED).is_none(),
         false => !plan.objects.is_empty(),
     };
     Printed { text, is_accepted }

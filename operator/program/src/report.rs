@@ -11,8 +11,8 @@ use kube::runtime::events::{Event, EventType};
 use kube::{Client, Resource, ResourceExt};
 use ottla_connect_plan::connector::still_answered;
 use ottla_crds::{KafkaNodePool, Kind};
+pub(crate) use ottla_model::condition::not_ready;
 use ottla_model::names::Keys;
-pub(crate) use ottla_plan::not_ready;
 use ottla_plan::{Plan, REFUSED};
 use serde_json::{Map, Value, json};
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use kube::api::ListParams;
 use ottla_crds::CustomResource;
 use ottla_crds::resource::Marker;
+use ottla_model::condition::dated;
 use ottla_model::names;
-use ottla_plan::status::dated;
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{Object, ObjectKind};
 use ottla_pki::PrivateKey;
 use ottla_plan::question::{Answer, Members, ObservedVoter};
@@ -48,7 +49,7 @@ impl Cluster<'_> {
             "conditions": [{"type": "Ready", "status": "True"}],
         }});
         for (name, pod) in self.observe().of_kind(ObjectKind::Pod) {
-            if !ottla_plan::world::is_ready(pod) {
+            if !Pod::of(pod).is_ready() {
                 let arguments =
                     ["patch", "pod", name, "--subresource=status", "--type=merge", "--patch", &ready.to_string()];
                 // The pod may have been deleted in the meantime.
@@ -112,7 +113,7 @@ impl Cluster<'_> {
         };
         let world = self.observe();
         let pods = world.of_kind(ObjectKind::Pod);
-        pods.map(|(name, pod)| (name.to_owned(), (claims(pod), ottla_plan::world::uid(pod).to_owned()))).collect()
+        pods.map(|(name, pod)| (name.to_owned(), (claims(pod), Meta::of(pod).uid().to_owned()))).collect()
     }
 }
 

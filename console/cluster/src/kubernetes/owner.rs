@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use ottla_plan::world::{annotation, label};
+use ottla_model::view::Meta;
 use serde_json::Value;
 
 use super::{list, text};
@@ -51,22 +51,23 @@ impl Owner {
 
     /// Returns the owner of a resource. `app.kubernetes.io/instance` alone proves nothing, since people set it by hand.
     pub(super) fn of(document: &Value) -> Option<Owner> {
+        let object = Meta::of(document);
         let named = |tool: Tool, name: Option<&str>| name.map(|name| Owner { tool, name: Some(name.to_owned()) });
-        let application = annotation(document, "argocd.argoproj.io/tracking-id").and_then(|id| id.split(':').next());
+        let application = object.annotation("argocd.argoproj.io/tracking-id").and_then(|id| id.split(':').next());
         let controller = list(&document["metadata"]["ownerReferences"]).next();
         let controller = controller.map(|owner| format!("{} {}", text(&owner["kind"]), text(&owner["name"])));
         named(Tool::Controller, controller.as_deref())
-            .or_else(|| named(Tool::ArgoCd, application.or(label(document, "argocd.argoproj.io/instance"))))
-            .or_else(|| named(Tool::Flux, label(document, "kustomize.toolkit.fluxcd.io/name")))
-            .or_else(|| named(Tool::Flux, label(document, "helm.toolkit.fluxcd.io/name")))
-            .or_else(|| named(Tool::Helm, annotation(document, "meta.helm.sh/release-name")))
+            .or_else(|| named(Tool::ArgoCd, application.or(object.label("argocd.argoproj.io/instance"))))
+            .or_else(|| named(Tool::Flux, object.label("kustomize.toolkit.fluxcd.io/name")))
+            .or_else(|| named(Tool::Flux, object.label("helm.toolkit.fluxcd.io/name")))
+            .or_else(|| named(Tool::Helm, object.annotation("meta.helm.sh/release-name")))
             .or_else(|| Owner::among_managers(document))
     }
 
     fn among_managers(document: &Value) -> Option<Owner> {
         let managers: Vec<String> = writers_of_spec(document).map(|one| text(&one["manager"]).to_lowercase()).collect();
         let (_, tool) = MANAGERS.into_iter().find(|(prefix, _)| managers.iter().any(|one| one.starts_with(prefix)))?;
-        let name = label(document, ottla_model::names::INSTANCE).filter(|_| tool == Tool::ArgoCd);
+        let name = Meta::of(document).label(ottla_model::names::INSTANCE).filter(|_| tool == Tool::ArgoCd);
         Some(Owner { tool, name: name.map(str::to_owned) })
     }
 

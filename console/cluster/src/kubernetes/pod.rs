@@ -1,11 +1,12 @@
 //! Pods, claims and events, reduced to the fields that screens show.
 
 use ottla_model::names;
-use ottla_plan::world::{self, annotation, label};
+use ottla_model::time::time_of;
+use ottla_model::view::{self, Meta};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::Value;
 
-use super::{list, text, time};
+use super::{list, text};
 
 /// A pod, or a process of `ottla up`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -72,26 +73,27 @@ pub struct Event {
 impl Pod {
     /// Reads a pod. Its `node` is left open, because a pod does not show it.
     pub fn read(document: &Value) -> Pod {
-        let (metadata, containers) = (&document["metadata"], containers(document));
+        let (metadata, pod) = (&document["metadata"], view::Pod::of(document));
+        let containers = pod.init_containers().chain(pod.containers());
         let exits = containers.clone().map(|one| &one["lastState"]["terminated"]);
-        let exits = exits.filter_map(|exit| Some((text(&exit["reason"]), time(&exit["finishedAt"])?)));
+        let exits = exits.filter_map(|exit| Some((text(&exit["reason"]), time_of(&exit["finishedAt"])?)));
         let restarts: u64 = containers.filter_map(|one| one["restartCount"].as_u64()).sum();
-        let is_ready = world::is_ready(document) && !world::is_terminating(document);
+        let is_ready = pod.is_up();
         Pod {
             namespace: text(&metadata["namespace"]),
             name: text(&metadata["name"]),
             node: None,
-            pool: label(document, names::POOL_NAME).map(str::to_owned),
+            pool: pod.label(names::POOL_NAME).map(str::to_owned),
             workload: workload(document),
-            machine: document["spec"]["nodeName"].as_str().map(str::to_owned),
+            machine: pod.machine().map(str::to_owned),
             is_ready,
-            since: Some(world::ready_since(document)).filter(|at| 0 < at.0).or(time(&metadata["creationTimestamp"])),
-            trouble: trouble(document).filter(|_| !is_ready),
+            since: Some(pod.ready_since()).filter(|at| 0 < at.0).or(pod.created()),
+            trouble: trouble(pod).filter(|_| !is_ready),
             restarts: u32::try_from(restarts).unwrap_or(u32::MAX),
             last_exit: exits.max_by_key(|(_, at)| *at),
-            is_restart_requested: names::is_true(annotation(document, names::MANUAL_ROLLING_UPDATE)),
+            is_restart_requested: pod.requests_restart(),
             cluster: kafka_of(document),
-            uid: text(&metadata["uid"]),
+            uid: pod.uid().to_owned(),
         }
     }
 }
@@ -101,7 +103,7 @@ impl Claim {
         Claim {
             namespace: text(&document["metadata"]["namespace"]),
             name: text(&document["metadata"]["name"]),
-            node: annotation(document, names::NODE_ID).and_then(|id| id.parse().ok()).map(NodeId),
+            node: Meta::of(document).annotation(names::NODE_ID).and_then(|id| id.parse().ok()).map(NodeId),
             cluster: kafka_of(document),
         }
     }
@@ -116,7 +118,7 @@ impl Event {
             namespace: text(&document["metadata"]["namespace"]),
             kind: text(&object["kind"]),
             name: text(&object["name"]),
-            at: times.into_iter().chain([&document["metadata"]["creationTimestamp"]]).find_map(time)?,
+            at: times.into_iter().chain([&document["metadata"]["creationTimestamp"]]).find_map(time_of)?,
             is_warning: document["type"] == "Warning",
             reason: text(&document["reason"]),
             message: text(&document["message"]),
@@ -126,35 +128,33 @@ impl Event {
 
 /// Returns the Kafka that an object was created for.
 pub(super) fn kafka_of(document: &Value) -> Option<String> {
-    label(document, names::CLUSTER).filter(|_| label(document, names::KIND) == Some("Kafka")).map(str::to_owned)
-}
-
-fn containers(pod: &Value) -> impl Iterator<Item = &Value> + Clone {
-    list(&pod["status"]["initContainerStatuses"]).chain(list(&pod["status"]["containerStatuses"]))
+    let object = Meta::of(document);
+    object.label(names::CLUSTER).filter(|_| object.label(names::KIND) == Some("Kafka")).map(str::to_owned)
 }
 
 fn workload(pod: &Value) -> Option<String> {
     let owner = list(&pod["metadata"]["ownerReferences"]).find(|owner| owner["controller"] == true)?;
     let (kind, name) = (owner["kind"].as_str()?, owner["name"].as_str()?);
-    let deployment = label(pod, "pod-template-hash").and_then(|hash| name.strip_suffix(hash)?.strip_suffix('-'));
+    let deployment =
+        Meta::of(pod).label("pod-template-hash").and_then(|hash| name.strip_suffix(hash)?.strip_suffix('-'));
     Some(match deployment.filter(|_| kind == "ReplicaSet") {
         Some(deployment) => format!("deployment/{deployment}"),
         None => format!("{}/{name}", kind.to_lowercase()),
     })
 }
 
-fn trouble(pod: &Value) -> Option<String> {
+fn trouble(pod: view::Pod<'_>) -> Option<String> {
     let explained = |state: &Value| {
         let parts: Vec<&str> = ["reason", "message"].iter().filter_map(|field| state[field].as_str()).collect();
         (!parts.is_empty()).then(|| parts.join(": "))
     };
     let condition = |kind: &str, status: &str| {
-        list(&pod["status"]["conditions"]).find(|one| one["type"] == kind && one["status"] == status)
+        let found = pod.status().condition(kind).filter(|one| one.status() == status)?;
+        explained(&found.to_value())
     };
     condition("DisruptionTarget", "True")
-        .and_then(explained)
-        .or_else(|| world::is_terminating(pod).then(|| "Terminating".to_owned()))
-        .or_else(|| condition("PodScheduled", "False").and_then(explained))
-        .or_else(|| containers(pod).find_map(|one| explained(&one["state"]["waiting"])))
-        .or_else(|| explained(&pod["status"]))
+        .or_else(|| pod.is_terminating().then(|| "Terminating".to_owned()))
+        .or_else(|| condition("PodScheduled", "False"))
+        .or_else(|| pod.init_containers().chain(pod.containers()).find_map(|one| explained(&one["state"]["waiting"])))
+        .or_else(|| explained(&pod.body()["status"]))
 }

@@ -2,12 +2,13 @@
 
 use ottla_crds::Kind;
 use ottla_model::names;
-use ottla_plan::world::{annotation, label};
+use ottla_model::time::time_of;
+use ottla_model::view::{self, Meta, Status};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use super::owner::{Owner, writers_of_spec};
-use super::{list, text, time};
+use super::text;
 
 /// A KafkaTopic, a KafkaUser or any other of the operator's resources.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,7 +58,7 @@ impl Resource {
     pub fn read(document: &Value) -> Option<Resource> {
         let kind = Kind::from_name(document["kind"].as_str()?)?;
         let (metadata, spec) = (&document["metadata"], &document["spec"]);
-        let name = text(&metadata["name"]);
+        let (object, name) = (Meta::of(document), text(&metadata["name"]));
         let kafka_name = match (kind, spec["authentication"]["type"].as_str()) {
             (Kind::KafkaTopic, _) => spec["topicName"].as_str().unwrap_or(&name).to_owned(),
             (Kind::KafkaUser, Some("tls" | "tls-external")) => format!("CN={name}"),
@@ -65,18 +66,18 @@ impl Resource {
         };
         let is_renamed = document["status"]["topicName"].as_str().is_some_and(|before| before != kafka_name);
         let claims_name =
-            kind != Kind::KafkaTopic || (!names::is_false(annotation(document, names::MANAGED)) && !is_renamed);
-        let author = writers_of_spec(document).min_by_key(|one| time(&one["time"])).unwrap_or(document);
+            kind != Kind::KafkaTopic || (!names::is_false(object.annotation(names::MANAGED)) && !is_renamed);
+        let author = writers_of_spec(document).min_by_key(|one| time_of(&one["time"])).unwrap_or(document);
         Some(Resource {
             kind,
             namespace: text(&metadata["namespace"]),
             name,
             kafka_name,
-            cluster: label(document, names::CLUSTER).map(str::to_owned),
+            cluster: object.label(names::CLUSTER).map(str::to_owned),
             owner: Owner::of(document),
-            is_reconciled: !names::is_true(annotation(document, names::PAUSE)) && claims_name,
+            is_reconciled: !names::is_true(object.annotation(names::PAUSE)) && claims_name,
             claims_name,
-            created: time(&metadata["creationTimestamp"]),
+            created: object.created(),
             uid: text(&metadata["uid"]),
             generation: metadata["generation"].as_i64().unwrap_or(0),
             api_version: author["apiVersion"].as_str().unwrap_or(kind.api_version()).to_owned(),
@@ -102,14 +103,14 @@ impl Resource {
 
     /// Returns its conditions.
     pub fn conditions(&self) -> Vec<Condition> {
-        let read = |one: &Value| Condition {
-            kind: text(&one["type"]),
-            holds: one["status"] == "True",
-            reason: text(&one["reason"]),
-            message: text(&one["message"]),
-            since: time(&one["lastTransitionTime"]),
+        let read = |one: view::Condition<'_>| Condition {
+            kind: one.kind().to_owned(),
+            holds: one.is_true(),
+            reason: one.reason().to_owned(),
+            message: one.message().unwrap_or_default().to_owned(),
+            since: one.since(),
         };
-        list(&self.status()["conditions"]).map(read).collect()
+        Status::of(&self.status()).conditions().map(read).collect()
     }
 
     /// Returns the first condition that holds and is no warning. For a KafkaRebalance, that is its state.

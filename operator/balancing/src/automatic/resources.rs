@@ -7,7 +7,7 @@
 use ottla_balance::{Obstacle, Request};
 use ottla_crds::KafkaRebalance;
 use ottla_model::names;
-use ottla_plan::status;
+use ottla_model::view::{Condition, Status};
 use ottla_plan::upkeep::Healing;
 use serde_json::{Value, json};
 
@@ -156,7 +156,7 @@ fn review(
         _ => (FAILURES_MAX <= failures.len(), inputs.upkeep.graces.rest_ms),
     };
     outcome.has_given_up |= has_given_up;
-    let cause = status::condition(&resource.status, "NotReady").and_then(|condition| condition["message"].as_str());
+    let cause = Status::of(&resource.status).condition("NotReady").and_then(Condition::message);
     let next = if has_given_up {
         "after three such attempts, the next one waits for up to an hour"
     } else {

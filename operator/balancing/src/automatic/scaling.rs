@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_balance::{BrokerState, World};
-use ottla_plan::status::text_of;
+use ottla_model::time::text_of;
 use ottla_plan::upkeep::{INTERNAL_TOPICS, Mode, Upkeep};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};

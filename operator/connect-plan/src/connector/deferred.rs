@@ -1,14 +1,14 @@
 //! Decides about the work that a pass puts off: a configuration that the workers have refused, and a request to change
 //! offsets that waits for the connector to stop. Both depend on earlier passes, so they are kept in `status.deferred`.
 
-use ottla_plan::status::text_of;
+use ottla_model::condition::Trouble;
+use ottla_model::time::{text_of, time_of};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Map, Value, json};
 
 use super::RestError;
-use super::diagnosis::{Problem, REST_ERROR};
+use super::diagnosis::REST_ERROR;
 use super::requests::OffsetsRequest;
-use super::restarts::time_of;
 
 /// The first and the longest pause before a refused configuration is sent again. The pause doubles each time.
 const PAUSE_MS_MIN: i64 = 15_000;
@@ -132,14 +132,14 @@ impl Refusal {
         Some(Timestamp(self.last.0 + pause_ms))
     }
 
-    pub(super) fn problem(&self) -> Problem {
+    pub(super) fn problem(&self) -> Trouble {
         let next = match self.next_attempt() {
             Some(time) => format!("The next attempt is at {}", text_of(time)),
             None => "It is not sent again, because that could lock the account; correct the configuration or its \
                      Secret, or restart the connector by annotation"
                 .to_owned(),
         };
-        Problem::stalled(REST_ERROR, format!("{}. {next}", self.message.trim_end_matches('.')))
+        Trouble::stalled(REST_ERROR, format!("{}. {next}", self.message.trim_end_matches('.')))
     }
 
     fn read(status: &Value) -> Option<Refusal> {

@@ -1,6 +1,7 @@
 //! Explains why a connector is not ready, with the cause and the remedy, from what the workers report.
 
-use ottla_plan::status::text_of;
+use ottla_model::condition::{Outlook, Trouble};
+use ottla_model::time::text_of;
 use serde_json::Value;
 
 use super::restarts::NextRestart;
@@ -24,15 +25,6 @@ const UNREACHABLE: [&str; 4] = [
     "Timeout expired while fetching topic metadata",
 ];
 
-/// Why a connector is not ready.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Problem {
-    pub(super) reason: &'static str,
-    pub(super) message: String,
-    /// Whether it lasts until a user changes something.
-    pub(super) is_stalled: bool,
-}
-
 /// A condition of type `Warning`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Warning {
@@ -40,37 +32,23 @@ pub(super) struct Warning {
     pub(super) message: String,
 }
 
-impl Problem {
-    pub(super) fn stalled(reason: &'static str, message: String) -> Problem {
-        Problem { reason, message, is_stalled: true }
+/// Returns the state of a connector that has just been given its configuration.
+pub(super) fn configured(is_new: bool) -> Trouble {
+    match is_new {
+        true => Trouble::underway(CREATING, "waiting for a worker to start the connector".to_owned()),
+        false => Trouble::underway(UPDATING, "waiting for the workers to apply the new configuration".to_owned()),
     }
+}
 
-    pub(super) fn passing(reason: &'static str, message: String) -> Problem {
-        Problem { reason, message, is_stalled: false }
-    }
+/// Returns the state of a connector whose pass has not finished.
+pub(super) fn pending() -> Trouble {
+    Trouble::underway(UPDATING, "waiting for the workers to respond".to_owned())
+}
 
-    /// Returns the state of a connector that has just been given its configuration.
-    pub(super) fn configured(is_new: bool) -> Problem {
-        match is_new {
-            true => Problem::passing(CREATING, "waiting for a worker to start the connector".to_owned()),
-            false => Problem::passing(UPDATING, "waiting for the workers to apply the new configuration".to_owned()),
-        }
-    }
-
-    /// Returns the state of a connector whose pass has not finished.
-    pub(super) fn pending() -> Problem {
-        Problem::passing(UPDATING, "waiting for the workers to respond".to_owned())
-    }
-
-    pub(super) fn of_call(call: &Call, error: &RestError) -> Problem {
-        let is_stalled = matches!(error, RestError::Refused { status: 400, .. });
-        Problem { reason: REST_ERROR, message: failed_call(call, error), is_stalled }
-    }
-
-    /// Returns whether nothing is wrong, and the connector only needs time.
-    pub(super) fn is_progress(&self) -> bool {
-        [CREATING, UPDATING].contains(&self.reason)
-    }
+pub(super) fn of_call(call: &Call, error: &RestError) -> Trouble {
+    let is_stalled = matches!(error, RestError::Refused { status: 400, .. });
+    let outlook = if is_stalled { Outlook::Stalled } else { Outlook::Passing };
+    Trouble { reason: REST_ERROR, message: failed_call(call, error), outlook }
 }
 
 /// Describes a failed call in one line.
@@ -94,7 +72,7 @@ pub(super) fn is_unknown_class(wanted: &Connector, error: &RestError) -> bool {
 }
 
 /// Explains an unknown connector class. `plugins` is the reply to [`Call::Plugins`].
-pub(super) fn unknown_class(wanted: &Connector, plugins: Option<&Value>) -> Problem {
+pub(super) fn unknown_class(wanted: &Connector, plugins: Option<&Value>) -> Trouble {
     let class = wanted.class();
     let version = setting(wanted, "connector.plugin.version").map(|version| format!(" in version {version}"));
     let describe = |plugin: &Value| match (plugin["class"].as_str()?, plugin["version"].as_str()) {
@@ -111,13 +89,13 @@ pub(super) fn unknown_class(wanted: &Connector, plugins: Option<&Value>) -> Prob
          the plugin to spec.build.plugins or spec.plugins of the KafkaConnect",
         version.unwrap_or_default()
     );
-    Problem::stalled("UnknownConnectorClass", message)
+    Trouble::stalled("UnknownConnectorClass", message)
 }
 
 /// Returns why a connector with this status is not ready, if it is not.
-pub(super) fn of_status(wanted: &Connector, status: Option<&Value>, next_restart: NextRestart) -> Option<Problem> {
+pub(super) fn of_status(wanted: &Connector, status: Option<&Value>, next_restart: NextRestart) -> Option<Trouble> {
     let Some(status) = status else {
-        let mut problem = Problem::configured(true);
+        let mut problem = configured(true);
         problem.message += &source_hint(wanted);
         return Some(problem);
     };
@@ -129,7 +107,7 @@ pub(super) fn of_status(wanted: &Connector, status: Option<&Value>, next_restart
     let behind = instances(status).find(|instance| instance["state"] != target)?;
     let state = behind["state"].as_str().unwrap_or("in an unknown state");
     let hint = if state == "UNASSIGNED" { source_hint(wanted) } else { String::new() };
-    Some(Problem::passing(UPDATING, format!("{} is {state}, and should be {target}{hint}", subject(behind))))
+    Some(Trouble::underway(UPDATING, format!("{} is {state}, and should be {target}{hint}", subject(behind))))
 }
 
 /// Returns a warning for a mirror that runs but copies nothing. Apache's connector reports no error when it cannot list
@@ -169,7 +147,7 @@ pub fn summary(trace: &str) -> String {
     }
 }
 
-fn of_failure(wanted: &Connector, failed: &[&Value], next_restart: NextRestart) -> Problem {
+fn of_failure(wanted: &Connector, failed: &[&Value], next_restart: NextRestart) -> Trouble {
     let trace = failed[0]["trace"].as_str().unwrap_or_default();
     let others = if failed.len() == 1 { String::new() } else { format!(" (and {} more)", failed.len() - 1) };
     let mut message = format!("{}{others} has failed: {}", subject(failed[0]), summary(trace).trim_end_matches('.'));
@@ -188,7 +166,8 @@ fn of_failure(wanted: &Connector, failed: &[&Value], next_restart: NextRestart) 
         }
         NextRestart::Disabled => ". Remove the cause, and restart it by annotation".to_owned(),
     };
-    Problem { reason, message, is_stalled: !matches!(next_restart, NextRestart::At(_)) }
+    let outlook = if matches!(next_restart, NextRestart::At(_)) { Outlook::Passing } else { Outlook::Stalled };
+    Trouble { reason, message, outlook }
 }
 
 /// Returns advice for a mirror that does not start: Apache's connectors wait for their source for minutes.

@@ -6,13 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_model::condition::Trouble;
 use ottla_model::finding::Reason;
 use ottla_model::{Object, ObjectKind, fingerprint};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 use super::deferred::Refusal;
-use super::diagnosis::{self, Problem, REST_ERROR, Warning};
+use super::diagnosis::{self, REST_ERROR, Warning};
 use super::requests::{OF_RESTART, OF_TASK_RESTART, OffsetsRequest, Request, Requests};
 use super::restarts::{Memory, NextRestart, Secrets, decide_restart};
 use super::{Call, Context, ListedOffsets, RestError};
@@ -45,7 +46,7 @@ pub struct Report {
     pub(super) status: Option<Value>,
     pub(super) topics: Option<Vec<String>>,
     /// Why the connector is not ready.
-    pub(super) problem: Option<Problem>,
+    pub(super) problem: Option<Trouble>,
     pub(super) warnings: Vec<Warning>,
     pub(super) memory: Memory,
     pub(super) answered: Vec<(String, String)>,
@@ -59,7 +60,7 @@ impl Report {
     /// Returns a report to show while this one is out of date. It is not ready, and keeps the count of restarts.
     pub fn pending(&self) -> Report {
         let (name, status, memory) = (self.name.clone(), self.status.clone(), self.memory.clone());
-        Report { name, status, memory, problem: Some(Problem::pending()), ..Report::default() }
+        Report { name, status, memory, problem: Some(diagnosis::pending()), ..Report::default() }
     }
 }
 
@@ -173,8 +174,8 @@ impl Pass {
         }
         // The mirror's `NotReady` is about its spec or its workers, if it has one. Moving tasks and broken calls are
         // normal while workers restart.
-        let problem = problem.filter(|problem| !problem.is_progress());
-        self.report.warnings.extend(problem.clone().map(|Problem { reason, message, .. }| Warning { reason, message }));
+        let problem = problem.filter(|problem| !problem.is_underway());
+        self.report.warnings.extend(problem.clone().map(|Trouble { reason, message, .. }| Warning { reason, message }));
         Report { problem: problem.filter(|problem| problem.reason != REST_ERROR), ..self.report }
     }
 
@@ -198,7 +199,7 @@ impl Pass {
             Stage::Configure | Stage::Resume if self.context.is_held => None,
             Stage::Configure => self.decide_configuration(now),
             Stage::ExplainClass => self.is_class_unknown.then_some(Call::Plugins),
-            Stage::Resume if self.report.problem.as_ref().is_some_and(|problem| !problem.is_progress()) => None,
+            Stage::Resume if self.report.problem.as_ref().is_some_and(|problem| !problem.is_underway()) => None,
             Stage::Resume => match (wanted, state?) {
                 (State::Running, "PAUSED" | "STOPPED") => Some(Call::Resume),
                 (State::Paused, "STOPPED") => Some(Call::Pause),
@@ -220,7 +221,7 @@ impl Pass {
         if let Some(name) = self.missing_secret() {
             let message =
                 format!("spec.config names Secret {name}, which does not exist; create it or correct the name");
-            self.report.problem = Some(Problem::stalled(Reason::MissingResource.name(), message));
+            self.report.problem = Some(Trouble::stalled(Reason::MissingResource.name(), message));
             return None;
         }
         // A new connector starts with the current Secrets.
@@ -318,7 +319,7 @@ impl Pass {
             Stage::Status | Stage::StatusAgain => report.status = Some(body),
             // Workers apply a configuration asynchronously, so the status may still describe the previous one.
             Stage::Configure => {
-                report.problem = Some(Problem::configured(self.config.is_none()));
+                report.problem = Some(diagnosis::configured(self.config.is_none()));
                 report.memory.deferred.refusal = None;
             }
             Stage::ExplainClass => report.problem = Some(diagnosis::unknown_class(&self.wanted, Some(&body))),
@@ -360,7 +361,7 @@ impl Pass {
             // A new connector has no status for a moment.
             Stage::Config | Stage::Status | Stage::StatusAgain if error.is_not_found() => return,
             // An earlier call has created it, although its response was lost.
-            Stage::Configure if error.is_duplicate() => report.problem = Some(Problem::configured(true)),
+            Stage::Configure if error.is_duplicate() => report.problem = Some(diagnosis::configured(true)),
             Stage::Configure if diagnosis::is_unknown_class(&self.wanted, error) => {
                 self.is_class_unknown = true;
                 report.problem = Some(diagnosis::unknown_class(&self.wanted, None));
@@ -370,7 +371,7 @@ impl Pass {
                 report.problem.get_or_insert_with(|| refusal.problem());
             }
             Stage::Config | Stage::Status | Stage::Halt | Stage::Configure | Stage::Resume => {
-                report.problem.get_or_insert_with(|| Problem::of_call(call, error));
+                report.problem.get_or_insert_with(|| diagnosis::of_call(call, error));
             }
             Stage::Offsets => {
                 report.warnings.extend(self.requests.offsets.as_ref().map(|request| warning(request.what.reason())));

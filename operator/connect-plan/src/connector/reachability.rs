@@ -3,8 +3,10 @@
 //! Apache's tasks stay `RUNNING` while their source is down, so the REST API does not show it. The operator's network
 //! may differ from the workers', so a failed connection alone is only a warning.
 
+use ottla_model::condition::Trouble;
+
 use super::Report;
-use super::diagnosis::{self, Problem, Warning};
+use super::diagnosis::{self, Warning};
 use crate::model::{Connector, State};
 
 const REASON: &str = "SourceUnreachable";
@@ -29,8 +31,8 @@ impl Report {
             addresses.join(",")
         );
         let has_tasks = self.status.as_ref().is_some_and(|status| diagnosis::instances(status).nth(1).is_some());
-        if !has_tasks && self.problem.as_ref().is_none_or(Problem::is_progress) {
-            self.problem = Some(Problem::passing(REASON, format!("nothing is mirrored, and {message}")));
+        if !has_tasks && self.problem.as_ref().is_none_or(Trouble::is_underway) {
+            self.problem = Some(Trouble::passing(REASON, format!("nothing is mirrored, and {message}")));
         }
         self.warnings.push(Warning { reason: REASON, message });
     }

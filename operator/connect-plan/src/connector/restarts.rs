@@ -3,10 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::jiff;
+use ottla_model::time::{text_of, time_of};
+use ottla_model::view::Meta;
 use ottla_model::{Object, fingerprint};
-use ottla_plan::status::text_of;
-use ottla_plan::world;
 use ottla_vocabulary::{Duration, Timestamp};
 use serde_json::{Value, json};
 
@@ -111,7 +110,7 @@ impl Secrets {
         }
         // More people can read a status than a Secret. Without the uid, they could test guesses of a password.
         let entry = |secret: &&Object| {
-            let salted = fingerprint::of_value(&json!([secret.body["data"], world::uid(&secret.body)]));
+            let salted = fingerprint::of_value(&json!([secret.body["data"], Meta::of(&secret.body).uid()]));
             format!("{}={}", secret.key.name, &salted[..16])
         };
         let revision = secrets.iter().map(entry).collect::<Vec<_>>().join(",");
@@ -135,10 +134,4 @@ impl Secrets {
             None => json!({"revision": self.revision}),
         }
     }
-}
-
-/// Parses a time in a status.
-pub(super) fn time_of(text: &Value) -> Option<Timestamp> {
-    let time: jiff::Timestamp = text.as_str()?.parse().ok()?;
-    Some(Timestamp(time.as_millisecond()))
 }

@@ -1,17 +1,16 @@
 //! Builds the status of a KafkaConnector, and the part of a mirror's status that describes its connectors.
 
 use ottla_crds::{KafkaConnector, WorkerResource};
+use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::Reason;
 use ottla_model::names;
-use ottla_plan::status::{condition, dated, with_conditions};
+use ottla_model::view::{Condition, Status};
 use ottla_vocabulary::{Duration, Timestamp};
 use serde_json::{Value, json};
 
-use super::diagnosis::{self, Problem, REST_ERROR, Warning};
-use super::restarts::time_of;
+use super::diagnosis::{self, REST_ERROR, Warning};
 use super::{Report, RestError, requests};
 use crate::model::Connector;
-use crate::status::conditions_of;
 
 /// The bounds of the time between two passes. Connect has no way to watch a connector, so a failure is noticed within
 /// the upper bound. At that rate, 500 connectors cause 50 calls per second.
@@ -48,16 +47,16 @@ pub fn unserved(resource: &KafkaConnector, why: &Unserved, now: Timestamp) -> Va
     let problem = match why {
         Unserved::NoLabel => {
             let message = format!("the label {label} is missing; set it to the name of a KafkaConnect");
-            Problem::stalled(Reason::InvalidResource.name(), message)
+            Trouble::stalled(Reason::InvalidResource.name(), message)
         }
-        Unserved::NoCluster => Problem::passing(
+        Unserved::NoCluster => Trouble::underway(
             "NoSuchResourceException",
             format!(
                 "there is no KafkaConnect {cluster} in the namespace {}; create it, or correct the label {label}",
                 resource.namespace()
             ),
         ),
-        Unserved::NotEnabled => Problem::stalled(
+        Unserved::NotEnabled => Trouble::stalled(
             "NoSuchResourceException",
             format!(
                 "KafkaConnect {cluster} does not use KafkaConnector resources; annotate it with \
@@ -65,9 +64,9 @@ pub fn unserved(resource: &KafkaConnector, why: &Unserved, now: Timestamp) -> Va
             ),
         ),
         Unserved::NoWorkers => {
-            Problem::stalled("NoWorkers", format!("KafkaConnect {cluster} has 0 replicas; raise its spec.replicas"))
+            Trouble::stalled("NoWorkers", format!("KafkaConnect {cluster} has 0 replicas; raise its spec.replicas"))
         }
-        Unserved::Conflict => Problem::stalled(
+        Unserved::Conflict => Trouble::stalled(
             Reason::ResourceConflict.name(),
             format!(
                 "KafkaConnect {cluster} conflicts with another resource, so its connectors are left as they are; its \
@@ -75,10 +74,10 @@ pub fn unserved(resource: &KafkaConnector, why: &Unserved, now: Timestamp) -> Va
             ),
         ),
         Unserved::Unready(why) => {
-            Problem::passing("WorkersNotReady", format!("no worker of KafkaConnect {cluster} is ready: {why}"))
+            Trouble::underway("WorkersNotReady", format!("no worker of KafkaConnect {cluster} is ready: {why}"))
         }
     };
-    let mut status = with_conditions(resource, conditions(Some(&problem), &warnings), now);
+    let mut status = condition::with_conditions(resource, conditions(Some(&problem), &warnings), now);
     set(&mut status, "connectorStatus", None);
     status
 }
@@ -95,7 +94,7 @@ pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now
     }
     let all = |status: &Value| status["conditions"].as_array().cloned().unwrap_or_default();
     let (conditions, entries) = match connectors {
-        Value::Null => (conditions_of(false, diagnosis::CREATING, "waiting for the connectors"), old),
+        Value::Null => (condition::underway(diagnosis::CREATING, "waiting for the connectors"), old),
         known => (all(known), known),
     };
     let (warnings, state): (Vec<Value>, Vec<Value>) = conditions.into_iter().partition(|one| one["type"] == "Warning");
@@ -105,7 +104,7 @@ pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now
     }
     merged.extend(warnings);
     let mut status = planned.clone();
-    status["conditions"] = dated(merged, old, now);
+    status["conditions"] = condition::dated(merged, old, now);
     for field in ["connectors", "autoRestartStatuses", "deferred"] {
         set(&mut status, field, entries.get(field).cloned());
     }
@@ -116,7 +115,7 @@ pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now
 /// resource.
 pub(super) fn admit(resource: &KafkaConnector, now: Timestamp) -> Result<(Connector, Vec<Warning>), Value> {
     if names::is_true(resource.annotation(names::PAUSE)) {
-        return Err(with_conditions(resource, vec![json!({"type": "ReconciliationPaused", "status": "True"})], now));
+        return Err(condition::with_conditions(resource, vec![condition::paused()], now));
     }
     let (wanted, findings) = crate::validate::connector(resource);
     let warnings = findings.warnings.into_iter();
@@ -125,15 +124,14 @@ pub(super) fn admit(resource: &KafkaConnector, now: Timestamp) -> Result<(Connec
     if let Some(wanted) = wanted {
         return Ok((wanted, warnings));
     }
-    let reason = findings.refusals.first().map_or(Reason::InvalidResource, |first| first.reason);
-    let messages: Vec<&str> = findings.refusals.iter().map(|refusal| refusal.message.as_str()).collect();
-    let problem = Problem::stalled(reason.name(), messages.join("; "));
-    Err(with_conditions(resource, conditions(Some(&problem), &warnings), now))
+    let problem = Trouble::of_refusals(&findings.refusals)
+        .unwrap_or_else(|| Trouble::stalled(Reason::InvalidResource.name(), String::new()));
+    Err(condition::with_conditions(resource, conditions(Some(&problem), &warnings), now))
 }
 
 /// Builds the status of a KafkaConnector after a pass.
 pub(super) fn of_connector(resource: &KafkaConnector, report: &Report, selector: &str, now: Timestamp) -> Value {
-    let mut status = with_conditions(resource, conditions(report.problem.as_ref(), &report.warnings), now);
+    let mut status = condition::with_conditions(resource, conditions(report.problem.as_ref(), &report.warnings), now);
     let mut budget = TRACES_BYTES_MAX;
     set(&mut status, "connectorStatus", report.status.clone().map(|status| bounded(status, &mut budget)));
     set(&mut status, "autoRestart", report.memory.restarts.map(|restarts| restarts.status(&report.name)));
@@ -159,15 +157,15 @@ pub(super) fn of_mirror(
     let (mut problems, mut warnings) = (Vec::new(), Vec::new());
     for report in &reports {
         let named = |message: &str| format!("{}: {message}", report.name);
-        problems.extend(report.problem.iter().map(|one| Problem { message: named(&one.message), ..one.clone() }));
+        problems.extend(report.problem.iter().map(|one| Trouble { message: named(&one.message), ..one.clone() }));
         warnings.extend(report.warnings.iter().map(|one| Warning { message: named(&one.message), ..one.clone() }));
     }
     let undeleted = |error| format!("could not delete the connectors that spec.mirrors no longer has: {error}");
-    problems.extend(deletion.map(|error| Problem::passing(REST_ERROR, undeleted(error))));
+    problems.extend(deletion.map(|error| Trouble::passing(REST_ERROR, undeleted(error))));
     // The worst problem gives the reason.
-    problems.sort_by_key(|problem| (!problem.is_stalled, problem.is_progress()));
+    problems.sort_by_key(|problem| problem.outlook);
     let messages: Vec<&str> = problems.iter().map(|problem| problem.message.as_str()).collect();
-    let problem = problems.first().map(|worst| Problem { message: messages.join("; "), ..worst.clone() });
+    let problem = problems.first().map(|worst| Trouble { message: messages.join("; "), ..worst.clone() });
     let names: Vec<&str> = reports.iter().map(|report| report.name.as_str()).collect();
     warnings.extend(requests::inspect_mirror(resource, &names));
 
@@ -176,7 +174,7 @@ pub(super) fn of_mirror(
     let restarts = reports.iter().filter_map(|report| Some(report.memory.restarts?.status(&report.name)));
     let restarts: Vec<Value> = restarts.collect();
     let mut status = json!({
-        "conditions": dated(conditions(problem.as_ref(), &warnings), &resource.status, now),
+        "conditions": condition::dated(conditions(problem.as_ref(), &warnings), &resource.status, now),
         "connectors": connectors.collect::<Vec<_>>(),
     });
     set(&mut status, "autoRestartStatuses", (!restarts.is_empty()).then_some(Value::Array(restarts)));
@@ -189,32 +187,23 @@ pub(super) fn of_mirror(
 /// Returns the time until the next pass: half the age of the newest condition. A connector that has just changed is
 /// likely to change again, and a call that keeps failing is retried less and less often.
 pub(super) fn poll_interval(status: &Value, now: Timestamp) -> Duration {
-    let conditions = status["conditions"].as_array().into_iter().flatten();
-    let newest = conditions.filter_map(|one| time_of(&one["lastTransitionTime"])).max().unwrap_or(now);
+    let newest = Status::of(status).conditions().filter_map(Condition::since).max().unwrap_or(now);
     let age = Duration::from_millis(u64::try_from(now.0 - newest.0).unwrap_or(0));
     // An error whose text varies always looks new.
-    let has_failed = condition(status, "NotReady").is_some_and(|one| one["reason"] == REST_ERROR);
+    let has_failed = Status::of(status).condition("NotReady").is_some_and(|one| one.reason() == REST_ERROR);
     (age / 2).clamp(if has_failed { 4 * POLL_MIN } else { POLL_MIN }, POLL_MAX)
 }
 
 /// Adds a warning to a status.
 pub(super) fn add_warning(status: &mut Value, reason: &'static str, message: &str, now: Timestamp) {
-    let mut all = status["conditions"].as_array().cloned().unwrap_or_default();
-    all.push(warning(&Warning { reason, message: message.to_owned() }));
-    status["conditions"] = dated(all, status, now);
+    let old = status.clone();
+    condition::append(status, [condition::warning(reason, message)], &old, now);
 }
 
-fn conditions(problem: Option<&Problem>, warnings: &[Warning]) -> Vec<Value> {
-    let mut conditions = match problem {
-        Some(problem) => conditions_of(problem.is_stalled, problem.reason, &problem.message),
-        None => vec![json!({"type": "Ready", "status": "True"})],
-    };
-    conditions.extend(warnings.iter().map(warning));
+fn conditions(problem: Option<&Trouble>, warnings: &[Warning]) -> Vec<Value> {
+    let mut conditions = condition::readiness(problem);
+    conditions.extend(warnings.iter().map(|one| condition::warning(one.reason, &one.message)));
     conditions
-}
-
-fn warning(warning: &Warning) -> Value {
-    json!({"type": "Warning", "status": "True", "reason": warning.reason, "message": warning.message})
 }
 
 /// Summarizes the traces in a worker's reply that exceed the remaining budget of bytes.

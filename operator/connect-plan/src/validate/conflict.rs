@@ -9,7 +9,9 @@ mod address;
 mod flow;
 
 use ottla_crds::WorkerResource;
+use ottla_model::condition;
 use ottla_model::finding::{Findings, Reason};
+use ottla_model::view::{Condition, Status};
 
 pub use self::address::Address;
 use self::flow::Flow;
@@ -129,11 +131,8 @@ pub(super) fn describe(resource: &WorkerResource) -> String {
 
 /// Orders resources. Age alone would let an edit of an old resource push aside a newer one that already runs.
 fn precedence(resource: &WorkerResource) -> impl Ord {
-    let conditions = resource.status["conditions"].as_array().into_iter().flatten();
-    let refusals: Vec<&str> = conditions
-        .filter(|condition| condition["type"] == "NotReady")
-        .filter_map(|condition| condition["reason"].as_str())
-        .collect();
+    let conditions = Status::of(&resource.status).conditions();
+    let refusals = Vec::from_iter(conditions.filter(|one| one.kind() == "NotReady").map(Condition::reason));
     let has_lost = refusals.contains(&Reason::ResourceConflict.name());
     let observed = resource.status["observedGeneration"].as_i64();
     let is_accepted = observed.is_some()
@@ -159,7 +158,7 @@ pub(super) fn has_workers(resource: &WorkerResource) -> bool {
 }
 
 fn is_paused(resource: &WorkerResource) -> bool {
-    ottla_plan::status::condition(&resource.status, "ReconciliationPaused").is_some()
+    Status::of(&resource.status).condition(condition::PAUSED).is_some()
 }
 
 /// Returns whether a resource has been paused since its creation. Strimzi reports 0 replicas for paused workers that run.

@@ -1,7 +1,7 @@
 //! Mistakes and failures: the condition names the cause and the remedy, and what runs keeps running.
 
 use ottla_model::ObjectKind;
-use ottla_plan::status;
+use ottla_model::view::Status;
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -73,7 +73,7 @@ fn a_deleted_secret_is_reported_once_and_its_copy_stays() {
     namespace.world.remove(&ObjectKind::Secret.named("reader"));
     let planned = namespace.reconcile(&mut mirror);
     assert_eq!(crate::support::state(&mirror).1.matches("Secret reader does not exist").count(), 1);
-    assert!(planned.connectors.is_none() && status::condition(&mirror.status, "Runtime").is_some());
+    assert!(planned.connectors.is_none() && Status::of(&mirror.status).condition("Runtime").is_some());
     assert_eq!(namespace.entry("my-mirrormaker2-credentials", "_jaas_reader_password"), "first");
 }
 

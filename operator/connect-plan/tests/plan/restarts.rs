@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_model::ObjectKind;
-use ottla_plan::{status, world};
+use ottla_model::view::{Meta, Status};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -33,7 +33,7 @@ fn only_what_a_worker_reads_once_restarts_it() {
         assert_state(&connect, "Ready", "");
         assert_ne!(namespace.world, before, "{fields}");
         assert_eq!(namespace.restarted, ALL[..if restarts { 3 } else { 0 }], "{fields}");
-        let label = world::label(namespace.get(ObjectKind::Pod, ALL[2]), "team");
+        let label = Meta::of(namespace.get(ObjectKind::Pod, ALL[2])).label("team");
         assert_eq!(label.is_some(), fields["template"].is_object());
     }
 }
@@ -102,7 +102,7 @@ fn nothing_restarts_while_its_configuration_cannot_be_written() {
 #[test]
 fn workers_of_two_runtimes_never_run_together() {
     let (mut namespace, mut mirror) = running(mirror());
-    assert_eq!(status::condition(&mirror.status, "Runtime").unwrap()["reason"], "Native");
+    assert_eq!(Status::of(&mirror.status).condition("Runtime").unwrap().reason(), "Native");
     annotate(&mut mirror, "ottla.io/runtime", "java");
     namespace.are_pods_slow = true;
     for planned in namespace.converge(&mut mirror) {
@@ -111,7 +111,7 @@ fn workers_of_two_runtimes_never_run_together() {
     assert_state(&mirror, "NotReady Updating", "because the runtime has changed");
     for pod in ["my-mirrormaker2-0", "my-mirrormaker2-1"] {
         let pods = namespace.world.of_kind(ObjectKind::Pod);
-        let runtimes: BTreeSet<_> = pods.map(|(_, pod)| world::annotation(pod, "ottla.io/worker-runtime")).collect();
+        let runtimes: BTreeSet<_> = pods.map(|(_, pod)| Meta::of(pod).annotation("ottla.io/worker-runtime")).collect();
         assert_eq!(runtimes, BTreeSet::from([Some("native")]));
         namespace.world.remove(&ObjectKind::Pod.named(pod));
         namespace.converge(&mut mirror);

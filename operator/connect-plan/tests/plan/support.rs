@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use k8s_openapi::ByteString;
 use ottla_connect_plan::{Inputs, WorkersPlan, plan_workers};
 use ottla_crds::{Kind, WorkerResource};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Action, Answer, Progress, Question, Settings, World, world};
+use ottla_plan::{Action, Answer, Progress, Question, Settings, World};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -138,7 +139,7 @@ impl Namespace {
         let mut world = World::partial();
         world.platform = self.world.platform.clone();
         for (key, body) in self.world.iter() {
-            if !key.kind.is_asked_for() && world::label(body, names::CLUSTER) == Some(resource.name()) {
+            if !key.kind.is_asked_for() && Meta::of(body).label(names::CLUSTER) == Some(resource.name()) {
                 world.insert(Object { key: key.clone(), body: body.clone() });
             }
         }
@@ -214,8 +215,8 @@ impl Namespace {
                 self.put(key, body);
             }
             Action::Delete { uid, .. } | Action::RestartPod { uid, .. } => {
-                assert_eq!(world::uid(&self.world.remove(&key).unwrap()), uid);
-                self.remove_pods(|_, pod| world::is_owned_by(pod, uid));
+                assert_eq!(Meta::of(&self.world.remove(&key).unwrap()).uid(), uid);
+                self.remove_pods(|_, pod| Meta::of(pod).is_owned_by(uid));
                 self.restarted.extend(matches!(action, Action::RestartPod { .. }).then_some(key.name));
             }
             Action::Annotate { annotation, value, .. } => {
@@ -236,7 +237,7 @@ impl Namespace {
                 (0..set["spec"]["replicas"].as_i64().unwrap()).map(|ordinal| format!("{name}-{ordinal}")).collect();
             if !self.are_pods_slow {
                 self.remove_pods(|pod, body| {
-                    world::is_owned_by(body, world::uid(&set)) && pods.iter().all(|one| one != pod)
+                    Meta::of(body).is_owned_by(Meta::of(&set).uid()) && pods.iter().all(|one| one != pod)
                 });
             }
             for pod in &pods {
@@ -252,7 +253,7 @@ impl Namespace {
     /// Creates a pod from the template of a StatefulSet or Job.
     pub fn create_pod(&mut self, name: &str, owner: &Value, status: Value) {
         let mut pod = owner["spec"]["template"].clone();
-        pod["metadata"]["ownerReferences"] = json!([{"kind": owner["kind"], "uid": world::uid(owner)}]);
+        pod["metadata"]["ownerReferences"] = json!([{"kind": owner["kind"], "uid": Meta::of(owner).uid()}]);
         pod["spec"]["nodeName"] = json!(format!("node-of-{name}"));
         pod["status"] = status;
         self.put(ObjectKind::Pod.named(name), pod);
@@ -268,7 +269,8 @@ impl Namespace {
     /// Creates or replaces an object. It keeps its uid.
     pub fn put(&mut self, key: ObjectKey, mut body: Value) {
         self.uids += 1;
-        let uid = self.world.get(&key).map_or_else(|| format!("uid-{}", self.uids), |old| world::uid(old).to_owned());
+        let uid =
+            self.world.get(&key).map_or_else(|| format!("uid-{}", self.uids), |old| Meta::of(old).uid().to_owned());
         merge(&mut body, &json!({"metadata": {"name": key.name, "uid": uid}}));
         self.world.insert(Object { key, body });
     }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka};
-use ottla_model::{ObjectKind, names};
-use ottla_plan::status::condition;
+use ottla_model::view::{Condition, Status};
+use ottla_model::{ObjectKind, condition, names};
 use ottla_plan::world;
 use serde_json::Value;
 
@@ -77,7 +77,7 @@ impl Supervisor {
     fn places(&self) -> BTreeMap<String, String> {
         let (manifests, mut places) = (&self.manifests, BTreeMap::new());
         let mut add = |(kind, metadata, status): (&str, &ObjectMeta, &Value)| {
-            let Some(message) = condition(status, "Stalled").and_then(|stalled| stalled["message"].as_str()) else {
+            let Some(message) = Status::of(status).condition(condition::STALLED).and_then(Condition::message) else {
                 return;
             };
             let [namespace, name] =

@@ -8,8 +8,8 @@ use ottla_connect_plan::names::{Names, REST_PORT};
 use ottla_connect_plan::{Inputs, WantedWorker, WorkersPlan, plan_workers};
 use ottla_crds::{Kind, WorkerResource};
 use ottla_model::ObjectKind;
+use ottla_model::condition::{dated, underway};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::status::{dated, underway};
 use ottla_plan::{Question, world};
 use serde_json::{Value, json};
 

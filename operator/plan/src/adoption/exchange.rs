@@ -3,15 +3,16 @@
 
 use ottla_model::finding::Findings;
 use ottla_model::names;
+use ottla_model::view::Pod;
 use serde_json::Value;
 
 use super::Adoption;
 use super::members::{Member, ORIGINAL, is_ottla};
+use crate::access;
 use crate::plan::{Action, Wait};
 use crate::question::ObservedPartition;
 use crate::rules::roll::{self, RestartReason};
 use crate::rules::settling;
-use crate::{access, world};
 
 /// The next step, or the reason to wait.
 pub(super) struct Step {
@@ -23,7 +24,7 @@ impl Adoption<'_> {
     /// Decides the next step towards a cluster whose first members run `ours`, and whose others run Strimzi's pods.
     /// Returns `None` once they all do, and are ready.
     pub(super) fn exchange(&self, ours: &[Value]) -> Option<Step> {
-        let wanted = self.members.iter().enumerate().map(|(place, member)| (member, ours.get(place)));
+        let wanted = self.members.iter().enumerate().map(|(place, member)| (member, ours.get(place).map(Pod::of)));
         let due = wanted.filter(|(member, wanted)| {
             !fits(member.entry, *wanted) || member.pod.is_some_and(|pod| !fits(pod, *wanted))
         });
@@ -39,7 +40,7 @@ impl Adoption<'_> {
         })
     }
 
-    fn advance(&self, member: &Member<'_>, wanted: Option<&Value>) -> Result<Action, String> {
+    fn advance(&self, member: &Member<'_>, wanted: Option<Pod<'_>>) -> Result<Action, String> {
         let pod = member.name.to_owned();
         if !fits(member.entry, wanted) {
             let Some(wanted) = wanted else {
@@ -49,18 +50,18 @@ impl Adoption<'_> {
             if !member.involves_ottla() {
                 self.check_spare(member)?;
             }
-            return Ok(member.replace(wanted));
+            return Ok(member.replace(wanted.body()));
         }
         // This also proves that someone is there to create the new pod.
-        if !roll::is_observed(member.set) {
+        if !member.set.is_observed() {
             return Err(format!(
                 "waiting for Strimzi's operator to see the new entry of pod {pod}; it must be running"
             ));
         }
-        let running = member.pod.filter(|running| !world::is_terminating(running));
+        let running = member.pod.filter(|running| !running.is_terminating());
         let running = running.ok_or_else(|| Wait::PodGone(pod.clone()).to_string())?;
         self.check_spare(member)?;
-        Ok(Action::RestartPod { pod, uid: world::uid(running).to_owned(), reasons: vec![RestartReason::Adoption] })
+        Ok(Action::RestartPod { pod, uid: running.uid().to_owned(), reasons: vec![RestartReason::Adoption] })
     }
 
     /// Checks that the cluster can spare a node.
@@ -68,9 +69,9 @@ impl Adoption<'_> {
     /// One of Apache's nodes is replaced only in a perfectly healthy cluster, so that an Ottla node that does not
     /// replicate stops the adoption. One of Ottla's is replaced whenever that makes nothing worse.
     fn check_spare(&self, member: &Member<'_>) -> Result<(), String> {
-        let ours = member.pod.filter(|pod| is_ottla(pod));
-        let is_failing = ours.is_some_and(|pod| !world::is_ready(pod));
-        if is_failing && ours.is_some_and(roll::is_stuck) {
+        let ours = member.pod.filter(|pod| is_ottla(*pod));
+        let is_failing = ours.is_some_and(|pod| !pod.is_ready());
+        if is_failing && ours.is_some_and(Pod::is_stuck) {
             return Ok(());
         }
         if let Some(wait) = self.members.iter().find_map(outage).filter(|_| !is_failing) {
@@ -106,9 +107,9 @@ impl Adoption<'_> {
 }
 
 /// Returns whether a pod or an entry is the wanted one of Ottla's or, if none is wanted, one of Strimzi's.
-fn fits(pod: &Value, wanted: Option<&Value>) -> bool {
-    let revision = world::annotation(pod, names::REVISION).filter(|_| is_ottla(pod));
-    revision == wanted.and_then(|wanted| world::annotation(wanted, names::REVISION))
+fn fits(pod: Pod<'_>, wanted: Option<Pod<'_>>) -> bool {
+    let revision = pod.annotation(names::REVISION).filter(|_| is_ottla(pod));
+    revision == wanted.and_then(|wanted| wanted.annotation(names::REVISION))
 }
 
 fn outage(member: &Member<'_>) -> Option<Wait> {

@@ -2,13 +2,13 @@
 //!
 //! Strimzi may still be watching, so it stays paused until the user removes the pause.
 
+use ottla_model::view::{Condition, Meta, Pod, Status};
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Map, Value, json};
 
 use super::{Adoption, POLL_MS, PROGRESS, Report, STAGE, VOTERS, members, nodes, obstacles};
 use crate::plan::{Action, Plan};
-use crate::{status, world};
 
 /// Strimzi's Deployments whose work Ottla's operator and brokers do.
 const COMPONENTS: [&str; 3] = ["entity-operator", "kafka-exporter", "cruise-control"];
@@ -16,11 +16,11 @@ const COMPONENTS: [&str; 3] = ["entity-operator", "kafka-exporter", "cruise-cont
 impl<'a> Adoption<'a> {
     /// Plans the next step of a confirmed adoption.
     pub(super) fn hand_over(&self) -> Plan {
-        let sets = world::pod_sets(self.kafka.name(), self.inquiry.world);
+        let sets = self.inquiry.world.pod_sets(self.kafka.name());
         if self.members.iter().any(|member| !members::is_ottla(member.entry)) {
             return self.blocked(obstacles::STRIMZI_IS_BACK);
         }
-        let delete = |(key, body)| Action::Delete { key, uid: world::uid(body).to_owned() };
+        let delete = |(key, body)| Action::Delete { key, uid: Meta::of(body).uid().to_owned() };
         let mut actions = self.lock_out();
         actions.extend(self.superseded().into_iter().map(delete));
         if actions.is_empty() {
@@ -33,26 +33,26 @@ impl<'a> Adoption<'a> {
             return self.moving("Confirming: removing what only Strimzi needed", actions);
         }
         // Two user operators could give a new user two passwords.
-        if let Some((pod, _)) = self.inquiry.world.of_kind(ObjectKind::Pod).find(|(_, pod)| self.is_of_component(pod)) {
+        if let Some((pod, _)) = self.inquiry.world.pods().find(|(_, pod)| self.is_of_component(**pod)) {
             return self.moving(&format!("Confirming: waiting for pod {pod} to stop"), Vec::new());
         }
         if sets.is_empty() {
             return self.run();
         }
-        let orphan = |(name, set): (&str, &Value)| Action::Replace {
+        let orphan = |(name, set): (&str, Meta<'_>)| Action::Replace {
             key: ObjectKind::StrimziPodSet.named(name),
-            uid: world::uid(set).to_owned(),
+            uid: set.uid().to_owned(),
             because: "a StatefulSet takes them over".to_owned(),
         };
-        let sets = sets.into_iter().filter(|(_, set)| !world::is_terminating(set));
+        let sets = sets.into_iter().filter(|(_, set)| !set.is_terminating());
         self.moving("Confirming: replacing the StrimziPodSets", sets.map(orphan).collect())
     }
 
     /// Removes the Kafka version from the pods. Without it Strimzi refuses to restart them, even if its pause is lost.
     fn lock_out(&self) -> Vec<Action> {
         let annotation = obstacles::VERSION;
-        let pods = self.inquiry.world.of_kind(ObjectKind::Pod);
-        let pods = pods.filter(|(_, pod)| members::is_ottla(pod) && world::annotation(pod, annotation).is_some());
+        let pods = self.inquiry.world.pods();
+        let pods = pods.filter(|(_, pod)| members::is_ottla(*pod) && pod.annotation(annotation).is_some());
         pods.map(|(name, _)| Action::Annotate { key: ObjectKind::Pod.named(name), annotation, value: None }).collect()
     }
 
@@ -67,13 +67,14 @@ impl<'a> Adoption<'a> {
             keys.extend([ObjectKind::ConfigMap, ObjectKind::Secret].map(|kind| kind.named(member.name)));
         }
         let others = self.inquiry.world.iter().filter(|(key, body)| {
-            !matches!(key.kind, ObjectKind::Pod | ObjectKind::PersistentVolumeClaim) && self.is_of_component(body)
+            !matches!(key.kind, ObjectKind::Pod | ObjectKind::PersistentVolumeClaim)
+                && self.is_of_component(Meta::of(body))
         });
         keys.extend(others.map(|(key, _)| key.clone()));
         keys.sort();
         keys.dedup();
         let found = keys.into_iter().filter_map(|key| self.inquiry.object(&key).map(|body| (key, body)));
-        found.filter(|(_, body)| self.is_of_cluster(body) && !world::is_terminating(body)).collect()
+        found.filter(|(_, body)| self.is_of_cluster(Meta::of(body)) && !Meta::of(body).is_terminating()).collect()
     }
 
     /// Removes Strimzi's owner references from the objects that may have to outlive their owner. A deleted pool needs its
@@ -84,8 +85,11 @@ impl<'a> Adoption<'a> {
             .iter()
             .for_each(|name| _ = self.inquiry.object(&ObjectKind::Secret.named(name)));
         let kinds = [ObjectKind::PersistentVolumeClaim, ObjectKind::Service, ObjectKind::Secret];
-        let objects =
-            self.inquiry.world.iter().filter(|(key, body)| kinds.contains(&key.kind) && self.is_of_cluster(body));
+        let objects = self
+            .inquiry
+            .world
+            .iter()
+            .filter(|(key, body)| kinds.contains(&key.kind) && self.is_of_cluster(Meta::of(body)));
         let release = |(key, body): (&ObjectKey, &Value)| {
             let owners = body["metadata"]["ownerReferences"].as_array()?;
             let is_kept = |owner: &&Value| owner["kind"] != "Kafka" && owner["kind"] != "KafkaNodePool";
@@ -102,9 +106,9 @@ impl<'a> Adoption<'a> {
 
     /// Labels the claims of nodes that Strimzi has removed as Ottla's, so that a pool can grow onto them again.
     fn take_spare_claims(&self) -> Vec<Action> {
-        let pods = self.inquiry.world.of_kind(ObjectKind::Pod).map(|(_, pod)| pod);
-        let used = Vec::from_iter(pods.chain(self.members.iter().map(|it| it.entry)).flat_map(world::claims_of));
-        let claims = self.inquiry.world.of_kind(ObjectKind::PersistentVolumeClaim);
+        let pods = self.inquiry.world.pods().map(|(_, pod)| pod);
+        let used = Vec::from_iter(pods.chain(self.members.iter().map(|it| it.entry)).flat_map(Pod::claims));
+        let claims = self.inquiry.world.claims();
         let take = |(name, _)| Action::Patch {
             key: ObjectKind::PersistentVolumeClaim.named(name),
             patch: json!({"metadata": {
@@ -113,16 +117,17 @@ impl<'a> Adoption<'a> {
             }}),
             because: "a later node may use it".to_owned(),
         };
-        claims.filter(|(name, claim)| self.is_of_cluster(claim) && !used.contains(name)).map(take).collect()
+        claims.filter(|(name, claim)| self.is_of_cluster(**claim) && !used.contains(name)).map(take).collect()
     }
 
     /// Returns the ordinary plan, with the progress of the adoption.
     fn run(&self) -> Plan {
         let mut plan = crate::kafka::plan(&self.as_adopted(), self.pools, self.inquiry, self.settings, self.now);
-        let is_ready = plan.is_settled() && status::condition(&plan.status, "Ready").is_some();
+        let is_ready = plan.is_settled() && Status::of(&plan.status).condition("Ready").is_some();
         let mut report = Report { leaves_status: self.has_paused(), ..Report::default() };
         let progress = if !is_ready {
-            let why = plan.status["conditions"][0]["message"].as_str().unwrap_or("taking over Strimzi's objects");
+            let why = Status::of(&plan.status).conditions().next().and_then(Condition::message);
+            let why = why.unwrap_or("taking over Strimzi's objects");
             Some(format!("Confirming: {}", plan.waits.first().map_or(why.to_owned(), ToString::to_string)))
         } else if self.kafka.annotation(VOTERS).is_some() {
             let quorum = plan.access.clone().and_then(|access| self.inquiry.members(access)?.ok());
@@ -140,15 +145,12 @@ impl<'a> Adoption<'a> {
     }
 
     /// Returns whether Strimzi created an object for this cluster.
-    fn is_of_cluster(&self, body: &Value) -> bool {
-        world::is_strimzis(body)
-            && world::label(body, names::CLUSTER) == Some(self.kafka.name())
-            && !world::is_of_other_kind(body)
+    fn is_of_cluster(&self, object: Meta<'_>) -> bool {
+        object.is_strimzis() && object.label(names::CLUSTER) == Some(self.kafka.name()) && !object.is_of_other_kind()
     }
 
-    fn is_of_component(&self, body: &Value) -> bool {
-        let name =
-            world::label(body, names::NAME).and_then(|name| name.strip_prefix(self.kafka.name())?.strip_prefix('-'));
-        self.is_of_cluster(body) && name.is_some_and(|name| COMPONENTS.contains(&name))
+    fn is_of_component(&self, object: Meta<'_>) -> bool {
+        let name = object.label(names::NAME).and_then(|name| name.strip_prefix(self.kafka.name())?.strip_prefix('-'));
+        self.is_of_cluster(object) && name.is_some_and(|name| COMPONENTS.contains(&name))
     }
 }

@@ -1,12 +1,13 @@
 //! The nodes of a cluster as its StrimziPodSets list them.
 
 use ottla_config::Properties;
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
 use crate::plan::Action;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The annotation in which Ottla's entry keeps Strimzi's, so that one write both replaces and saves it.
 pub(super) const ORIGINAL: &str = "ottla.io/strimzi-pod";
@@ -16,22 +17,24 @@ pub(super) struct Member<'a> {
     /// The name of the pod.
     pub(super) name: &'a str,
     pub(super) id: NodeId,
+    /// The name of the StrimziPodSet.
+    pub(super) set_name: &'a str,
     /// The StrimziPodSet.
-    pub(super) set: &'a Value,
+    pub(super) set: Meta<'a>,
     /// The pod that Strimzi would create now.
-    pub(super) entry: &'a Value,
+    pub(super) entry: Pod<'a>,
     /// The pod that exists.
-    pub(super) pod: Option<&'a Value>,
+    pub(super) pod: Option<Pod<'a>>,
 }
 
 /// Returns the nodes in the order of their adoption. Brokers come first, because a faulty one cannot harm the quorum.
 pub(super) fn of<'a>(cluster: &str, world: &'a World) -> Vec<Member<'a>> {
     let mut members = Vec::new();
-    for (_, set) in world::pod_sets(cluster, world) {
-        members.extend(set["spec"]["pods"].as_array().into_iter().flatten().filter_map(|entry| {
+    for (set_name, set) in world.pod_sets(cluster) {
+        members.extend(set.body()["spec"]["pods"].as_array().into_iter().flatten().filter_map(|entry| {
             let name = entry["metadata"]["name"].as_str()?;
             let id = NodeId(name.rsplit_once('-')?.1.parse().ok()?);
-            Some(Member { name, id, set, entry, pod: world.named(ObjectKind::Pod, name) })
+            Some(Member { name, id, set_name, set, entry: Pod::of(entry), pod: world.pod(name) })
         }));
     }
     members.sort_by_key(|member| (member.is_controller(), member.id));
@@ -39,13 +42,13 @@ pub(super) fn of<'a>(cluster: &str, world: &'a World) -> Vec<Member<'a>> {
 }
 
 /// Returns whether a pod or an entry runs Ottla's broker.
-pub(super) fn is_ottla(pod: &Value) -> bool {
-    world::label(pod, names::MANAGED_BY) == Some(names::OPERATOR)
+pub(super) fn is_ottla(pod: Pod<'_>) -> bool {
+    pod.label(names::MANAGED_BY) == Some(names::OPERATOR)
 }
 
 impl Member<'_> {
     pub(super) fn is_controller(&self) -> bool {
-        world::label(self.entry, names::CONTROLLER_ROLE) == Some("true")
+        self.entry.is_controller()
     }
 
     /// Returns whether the node runs Ottla, or would after a restart.
@@ -56,23 +59,24 @@ impl Member<'_> {
     /// Returns the entry that Strimzi wrote.
     pub(super) fn original(&self) -> Option<Value> {
         match is_ottla(self.entry) {
-            true => serde_json::from_str(world::annotation(self.entry, ORIGINAL)?).ok(),
-            false => Some(self.entry.clone()),
+            true => serde_json::from_str(self.entry.annotation(ORIGINAL)?).ok(),
+            false => Some(self.entry.body().clone()),
         }
     }
 
     /// Returns the configuration that Strimzi wrote.
     pub(super) fn properties(&self, world: &World) -> Option<Properties> {
-        Properties::parse(world.named(ObjectKind::ConfigMap, self.name)?["data"]["server.config"].as_str()?).ok()
+        Properties::parse(world.config_map(self.name)?.entry("server.config")?).ok()
     }
 
     /// Returns the step that replaces this entry.
     pub(super) fn replace(&self, entry: &Value) -> Action {
-        let pods = self.set["spec"]["pods"].as_array().into_iter().flatten();
+        let pods = self.set.body()["spec"]["pods"].as_array().into_iter().flatten();
         let pods: Vec<&Value> =
             pods.map(|old| if old["metadata"]["name"] == self.name { entry } else { old }).collect();
-        let key = ObjectKind::StrimziPodSet.named(self.set["metadata"]["name"].as_str().unwrap_or_default());
-        let because = format!("pod {} will run {}", self.name, if is_ottla(entry) { "Ottla" } else { "Apache Kafka" });
+        let key = ObjectKind::StrimziPodSet.named(self.set_name);
+        let because =
+            format!("pod {} will run {}", self.name, if is_ottla(Pod::of(entry)) { "Ottla" } else { "Apache Kafka" });
         Action::Patch { key, patch: json!({"spec": {"pods": pods}}), because }
     }
 }

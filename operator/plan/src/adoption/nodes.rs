@@ -2,6 +2,7 @@
 //! is written for them has a name that Strimzi does not use.
 
 use ottla_model::finding::Findings;
+use ottla_model::view::{Claim, Meta};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::{Certificate, Role};
 use ottla_vocabulary::Timestamp;
@@ -14,7 +15,7 @@ use crate::model::{Cluster, ListenerType, Pool};
 use crate::plan::Action;
 use crate::rules::{addresses, certificates, logging, metrics};
 use crate::settings::Settings;
-use crate::world::{self, World};
+use crate::world::World;
 use crate::{parts, recovery, render, validate};
 
 /// Strimzi's clients of the replication listener, which keep running until the confirmation.
@@ -79,7 +80,7 @@ impl Adoption<'_> {
     /// Returns an object of the ordinary plan as a mixed cluster needs it, if it does.
     fn beside_strimzi(&self, object: &Object) -> Option<Object> {
         match object.key.kind {
-            ObjectKind::ConfigMap | ObjectKind::Secret if world::label(&object.body, names::POOL_NAME).is_some() => {
+            ObjectKind::ConfigMap | ObjectKind::Secret if Meta::of(&object.body).label(names::POOL_NAME).is_some() => {
                 Some(object.clone())
             }
             // Policies add up, so this one lets the operator in. Without Strimzi's, it would lock Strimzi out.
@@ -100,16 +101,14 @@ impl Adoption<'_> {
     pub(super) fn delete_rendered(&self) -> Vec<Action> {
         let cluster = self.kafka.name();
         let delete = |key: ObjectKey, found: Option<&Value>| {
-            let found = found.filter(|body| world::has_our_labels(body, cluster))?;
-            Some(Action::Delete { key, uid: world::uid(found).to_owned() })
+            let found = found.filter(|body| Meta::of(body).has_our_labels(cluster))?;
+            Some(Action::Delete { key, uid: Meta::of(found).uid().to_owned() })
         };
-        let configs = self.inquiry.world.of_kind(ObjectKind::ConfigMap);
-        let configs = configs.filter(|(_, config)| world::has_our_labels(config, cluster));
+        let configs = self.inquiry.world.config_maps_of(cluster);
         let of_pools = configs.filter_map(|(name, config)| {
-            let secret =
-                ObjectKind::Secret.named(names::pool_certificates(cluster, world::label(config, names::POOL_NAME)?));
+            let secret = ObjectKind::Secret.named(names::pool_certificates(cluster, config.label(names::POOL_NAME)?));
             let found = self.inquiry.object(&secret);
-            delete(secret, found).or_else(|| delete(ObjectKind::ConfigMap.named(name), Some(config)))
+            delete(secret, found).or_else(|| delete(ObjectKind::ConfigMap.named(name), Some(config.body())))
         });
         of_pools.chain(delete(self.policy(), self.inquiry.world.get(&self.policy()))).collect()
     }
@@ -132,7 +131,7 @@ impl Adoption<'_> {
 
 /// Renders a pod as its StatefulSet would, so that the StatefulSet can later take it over while it runs.
 fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
-    let key = ObjectKind::StatefulSet.named(member.set["metadata"]["name"].as_str()?);
+    let key = ObjectKind::StatefulSet.named(member.set_name);
     let (set, original) = (&objects.iter().find(|object| object.key == key)?.body, member.original()?);
     let mut pod = set["spec"]["template"].clone();
     (pod["apiVersion"], pod["kind"]) = ("v1".into(), "Pod".into());
@@ -172,7 +171,7 @@ fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
 /// on every kind of volume, and takes long where it can.
 pub(crate) fn keep_user(cluster: &mut Cluster, world: &World, settings: &Settings) {
     let is_inherited = |pool: &&mut Pool| {
-        world.of_kind(ObjectKind::PersistentVolumeClaim).any(|(name, claim)| {
+        world.claims().any(|(name, claim)| {
             is_from_strimzi(claim) && pool.nodes.iter().any(|node| names::is_claim_of(name, &node.pod))
         })
     };
@@ -192,6 +191,6 @@ pub(crate) fn keep_user(cluster: &mut Cluster, world: &World, settings: &Setting
 }
 
 /// Returns whether a claim is or was Strimzi's.
-pub(crate) fn is_from_strimzi(claim: &Value) -> bool {
-    world::is_strimzis(claim) || world::annotation(claim, FROM_STRIMZI).is_some()
+pub(crate) fn is_from_strimzi(claim: Claim<'_>) -> bool {
+    claim.is_strimzis() || claim.annotation(FROM_STRIMZI).is_some()
 }

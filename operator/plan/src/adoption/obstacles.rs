@@ -4,16 +4,18 @@
 use std::collections::BTreeSet;
 
 use ottla_config::Properties;
+use ottla_model::condition::PAUSED;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::{Meta, Pod, Status};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use serde_json::Value;
 
+use super::Adoption;
 use super::members::{Member, ORIGINAL};
-use super::{Adoption, PAUSED};
 use crate::model::{Cluster, VolumeSource};
 use crate::rules::{hosts, ownership, pool_size, racks};
 use crate::settings::WATCHED_NAMESPACES;
-use crate::{inspect, render, status, validate, world};
+use crate::{inspect, render, validate};
 
 /// The annotation in which Strimzi records a pod's Kafka version.
 pub(super) const VERSION: &str = "strimzi.io/kafka-version";
@@ -33,11 +35,11 @@ impl Adoption<'_> {
     /// Checks that Strimzi has finished its work, so that the cluster matches its spec and a later report of a pause is new.
     pub(super) fn check_rest(&self, findings: &mut Findings) {
         let status = &self.kafka.status;
-        let is_ready = status::condition(status, "Ready").is_some_and(|ready| ready["status"] == "True");
+        let is_ready = Status::of(status).holds("Ready");
         let is_current = status["observedGeneration"].as_i64() == self.kafka.metadata.generation;
         let why = if names::is_true(self.kafka.annotation(names::PAUSE)) {
             format!("annotation {} is set; remove it, so that Strimzi can finish its work first", names::PAUSE)
-        } else if !is_ready || !is_current || status::condition(status, PAUSED).is_some() {
+        } else if !is_ready || !is_current || Status::of(status).condition(PAUSED).is_some() {
             "Strimzi does not report the cluster as Ready; the adoption begins once it does".to_owned()
         } else {
             return;
@@ -50,10 +52,10 @@ impl Adoption<'_> {
     pub(super) fn check_machines(&self, pods: Vec<Value>, findings: &mut Findings) {
         for (member, new) in self.members.iter().zip(pods) {
             let Some(old) = member.pod else { continue };
-            let Some(machine) = old["spec"]["nodeName"].as_str() else { continue };
-            let rack = render::awaited_rack(&new).filter(|key| world::label(old, key).is_none());
+            let Some(machine) = old.machine() else { continue };
+            let rack = render::awaited_rack(Pod::of(&new)).filter(|key| old.label(key).is_none());
             let no_rack = rack.and_then(|key| racks::of_machine(machine, key, self.inquiry)?.err());
-            let keys = Vec::from_iter(render::awaited_hosts(&new));
+            let keys = Vec::from_iter(render::awaited_hosts(Pod::of(&new)));
             if let Some(why) = no_rack.or_else(|| hosts::of_machine(machine, &keys, self.inquiry)?.err()) {
                 let message = format!(
                     "pod {} would not learn its rack or address: {why}; check that node, and the chart's rbac.readNodes",
@@ -120,7 +122,7 @@ impl Adoption<'_> {
     fn check_node(&self, cluster: &Cluster, member: &Member<'_>) -> Result<(), String> {
         let pod = member.name;
         let original = member.original().ok_or_else(|| format!("the entry of pod {pod} has lost {ORIGINAL}"))?;
-        let version = world::annotation(&original, VERSION).unwrap_or("an unknown version");
+        let version = Meta::of(&original).annotation(VERSION).unwrap_or("an unknown version");
         if !RELEASES.iter().any(|release| version.starts_with(release)) {
             let newest = validate::METADATA_VERSION;
             return Err(format!(
@@ -139,7 +141,7 @@ impl Adoption<'_> {
             .find(|(_, node)| node.pod == pod && node.id == member.id)
             .ok_or_else(|| format!("pod {pod} would get another node id; delete the claims of removed nodes"))?;
         let mut claims = pool.storage.volumes.iter().map(|volume| names::claim(&names::volume(volume.id), pod));
-        if let Some(claim) = claims.find(|claim| !world::claims_of(&original).any(|used| used == claim)) {
+        if let Some(claim) = claims.find(|claim| !Pod::of(&original).claims().any(|used| used == claim)) {
             return Err(format!("pod {pod} does not use claim {claim}; volumes cannot be added during an adoption"));
         }
         let theirs = member.properties(self.inquiry.world);

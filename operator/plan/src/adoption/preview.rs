@@ -2,6 +2,7 @@
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
@@ -65,7 +66,7 @@ pub fn preview(
     superseded.iter().for_each(|(key, _)| add(true, key, "deleted"));
     let kept = world
         .iter()
-        .filter(|(key, body)| super::world::is_strimzis(body) && superseded.iter().all(|(gone, _)| gone != *key));
+        .filter(|(key, body)| Meta::of(body).is_strimzis() && superseded.iter().all(|(gone, _)| gone != *key));
     for (key, _) in kept {
         match key.kind {
             ObjectKind::Pod => {}

@@ -164,7 +164,7 @@ fn a_renamed_secret_replaces_the_old_one() {
     assert_eq!(Binding::read(&case.access, Timestamp(0)).unwrap().former_secret.unwrap().name, "app");
     case.settle();
     let [secret] = &case.observed.secrets[..] else { panic!("{:?}", case.observed.secrets) };
-    assert_eq!((secret.key.name.as_str(), world::label(&secret.body, "team")), ("other", Some("a")));
+    assert_eq!((secret.key.name.as_str(), Meta::of(&secret.body).label("team")), ("other", Some("a")));
     assert_eq!(case.access.status["binding"]["name"], "other");
 }
 

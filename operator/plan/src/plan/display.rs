@@ -4,10 +4,11 @@ use core::fmt;
 use std::collections::BTreeSet;
 
 use ottla_model::names;
+use ottla_model::time::text_of;
+use ottla_model::view::Status;
 
 use super::{Action, Plan, Scope, Wait};
 use crate::hibernation::Scaling;
-use crate::status;
 
 impl fmt::Display for Wait {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -34,7 +35,7 @@ impl fmt::Display for Wait {
             Wait::Settling(pod, other, end) => write!(
                 f,
                 "pod {pod} is restarted at {}, when DNS caches and load balancers have had time to find pod {other}",
-                status::text_of(*end)
+                text_of(*end)
             ),
             Wait::Disks(pod, what) => write!(f, "pod {pod} gets new disks once {what}"),
             Wait::Loaded(pod, None) => write!(f, "waiting for pod {pod} to load its new certificates"),
@@ -115,9 +116,9 @@ fn listed<'a, T: fmt::Display + 'a>(changes: impl Iterator<Item = (&'a String, &
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "# Conditions")?;
-        for condition in self.status["conditions"].as_array().into_iter().flatten() {
-            let text = |name: &str| condition[name].as_str().unwrap_or_default().to_owned();
-            writeln!(f, "#   {}={} {} {}", text("type"), text("status"), text("reason"), text("message"))?;
+        for condition in Status::of(&self.status).conditions() {
+            let message = condition.message().unwrap_or_default();
+            writeln!(f, "#   {}={} {} {message}", condition.kind(), condition.status(), condition.reason())?;
         }
         if !self.questions.is_empty() {
             writeln!(f, "# Questions")?;

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::PodSpec;
 use ottla_model::names;
+use ottla_model::view::Meta;
 use serde_json::{Value, json};
 
 use crate::parts;
 use crate::settings::Settings;
 use crate::surroundings;
-use crate::world;
 
 /// Label of the temporary claims and pods of a recovery: the name of the cluster.
 pub const RECOVERING: &str = "ottla.io/recovering";
@@ -56,11 +56,11 @@ pub fn find<'a>(
     for volume in volumes.iter().filter(|volume| volume["spec"]["claimRef"]["namespace"] == namespace) {
         let (name, claim) = (text(&volume["metadata"]["name"]), text(&volume["spec"]["claimRef"]["name"]));
         let present = claims.iter().find(|present| present["metadata"]["name"] == claim);
-        let owner = present.and_then(|present| world::label(present, names::CLUSTER));
+        let owner = present.and_then(|present| Meta::of(present).label(names::CLUSTER));
         if !is_named_after(cluster, claim) || owner.is_some_and(|owner| owner != cluster) {
             continue;
         }
-        if present.is_some_and(world::is_terminating) || world::is_terminating(volume) {
+        if present.is_some_and(|body| Meta::of(body).is_terminating()) || Meta::of(volume).is_terminating() {
             return Err(format!("claim {claim} or its volume {name} is being deleted; try again when that has ended"));
         }
         if present.is_some_and(|present| present["spec"]["volumeName"] != name) {
@@ -92,7 +92,7 @@ impl Candidate<'_> {
     pub fn reservation(&self) -> Value {
         let claim = json!({"uid": null, "resourceVersion": null});
         json!({
-            "metadata": {"uid": world::uid(self.volume)},
+            "metadata": {"uid": Meta::of(self.volume).uid()},
             "spec": {"persistentVolumeReclaimPolicy": "Retain", "claimRef": claim},
         })
     }

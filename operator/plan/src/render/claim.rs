@@ -15,7 +15,7 @@ use ottla_model::{Object, ObjectKind};
 
 use crate::model::{Cluster, Node, Pool, Volume, VolumeSource};
 use crate::rules::{founding, reconfigure, resizing};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Renders the claim templates of a pool.
 pub(crate) fn templates(cluster: &Cluster, pool: &Pool) -> Vec<PersistentVolumeClaim> {
@@ -50,7 +50,7 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Obj
         for volume in &pool.storage.volumes {
             let VolumeSource::Claim { size, attributes_class, delete_claim, .. } = &volume.source else { continue };
             let name = names::claim(&names::volume(volume.id), &node.pod);
-            let Some(present) = world.named(ObjectKind::PersistentVolumeClaim, &name) else { continue };
+            let Some(present) = world.claim(&name) else { continue };
             let size = resizing::request(size, present);
             let (mut labels, mut annotations) =
                 (all_labels(cluster, pool), all_annotations(cluster, pool, node, *delete_claim));
@@ -60,10 +60,10 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Obj
             if !keys_set.is_empty() {
                 annotations.insert(names::SET_AT_RUN_TIME.to_owned(), serde_json::json!(keys_set).to_string());
             }
-            if world::annotation(present, names::EMPTIED).is_some() {
+            if present.annotation(names::EMPTIED).is_some() {
                 annotations.insert(names::EMPTIED.to_owned(), "false".to_owned());
             }
-            if world::label(present, names::INSTANCE).is_some() {
+            if present.label(names::INSTANCE).is_some() {
                 // Strimzi and earlier releases set this label. Apply cannot remove another manager's label, but it can
                 // blank it.
                 labels.insert(names::INSTANCE.to_owned(), String::new());

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use ottla_model::names::{self, Keys};
+use ottla_model::view::{Meta, StatefulSet};
 use ottla_model::{Object, ObjectKind};
 use serde_json::{Value, json};
 
@@ -13,7 +14,7 @@ use crate::model::{Cluster, Metadata, Node, Pool};
 use crate::rules::upgrade::Origin;
 use crate::rules::{add_volume, reconfigure};
 use crate::validate::METADATA_VERSION;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Renders the ConfigMap of a pool.
 pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &World) -> Object {
@@ -85,7 +86,7 @@ pub(crate) fn without_founding(observed: &Value, founded_on: Option<String>) -> 
         }
     }
     body["data"][names::QUORUM_KEY] = names::NO_INITIAL_CONTROLLERS.into();
-    if let Some(record) = founded_on.filter(|_| world::annotation(observed, names::FOUNDED_ON).is_none()) {
+    if let Some(record) = founded_on.filter(|_| Meta::of(observed).annotation(names::FOUNDED_ON).is_none()) {
         body["metadata"]["annotations"][names::FOUNDED_ON] = record.into();
     }
     let mut object = Object::new(ObjectKind::ConfigMap, &body);
@@ -96,7 +97,7 @@ pub(crate) fn without_founding(observed: &Value, founded_on: Option<String>) -> 
 /// Returns the configuration files of a node: for the wanted storage, for the storage of a pod created now, and for the
 /// storage of the running pod, whose container can restart at any time.
 fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeMap<String, String> {
-    let running = world.named(ObjectKind::Pod, &node.pod);
+    let running = world.pod(&node.pod);
     let outdated = outdated(cluster, pool, node, world);
     let running = running.filter(|_| outdated.is_none());
     let running =
@@ -120,10 +121,10 @@ fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeM
 /// Returns the existing configuration of a pod without certificates, unchanged. Such a pod was, or is about to be,
 /// created from the template of a release without TLS.
 fn outdated(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> Option<(String, String)> {
-    let set = world.named(ObjectKind::StatefulSet, &names::pool(&cluster.name, &pool.name));
-    let made_from = world.named(ObjectKind::Pod, &node.pod).or_else(|| set.map(|set| &set["spec"]["template"]));
-    let file = pod::config_of(made_from.filter(|pod| !pod::has_certificates(pod))?, &node.pod)?;
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name))?;
-    let text = config["data"][&file].as_str()?.to_owned();
+    let set = world.stateful_set(&names::pool(&cluster.name, &pool.name));
+    let made_from = world.pod(&node.pod).or_else(|| set.map(StatefulSet::template));
+    let file = pod::config_of(made_from.filter(|pod| !pod::has_certificates(*pod))?, &node.pod)?;
+    let config = world.pool_config(&cluster.name, &pool.name)?;
+    let text = config.entry(&file)?.to_owned();
     Some((file, text))
 }

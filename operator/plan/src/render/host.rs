@@ -3,7 +3,7 @@
 
 use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, EnvVar, EnvVarSource, ObjectFieldSelector};
 use ottla_model::names;
-use serde_json::Value;
+use ottla_model::view::Pod;
 
 use super::rack::POD_PATH;
 use crate::model::{Cluster, Listener, ListenerType, Node, Pool};
@@ -67,9 +67,8 @@ fn file(annotation: &str) -> &str {
 }
 
 /// Returns the address annotations that a pod waits for.
-pub(crate) fn awaited(pod: &Value) -> impl Iterator<Item = &str> {
-    let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
-    let files = volumes.filter(|volume| volume["name"] == POD_VOLUME);
+pub(crate) fn awaited(pod: Pod<'_>) -> impl Iterator<Item = &str> {
+    let files = pod.volumes().filter(|volume| volume["name"] == POD_VOLUME);
     let files = files.filter_map(|volume| volume["downwardAPI"]["items"].as_array()).flatten();
     let paths = files.filter_map(|file| file["fieldRef"]["fieldPath"].as_str());
     paths.filter_map(|path| path.strip_prefix("metadata.annotations['")?.strip_suffix("']"))

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use ottla_model::names::{self, Keys};
+use ottla_model::time::text_of;
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind};
 use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -13,8 +15,7 @@ use serde_json::{Value, json};
 use super::pod::config_of;
 use crate::model::{Cluster, Node, Pool, Rack, VolumeSource};
 use crate::platform;
-use crate::status;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// A node that should run as a local process.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -108,7 +109,7 @@ fn wanted(cluster: &Cluster, pool: &Pool, node: &Node, objects: &[Object], world
     let others = pool.nodes.iter().filter(|other| other.pod != node.pod);
     others.for_each(|other| drop(certificates.remove(&names::keystore(&other.pod))));
     // A running node may be restarted, and keeps the volumes that it was created with.
-    let running = world.named(ObjectKind::Pod, &node.pod).and_then(|pod| config_of(pod, &node.pod));
+    let running = world.pod(&node.pod).and_then(|pod| config_of(pod, &node.pod));
     let file = running.unwrap_or_else(|| names::pod_config(&node.pod, &pool.storage_now.ids()));
     let quorum = config[names::QUORUM_KEY].as_str()?.to_owned();
     let format = ["--cluster-id".to_owned(), cluster.cluster_id.to_string(), quorum, "--ignore-formatted".to_owned()];
@@ -193,7 +194,7 @@ impl WantedNode {
     /// no rack.
     pub fn rack(&self, pod: &Value) -> Option<String> {
         let label = self.rack_label.as_deref()?;
-        Some(world::label(pod, label).unwrap_or_default().to_owned())
+        Some(Meta::of(pod).label(label).unwrap_or_default().to_owned())
     }
 }
 
@@ -201,7 +202,7 @@ impl NodeState {
     /// Returns the equivalent pod status.
     pub fn status(&self) -> Value {
         let is_ready = if self.is_ready { "True" } else { "False" };
-        let since = status::text_of(self.since);
+        let since = text_of(self.since);
         let mut status = json!({"conditions": [{"type": "Ready", "status": is_ready, "lastTransitionTime": since}]});
         if self.is_formatted {
             let state = json!({"terminated": {"exitCode": 0}});

@@ -12,6 +12,7 @@ use k8s_openapi::api::core::v1::{
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use ottla_model::view::Pod;
 use ottla_model::{fingerprint, names};
 use serde_json::Value;
 
@@ -68,7 +69,7 @@ pub(super) fn template(cluster: &Cluster, pool: &Pool, settings: &Settings) -> P
 }
 
 /// Returns the data volumes of a pod.
-pub(crate) fn volumes_of(pod: &Value) -> Vec<Option<i64>> {
+pub(crate) fn volumes_of(pod: Pod<'_>) -> Vec<Option<i64>> {
     let mounts = container_of(pod).and_then(|container| container["volumeMounts"].as_array());
     let names = mounts
         .into_iter()
@@ -230,7 +231,7 @@ fn config_file(pool: &Pool) -> String {
 }
 
 /// Returns the ConfigMap entry that a running pod reads.
-pub(super) fn config_of(pod: &Value, name: &str) -> Option<String> {
+pub(super) fn config_of(pod: Pod<'_>, name: &str) -> Option<String> {
     let arguments = container_of(pod)?["args"].as_array()?;
     let place = arguments.iter().position(|argument| argument == "--config")?;
     let file = arguments.get(place + 1)?.as_str()?.strip_prefix(CONFIG_PATH)?.strip_prefix('/')?;
@@ -238,15 +239,14 @@ pub(super) fn config_of(pod: &Value, name: &str) -> Option<String> {
 }
 
 /// Returns the broker container. Webhooks may have added others.
-fn container_of(pod: &Value) -> Option<&Value> {
-    pod["spec"]["containers"].as_array()?.iter().find(|container| container["name"] == names::CONTAINER)
+fn container_of(pod: Pod<'_>) -> Option<&Value> {
+    pod.body()["spec"]["containers"].as_array()?.iter().find(|container| container["name"] == names::CONTAINER)
 }
 
 /// Returns whether a pod has certificates, and so uses TLS between nodes. Releases without TLS created pods without
 /// them.
-pub(crate) fn has_certificates(pod: &Value) -> bool {
-    let volumes = pod["spec"]["volumes"].as_array();
-    volumes.is_some_and(|volumes| volumes.iter().any(|volume| volume["name"] == CERTIFICATES_VOLUME))
+pub(crate) fn has_certificates(pod: Pod<'_>) -> bool {
+    pod.has_volume(CERTIFICATES_VOLUME)
 }
 
 /// Returns the settings that both containers share.

@@ -7,8 +7,8 @@ use std::fmt::Write;
 use ottla_config::ottla::{RESERVED_PRINCIPALS, UNBOUND_NODES};
 use ottla_config::providers::Providers;
 use ottla_model::names;
+use ottla_model::view::Pod;
 use ottla_vocabulary::NodeId;
-use serde_json::Value;
 
 use super::security;
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
@@ -176,7 +176,7 @@ fn advertised(cluster: &Cluster, listener: &Listener, id: &str, pod: &str) -> Op
 
 /// Returns the wanted `advertised.listeners` of a running broker, with its machine's address filled in for node ports.
 /// Returns `None` until the pod is annotated with that address.
-pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running: &Value) -> Option<String> {
+pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running: Pod<'_>) -> Option<String> {
     let announced = sockets(cluster, pool, &node.id.to_string(), &node.pod).into_iter().map(|socket| {
         let Socket { name, mut advertised, .. } = socket;
         if advertised.starts_with(':') {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, PodSpec, TopologySpreadConstraint};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use ottla_model::names;
-use serde_json::Value;
+use ottla_model::view::Pod;
 
 use crate::model::{Cluster, Pool, Rack};
 use crate::parts::{self, POD_VOLUME};
@@ -32,9 +32,8 @@ pub(super) fn file(cluster: &Cluster, pool: &Pool) -> Option<DownwardAPIVolumeFi
 }
 
 /// Returns the label that a running pod waits for to learn its rack.
-pub(crate) fn awaited(pod: &Value) -> Option<&str> {
-    let volumes = pod["spec"]["volumes"].as_array()?;
-    let volume = volumes.iter().find(|volume| volume["name"] == POD_VOLUME)?;
+pub(crate) fn awaited(pod: Pod<'_>) -> Option<&str> {
+    let volume = pod.volumes().find(|volume| volume["name"] == POD_VOLUME)?;
     let mut paths =
         volume["downwardAPI"]["items"].as_array()?.iter().filter_map(|file| file["fieldRef"]["fieldPath"].as_str());
     paths.find_map(|path| path.strip_prefix("metadata.labels['")?.strip_suffix("']"))

@@ -4,15 +4,16 @@
 //! whether a silent machine is dead, or whether a volume is worthless. It warns and names the remedy.
 
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::{ObjectKind, names};
+use ottla_model::names;
+use ottla_model::view::Pod;
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::model::{Cluster, Node};
 use crate::plan::Wait;
 use crate::rules::roll;
 use crate::upkeep::{self, EMPTIED_KEY};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// How long a pod may outlast its termination grace period. A kubelet that runs removes it within seconds.
 const STOPPING_MS_MAX: i64 = 300_000;
@@ -23,18 +24,17 @@ const STOPPING_MS_MAX: i64 = 300_000;
 /// quorum misses their votes. They hold up no restart, which checks the quorum itself.
 pub(crate) fn observe(cluster: &mut Cluster, world: &World, now: Timestamp, findings: &mut Findings) -> Vec<Wait> {
     let listed = upkeep::entry(&cluster.upkeep, EMPTIED_KEY, world).unwrap_or_default();
-    let pod_of = |node: &Node| world.named(ObjectKind::Pod, &node.pod);
-    let is_up = |pod: &Value| world::is_ready(pod) && !world::is_terminating(pod);
+    let pod_of = |node: &Node| world.pod(&node.pod);
     let controllers = cluster.pools.iter().filter(|pool| pool.is_controller).flat_map(|pool| &pool.nodes);
-    let has_quorum = cluster.controller_count() < 2 * controllers.filter_map(pod_of).filter(|pod| is_up(pod)).count();
+    let has_quorum = cluster.controller_count() < 2 * controllers.filter_map(pod_of).filter(|pod| pod.is_up()).count();
     let (mut waits, mut warnings) = (Vec::new(), Vec::new());
     for (pool, node) in cluster.pools.iter().flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node))) {
         let (name, pod) = (&node.pod, pod_of(node));
-        if pod.is_some_and(is_up) {
+        if pod.is_some_and(Pod::is_up) {
             continue;
         }
         // A local node has no times until its first status.
-        let since = pod.filter(|pod| !world::is_ready(pod)).map(world::down_since).filter(|since| 0 < since.0);
+        let since = pod.filter(|pod| !pod.is_ready()).map(Pod::down_since).filter(|since| 0 < since.0);
         let is_overdue = since.is_some_and(|since| since.0 + cluster.upkeep.graces.broker_ms <= now.0);
         let is_emptied = listed.as_array().is_some_and(|ids| ids.contains(&json!(node.id.0)));
         if let Some(broker) = cluster.upkeep.brokers.get_mut(&node.id) {
@@ -62,8 +62,7 @@ pub(crate) fn observe(cluster: &mut Cluster, world: &World, now: Timestamp, find
 }
 
 /// Returns the machine of a pod that should long have stopped.
-fn machine_that_keeps(pod: &Value, now: Timestamp) -> Option<&str> {
-    // Kubernetes sets this to the end of the pod's termination grace period.
-    let deadline: k8s_openapi::jiff::Timestamp = pod["metadata"]["deletionTimestamp"].as_str()?.parse().ok()?;
-    pod["spec"]["nodeName"].as_str().filter(|_| deadline.as_millisecond() + STOPPING_MS_MAX <= now.0)
+fn machine_that_keeps(pod: Pod<'_>, now: Timestamp) -> Option<&str> {
+    let deadline = pod.grace_ends_at()?;
+    pod.machine().filter(|_| deadline.0 + STOPPING_MS_MAX <= now.0)
 }

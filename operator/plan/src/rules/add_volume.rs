@@ -6,16 +6,16 @@
 //! after the first of those goes missing, the StatefulSet reverts to the old volumes until that pod is back. Pods with
 //! more volumes than their StatefulSet cause no problem.
 
-use ottla_model::{ObjectKind, names};
-use serde_json::Value;
+use ottla_model::names;
+use ottla_model::view::Pod;
 
 use crate::model::{Pool, Storage, VolumeSource};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Returns the storage for pods that are created now.
 pub(crate) fn storage_of_new_pods(pool: &Pool, world: &World) -> Storage {
-    let mut pods = pool.nodes.iter().map(|node| world.named(ObjectKind::Pod, &node.pod));
-    let lacking = pods.by_ref().flatten().find(|pod| !is_gone(pod) && lacks_volume(pool, pod));
+    let mut pods = pool.nodes.iter().map(|node| world.pod(&node.pod));
+    let lacking = pods.by_ref().flatten().find(|pod| !is_gone(*pod) && lacks_volume(pool, *pod));
     match lacking {
         Some(pod) if pods.any(|pod| pod.is_none_or(is_gone)) => storage_of_pod(pool, pod),
         _ => pool.storage.clone(),
@@ -23,7 +23,7 @@ pub(crate) fn storage_of_new_pods(pool: &Pool, world: &World) -> Storage {
 }
 
 /// Returns the part of a pool's storage that a pod has.
-pub(crate) fn storage_of_pod(pool: &Pool, pod: &Value) -> Storage {
+pub(crate) fn storage_of_pod(pool: &Pool, pod: Pod<'_>) -> Storage {
     let all = &pool.storage;
     let volumes: Vec<_> = all.volumes.iter().filter(|volume| has_volume(pod, volume.id)).cloned().collect();
     match volumes.iter().position(|volume| volume.id == all.metadata_volume()) {
@@ -34,19 +34,16 @@ pub(crate) fn storage_of_pod(pool: &Pool, pod: &Value) -> Storage {
 }
 
 /// Returns whether a pod lacks a claim that the pool's nodes should have.
-pub(crate) fn lacks_volume(pool: &Pool, pod: &Value) -> bool {
+pub(crate) fn lacks_volume(pool: &Pool, pod: Pod<'_>) -> bool {
     let mut volumes = pool.storage.volumes.iter();
     volumes.any(|volume| matches!(volume.source, VolumeSource::Claim { .. }) && !has_volume(pod, volume.id))
 }
 
-fn has_volume(pod: &Value, id: Option<i64>) -> bool {
-    let name = names::volume(id);
-    pod["spec"]["volumes"]
-        .as_array()
-        .is_some_and(|volumes| volumes.iter().any(|volume| volume["name"] == name.as_str()))
+fn has_volume(pod: Pod<'_>, id: Option<i64>) -> bool {
+    pod.has_volume(&names::volume(id))
 }
 
-/// Returns whether a pod has ended or is about to. An evicted pod remains as `Failed` until its controller removes it.
-fn is_gone(pod: &Value) -> bool {
-    world::is_terminating(pod) || pod["status"]["phase"] == "Failed" || pod["status"]["phase"] == "Succeeded"
+/// Returns whether a pod has ended or is about to.
+fn is_gone(pod: Pod<'_>) -> bool {
+    pod.is_terminating() || pod.has_ended()
 }

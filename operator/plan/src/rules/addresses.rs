@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::{Endpoint, Properties};
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
@@ -21,7 +22,7 @@ use crate::plan::Wait;
 use crate::platform;
 use crate::question::Inquiry;
 use crate::rules::{founding, hosts};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The time that a new broker waits for its address, from the creation of the Service or route.
 const GRACE_MS: i64 = 60_000;
@@ -182,7 +183,8 @@ fn find_brokers(cluster: &Cluster, listener: &mut Listener, world: &World) -> (b
             && before.is_none()
         {
             // A route that Kubernetes refuses never exists, so the wait for it counts from the creation of its Service.
-            let since = world.get(source).or(world.named(ObjectKind::Service, &source.name)).map(world::created);
+            let since = world.get(source).or(world.named(ObjectKind::Service, &source.name));
+            let since = since.map(|body| Meta::of(body).created().unwrap_or_default());
             let grace_ms = if listener.kind == ListenerType::LoadBalancer { BALANCER_GRACE_MS } else { GRACE_MS };
             let deadline = since.map(|since| Timestamp(since.0 + grace_ms));
             missing.push(Missing { pod: node.pod.clone(), source: source.clone(), deadline });
@@ -236,11 +238,10 @@ pub(crate) fn is_configured(cluster: &Cluster, listener: &Listener, world: &Worl
 
 /// Returns the address that a broker was last configured with.
 fn last(cluster: &Cluster, pool: &Pool, node: &Node, listener: &Listener, world: &World) -> Option<Address> {
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name))?;
-    let entries = config["data"].as_object()?.iter();
-    let mut texts = entries.filter(|(file, _)| file.starts_with(&format!("{}.", node.pod)));
+    let config = world.pool_config(&cluster.name, &pool.name)?;
+    let mut texts = config.entries().filter(|(file, _)| file.starts_with(&format!("{}.", node.pod)));
     texts.find_map(|(_, text)| {
-        let properties = Properties::parse(text.as_str()?).ok()?;
+        let properties = Properties::parse(text).ok()?;
         let mut advertised =
             properties.get("advertised.listeners")?.split(',').filter_map(|one| Endpoint::parse(one).ok());
         let endpoint = advertised.find(|endpoint| endpoint.name == listener.identifier())?;
@@ -342,7 +343,7 @@ fn remember_routes(cluster: &Cluster, inquiry: &Inquiry<'_>) -> BTreeSet<ObjectK
     let listeners = cluster.listeners.iter().chain(&cluster.awaited);
     let mut all: BTreeSet<ObjectKey> = listeners.flat_map(|listener| routes(cluster, listener)).collect();
     let service = inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(&cluster.name));
-    let recorded = service.and_then(|service| world::annotation(service, names::ROUTES));
+    let recorded = service.and_then(|service| Meta::of(service).annotation(names::ROUTES));
     let recorded: Vec<String> = recorded.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
     for key in recorded.iter().filter_map(|text| ObjectKey::from_text(text)) {
         let is_gone = inquiry.object(&key).is_none() && inquiry.world.why_unreadable(&key).is_none();

@@ -8,22 +8,23 @@ mod job;
 
 use std::collections::BTreeSet;
 
-use k8s_openapi::jiff;
 use ottla_crds::Kafka;
-use ottla_model::{ObjectKey, ObjectKind, names};
+use ottla_model::time::{text_of, time_of};
+use ottla_model::view::{Claim, Condition, Meta, Pod, Status};
+use ottla_model::{ObjectKey, ObjectKind, condition, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 pub use self::annotations::BACKUP_TO;
 use self::annotations::{RESTORE_FROM, Request};
 pub(crate) use self::annotations::{RESTORE_PREFIX, check};
+use crate::difference;
 use crate::model::Cluster;
 use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
-use crate::rules::{reconfigure, roll};
+use crate::rules::reconfigure;
 use crate::settings::Settings;
-use crate::world::{self, World};
-use crate::{difference, status};
+use crate::world::World;
 
 /// The condition with the outcome of the last backup.
 pub const BACKED_UP: &str = "BackedUp";
@@ -62,19 +63,18 @@ pub(crate) fn is_restoring(kafka: &Kafka, status: &Value, world: &World) -> bool
     kafka.annotation(RESTORE_FROM).is_some()
         && status[HAS_SERVED].is_null()
         && world.platform.machine().is_none()
-        && status::condition(status, RESTORED).is_none_or(|restored| restored["status"] != "True")
+        && !Status::of(status).holds(RESTORED)
 }
 
 /// Keeps clients away during a restore, and records its end on the claims.
 pub(crate) fn observe(kafka: &Kafka, cluster: &mut Cluster, world: &World) {
     // The claim of a node that was removed long ago says nothing about the disks of this cluster.
-    let is_marked = |(name, claim)| {
-        world::annotation(claim, RESTORE_ENDED).is_some()
-            && !world::is_terminating(claim)
+    let is_marked = |(name, claim): (&str, Claim<'_>)| {
+        claim.annotation(RESTORE_ENDED).is_some()
+            && !claim.is_terminating()
             && cluster.pools.iter().flat_map(|pool| &pool.nodes).any(|node| names::is_claim_of(name, &node.pod))
     };
-    cluster.is_restoring =
-        is_restoring(kafka, &kafka.status, world) && !world.of_kind(ObjectKind::PersistentVolumeClaim).any(is_marked);
+    cluster.is_restoring = is_restoring(kafka, &kafka.status, world) && !world.claims().any(is_marked);
     if kafka.annotation(RESTORE_FROM).is_some() && !cluster.is_restoring {
         for pool in &mut cluster.pools {
             pool.templates.claim.annotations.insert(RESTORE_ENDED.to_owned(), "true".to_owned());
@@ -116,19 +116,20 @@ impl Jobs<'_> {
         let restore = annotations::restore(self.kafka).ok().flatten();
         let policy = job::policy(self.cluster);
         let is_wanted = backup.is_some() || restore.is_some();
-        let was_wanted = world.get(&policy.key).is_some()
-            || [BACKED_UP, RESTORED].iter().any(|kind| status::condition(old, kind).is_some());
+        let present = world.get(&policy.key).map(Meta::of);
+        let was_wanted =
+            present.is_some() || [BACKED_UP, RESTORED].iter().any(|kind| Status::of(old).condition(kind).is_some());
         if world.platform.machine().is_some() || !(is_wanted || was_wanted) {
             return plan;
         }
         if !(is_wanted && self.settings.network_policies) {
-            self.delete(&mut plan, &policy.key, world.get(&policy.key));
-        } else if world.get(&policy.key).is_none_or(|body| self.owns(body)) {
+            self.delete(&mut plan, &policy.key, present);
+        } else if present.is_none_or(|body| self.owns(body)) {
             plan.actions.extend(difference::changes(&[policy], world).actions);
         }
         let restored = match restore {
             Some(request) if self.cluster.is_restoring => Some(self.restore(&mut plan, request)),
-            Some(_) => status::condition(old, RESTORED).cloned(),
+            Some(_) => Status::of(old).condition(RESTORED).map(Condition::to_value),
             None => self.withdraw(&mut plan, "restore", RESTORED),
         };
         let backed_up = match backup {
@@ -136,24 +137,22 @@ impl Jobs<'_> {
             Some(Err(why)) => Some(State::Failed(why).condition(BACKED_UP)),
             None => self.withdraw(&mut plan, "backup", BACKED_UP),
         };
-        let others = plan.status["conditions"].as_array().into_iter().flatten().cloned();
-        plan.status["conditions"] = status::dated(others.chain(restored).chain(backed_up).collect(), old, self.now);
+        condition::append(&mut plan.status, restored.into_iter().chain(backed_up), old, self.now);
         plan
     }
 
     fn back_up(&self, plan: &mut Plan, request: &Request) -> Value {
-        let last = status::condition(&self.kafka.status, BACKED_UP).filter(|last| last["status"] != "Unknown");
-        let succeeded =
-            last.filter(|last| last["status"] == "True").and_then(|last| time_of(&last["lastTransitionTime"]));
+        let last = Status::of(&self.kafka.status).condition(BACKED_UP).filter(|last| last.status() != "Unknown");
+        let succeeded = last.filter(|last| last.is_true()).and_then(Condition::since);
         let overdue = succeeded
-            .filter(|time| request.every_ms.is_some_and(|every| time + OVERDUE_INTERVALS * every <= self.now.0));
+            .filter(|time| request.every_ms.is_some_and(|every| time.0 + OVERDUE_INTERVALS * every <= self.now.0));
         match (self.advance(plan, request), last, overdue) {
             (State::Pending(why), _, Some(time)) => {
-                let since = status::text_of(Timestamp(time));
+                let since = text_of(time);
                 let message = format!("no backup has succeeded since {since}: {why}; delete the Job if it hangs");
-                json!({"type": BACKED_UP, "status": "False", "reason": "Overdue", "message": message})
+                condition::with_status(BACKED_UP, "False", "Overdue", &message)
             }
-            (State::Pending(_), Some(last), _) => last.clone(),
+            (State::Pending(_), Some(last), _) => last.to_value(),
             (state, ..) => state.condition(BACKED_UP),
         }
     }
@@ -169,11 +168,12 @@ impl Jobs<'_> {
             State::Pending(message) => (false, "Restoring", message.as_str()),
             State::Stuck(message) | State::Failed(message) => (true, "RestoreFailed", message.as_str()),
         };
-        if status::condition(&plan.status, "Ready").is_some() {
-            let others =
-                plan.status["conditions"].as_array().into_iter().flatten().filter(|one| one["type"] != "Ready");
-            plan.status["conditions"] =
-                status::unready(is_stalled, reason, message).into_iter().chain(others.cloned()).collect();
+        if Status::of(&plan.status).condition("Ready").is_some() {
+            let others = Status::of(&plan.status).conditions().filter(|one| one.kind() != "Ready");
+            plan.status["conditions"] = condition::unready(is_stalled, reason, message)
+                .into_iter()
+                .chain(others.map(Condition::to_value))
+                .collect();
             plan.status["phase"] = json!("Restoring");
         }
         plan.status.as_object_mut().map(|fields| fields.remove(HAS_SERVED));
@@ -188,7 +188,7 @@ impl Jobs<'_> {
         let wanted = job::render(self.cluster, request, self.settings);
         let key = wanted.key.clone();
         let running = State::Pending(format!("waiting for {key}"));
-        let Some(job) = self.inquiry.object(&key) else {
+        let Some(job) = self.inquiry.object(&key).map(Meta::of) else {
             if plan.status[HAS_SERVED].is_null() {
                 return State::Pending("waiting for the cluster".to_owned());
             }
@@ -196,37 +196,35 @@ impl Jobs<'_> {
             return running;
         };
         let soon = Some(self.now.0 + POLL_MS);
-        let is_current = world::annotation(job, names::APPLIED) == world::annotation(&wanted.body, names::APPLIED);
-        let ended = |kind| status::condition(&job["status"], kind).filter(|condition| condition["status"] == "True");
-        let created = time_of(&job["metadata"]["creationTimestamp"]).unwrap_or(self.now.0);
-        let pods = self
-            .inquiry
-            .world
-            .of_kind(ObjectKind::Pod)
-            .map(|(_, pod)| pod)
-            .filter(|pod| world::is_owned_by(pod, world::uid(job)));
-        let pod = pods.max_by_key(|pod| pod["metadata"]["creationTimestamp"].as_str()).unwrap_or(&Value::Null);
-        let containers = pod["status"]["containerStatuses"].as_array().map_or(&[][..], Vec::as_slice);
-        let own = containers.iter().find(|container| container["name"] == request.task);
+        let is_current = job.annotation(names::APPLIED) == Meta::of(&wanted.body).annotation(names::APPLIED);
+        let ended = |kind| job.status().condition(kind).filter(|condition| condition.is_true());
+        let created = job.created().unwrap_or(self.now).0;
+        let pods = self.inquiry.world.pods().map(|(_, pod)| pod).filter(|pod| pod.is_owned_by(job.uid()));
+        let pod = pods.max_by_key(|pod| pod.created());
+        let containers = Vec::from_iter(pod.into_iter().flat_map(Pod::containers));
+        let own = containers.iter().copied().find(|container| container["name"] == request.task);
         let exit = &own.unwrap_or(&Value::Null)["state"]["terminated"];
         let message = exit["message"].as_str();
         // An injected sidecar keeps the Job from ending.
         let code = exit["exitCode"].as_i64().filter(|_| 1 < containers.len());
+        let failure = ended("Failed");
         let (state, due) = if !self.owns(job) {
             (State::Failed(format!("{key} exists and does not belong to this resource; delete it")), soon)
-        } else if !is_current || world::is_terminating(job) {
+        } else if !is_current || job.is_terminating() {
             (running, Some(self.now.0))
         } else if ended("Complete").is_some() || code == Some(0) {
             let message = message.map_or_else(|| format!("{key} has completed"), str::to_owned);
             (State::Completed(message), request.every_ms.map(|every| (created / every + 1) * every))
-        } else if let Some(failure) = ended("Failed").or(code.map(|_| exit)) {
-            let why = message.or(failure["message"].as_str()).unwrap_or_default();
-            let failed_at = time_of(&failure["lastTransitionTime"]).or(time_of(&exit["finishedAt"])).unwrap_or(created);
+        } else if failure.is_some() || code.is_some() {
+            let why = message.or(failure.and_then(Condition::message)).unwrap_or_default();
+            let failed_at =
+                failure.and_then(Condition::since).or(time_of(&exit["finishedAt"])).map_or(created, |at| at.0);
             (State::Failed(format!("{key} has failed and will be repeated: {why}")), Some(failed_at + RETRY_MS))
-        } else if created + RETRY_MS <= self.now.0 && (pod.is_null() || pod["status"]["phase"] == "Pending") {
+        } else if created + RETRY_MS <= self.now.0 && pod.is_none_or(|pod| pod.status().phase() == Some("Pending")) {
             let advice =
                 format!("check its events, and that the Secret {} has the key {}", request.secret, job::STORE_KEY);
-            (State::Stuck(format!("{key} does not start; {advice}. {}", roll::why_not_ready(pod))), soon)
+            let why = pod.map(Pod::why_not_ready).unwrap_or_default();
+            (State::Stuck(format!("{key} does not start; {advice}. {why}")), soon)
         } else {
             (running, soon)
         };
@@ -240,18 +238,18 @@ impl Jobs<'_> {
     /// Deletes a Job that is no longer wanted. Its condition stays meanwhile, because Jobs are not listed.
     fn withdraw(&self, plan: &mut Plan, task: &str, kind: &str) -> Option<Value> {
         let key = ObjectKind::Job.named(job::name(self.cluster, task));
-        let job = self.inquiry.object(&key).filter(|job| self.owns(job))?;
+        let job = self.inquiry.object(&key).map(Meta::of).filter(|job| self.owns(*job))?;
         self.delete(plan, &key, Some(job));
-        status::condition(&self.kafka.status, kind).cloned()
+        Status::of(&self.kafka.status).condition(kind).map(Condition::to_value)
     }
 
-    fn delete(&self, plan: &mut Plan, key: &ObjectKey, body: Option<&Value>) {
-        let body = body.filter(|body| self.owns(body) && !world::is_terminating(body));
-        plan.actions.extend(body.map(|body| Action::Delete { key: key.clone(), uid: world::uid(body).to_owned() }));
+    fn delete(&self, plan: &mut Plan, key: &ObjectKey, body: Option<Meta<'_>>) {
+        let body = body.filter(|body| self.owns(*body) && !body.is_terminating());
+        plan.actions.extend(body.map(|body| Action::Delete { key: key.clone(), uid: body.uid().to_owned() }));
     }
 
-    fn owns(&self, body: &Value) -> bool {
-        world::is_owned_by(body, &self.cluster.owner.uid)
+    fn owns(&self, body: Meta<'_>) -> bool {
+        body.is_owned_by(&self.cluster.owner.uid)
     }
 }
 
@@ -263,10 +261,6 @@ impl State {
             State::Failed(message) => ("False", "Failed", message),
             State::Completed(message) => ("True", "Completed", message),
         };
-        json!({"type": kind, "status": status, "reason": reason, "message": message.trim()})
+        condition::with_status(kind, status, reason, message.trim())
     }
-}
-
-fn time_of(value: &Value) -> Option<i64> {
-    value.as_str()?.parse().ok().map(jiff::Timestamp::as_millisecond)
 }

@@ -22,6 +22,8 @@ use std::collections::BTreeMap;
 use k8s_openapi::ByteString;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names::{self, Keys};
+use ottla_model::time::text_of;
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, window};
 use ottla_pki::{
     Authority, Carried, Cause, Certificate, FORCE_RENEW, FORCE_REPLACE, KeySize, Renewal, RenewalSettings, Role, Secret,
@@ -33,8 +35,7 @@ use crate::plan::Wait;
 use crate::question::Inquiry;
 use crate::render;
 use crate::rules::addresses;
-use crate::status;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The wanted certificates of a cluster.
 #[derive(Debug, Default)]
@@ -143,8 +144,8 @@ fn read_named_secrets(
 
 /// Returns the generations of an authority that each pod of a cluster is known to have loaded.
 pub(crate) fn carried_by_pods<'a>(cluster: &str, role: Role, world: &'a World) -> BTreeMap<&'a str, Carried> {
-    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster));
-    pods.map(|(name, pod)| (name, Carried::read(role, &annotations(pod)))).collect()
+    let pods = world.pods_of(cluster);
+    pods.map(|(name, pod)| (name, Carried::read(role, &pod.annotations()))).collect()
 }
 
 /// Closes listeners with TLS client authentication if no clients CA is available to verify users.
@@ -194,7 +195,7 @@ fn warn_of_trust_expiry(
         "{}: the CA has a new key that these pods have not taken up yet: {behind}; if that is still so when the previous \
          certificate expires at {}, connections will be refused; see their logs, or delete these pods one by one",
         field(role),
-        status::text_of(at)
+        text_of(at)
     );
     findings.warn(&Subject::Kafka, Reason::CertificateAuthority, message);
 }
@@ -307,11 +308,8 @@ pub(crate) fn without_request(mut secret: Secret, stored: &Secret, request: &str
 
 /// Returns the CA annotations of the current pod template. They stay unchanged while a CA cannot be read.
 fn remembered(cluster: &Cluster, role: Role, world: &World) -> Keys {
-    let set = cluster
-        .pools
-        .iter()
-        .find_map(|pool| world.named(ObjectKind::StatefulSet, &names::pool(&cluster.name, &pool.name)));
-    set.map(|set| Carried::read(role, &annotations(&set["spec"]["template"])).annotations(role)).unwrap_or_default()
+    let set = cluster.pools.iter().find_map(|pool| world.stateful_set(&names::pool(&cluster.name, &pool.name)));
+    set.map(|set| Carried::read(role, &set.template().annotations()).annotations(role)).unwrap_or_default()
 }
 
 impl Certificates {
@@ -369,10 +367,5 @@ pub(crate) fn secret(name: &str, body: Option<&serde_json::Value>) -> Result<Sec
     let data: Option<BTreeMap<String, ByteString>> = serde_json::from_value(body["data"].clone())
         .map_err(|error| format!("Secret {name} cannot be read: its data is not base64 ({error})"))?;
     let data = data.unwrap_or_default().into_iter().map(|(entry, value)| (entry, value.0)).collect();
-    Ok(Secret { name: name.to_owned(), annotations: annotations(body), data })
-}
-
-fn annotations(body: &serde_json::Value) -> Keys {
-    let annotations = body["metadata"]["annotations"].as_object().into_iter().flatten();
-    annotations.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
+    Ok(Secret { name: name.to_owned(), annotations: Meta::of(body).annotations(), data })
 }

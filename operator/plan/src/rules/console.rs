@@ -12,6 +12,7 @@ use ottla_model::console::{JOURNAL, Publication, Publishing, USER};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names::{self, PROVIDERS};
 use ottla_model::users::manages_acls;
+use ottla_model::view::{ConfigMap, Meta, Pod};
 use ottla_model::{Object, ObjectKind};
 use ottla_vocabulary::{Secret, Timestamp};
 
@@ -23,7 +24,7 @@ use crate::question::{Inquiry, ObservedLogin};
 use crate::rules::certificates::stored;
 use crate::settings::Settings;
 use crate::users::{PasswordChange, UserChange};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The entry of the pools' Secrets with the key for delegation tokens.
 pub(crate) const TOKEN_KEY_FILE: &str = "delegation-token-key";
@@ -178,18 +179,16 @@ pub(crate) fn token_settings(cluster: &Cluster, pod: &str) -> Vec<(String, Strin
 
 /// Returns whether the stored configuration of a pool names the file with the key, so that no node starts without it.
 pub(crate) fn reads_token_key(cluster: &Cluster, pool: &Pool, world: &World) -> bool {
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
-    let mut files = config.and_then(|config| config["data"].as_object()).into_iter().flatten();
-    files.any(|(_, text)| text.as_str().is_some_and(|text| text.contains(TOKEN_KEY_FILE)))
+    let config = world.pool_config(&cluster.name, &pool.name);
+    config.into_iter().flat_map(ConfigMap::entries).any(|(_, text)| text.contains(TOKEN_KEY_FILE))
 }
 
 /// Takes the key for delegation tokens from the Secret of any pool, or else asks for a new one.
 pub(crate) fn find_token_key(cluster: &mut Cluster, inquiry: &Inquiry<'_>) {
     let Some(console) = cluster.console.as_mut().filter(|console| console.needs_token_key) else { return };
     // A pool that replaces all others needs their key too.
-    let pools =
-        inquiry.world.of_kind(ObjectKind::StatefulSet).filter(|(_, set)| world::has_our_labels(set, &cluster.name));
-    let pools = pools.filter_map(|(_, set)| world::label(set, names::POOL_NAME));
+    let pools = inquiry.world.stateful_sets_of(&cluster.name);
+    let pools = pools.filter_map(|(_, set)| set.label(names::POOL_NAME));
     let pools: BTreeSet<&str> = pools.chain(cluster.pools.iter().map(|pool| pool.name.as_str())).collect();
     let secrets: Vec<_> =
         pools.iter().map(|pool| stored(inquiry, &names::pool_certificates(&cluster.name, pool))).collect();
@@ -202,14 +201,14 @@ pub(crate) fn find_token_key(cluster: &mut Cluster, inquiry: &Inquiry<'_>) {
 /// pools' ConfigMaps record that, so that later restarts do not make the console read-only.
 pub(crate) fn confirm_guard(cluster: &mut Cluster, world: &World) {
     let is_confirmed = |pool: &Pool| {
-        let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
-        if config.is_none_or(|config| world::annotation(config, names::CONSOLE_USER) == Some(GUARDED)) {
+        let config = world.pool_config(&cluster.name, &pool.name);
+        if config.is_none_or(|config| config.annotation(names::CONSOLE_USER) == Some(GUARDED)) {
             return true;
         }
         let wanted =
             crate::render::configuration_hash(cluster, &Pool { storage: pool.storage_now.clone(), ..pool.clone() });
-        let mut pods = pool.nodes.iter().take(pool.started).map(|node| world.named(ObjectKind::Pod, &node.pod));
-        pods.all(|pod| pod.and_then(|pod| world::annotation(pod, names::CONFIGURATION_HASH)) == Some(&wanted))
+        let mut pods = pool.nodes.iter().take(pool.started).map(|node| world.pod(&node.pod));
+        pods.all(|pod| pod.and_then(|pod| pod.annotation(names::CONFIGURATION_HASH)) == Some(&wanted))
     };
     let is_wanted = cluster.console.as_ref().is_some_and(|console| console.is_guarded);
     let is_guarded = is_wanted && cluster.pools.iter().all(is_confirmed);
@@ -228,10 +227,7 @@ pub(crate) fn decide(
     findings: &mut Findings,
 ) -> UserStep {
     let (world, console) = (inquiry.world, cluster.console.as_ref());
-    let mut configs = world.of_kind(ObjectKind::ConfigMap);
-    let is_recorded = configs.any(|(_, one)| {
-        world::has_our_labels(one, &cluster.name) && world::annotation(one, names::CONSOLE_USER).is_some()
-    });
+    let is_recorded = world.config_maps_of(&cluster.name).any(|(_, one)| one.annotation(names::CONSOLE_USER).is_some());
     let name = names::console_secret(&cluster.name);
     let (mut password, given) = console.map(|_| passwords(cluster, inquiry)).unwrap_or_default();
     let mut step = UserStep { may_exist: is_recorded || console.is_some(), ..UserStep::default() };
@@ -300,13 +296,13 @@ fn passwords(cluster: &Cluster, inquiry: &Inquiry<'_>) -> (Option<Secret>, Optio
 /// Returns the deletion of the user's Secret, if it exists. Secrets are not listed, so they are not pruned.
 fn deletion(cluster: &Cluster, inquiry: &Inquiry<'_>) -> Option<Action> {
     let key = ObjectKind::Secret.named(names::console_secret(&cluster.name));
-    let secret = inquiry.object(&key).filter(|secret| world::is_owned_by(secret, &cluster.owner.uid))?;
-    (!world::is_terminating(secret)).then(|| Action::Delete { uid: world::uid(secret).to_owned(), key })
+    let secret = inquiry.object(&key).map(Meta::of).filter(|secret| secret.is_owned_by(&cluster.owner.uid))?;
+    (!secret.is_terminating()).then(|| Action::Delete { uid: secret.uid().to_owned(), key })
 }
 
 fn ready_broker<'a>(cluster: &'a Cluster, world: &World) -> Option<&'a str> {
     let brokers = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes[..pool.wanted]);
-    brokers.map(|node| node.pod.as_str()).find(|pod| world.named(ObjectKind::Pod, pod).is_some_and(world::is_ready))
+    brokers.map(|node| node.pod.as_str()).find(|pod| world.pod(pod).is_some_and(Pod::is_ready))
 }
 
 /// Returns the change that gives the user its rights and the stored password, or removes it if there is no console.

@@ -11,9 +11,10 @@ use std::collections::BTreeMap;
 
 use ottla_crds::Kafka;
 use ottla_model::finding::Findings;
-use ottla_model::{ObjectKind, names};
+use ottla_model::view::{Condition, Meta, Pod, Status};
+use ottla_model::{ObjectKind, condition, names};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use self::check::Covered;
 use crate::model::Cluster;
@@ -21,8 +22,8 @@ use crate::plan::{Action, Plan};
 use crate::question::Inquiry;
 use crate::rules::{absences, removal};
 use crate::settings::Settings;
-use crate::world::{self, World};
-use crate::{accepted, parts, render, status, suspended, upkeep, validate};
+use crate::world::World;
+use crate::{accepted, parts, render, suspended, upkeep, validate};
 
 /// The condition that says why drains wait.
 const BLOCKED: &str = "EvictionsBlocked";
@@ -70,18 +71,15 @@ impl Evictions {
     /// Returns the condition that says why drains wait. A cluster that has never been ready gets none.
     pub(crate) fn condition(&self, old: &Value, now: Timestamp) -> Option<Value> {
         let Evictions::Closed(Obstacle { reason, message, .. }) = self else { return None };
-        let is_recent = status::since(old, BLOCKED).is_some_and(|since| now.0 < since.0 + MESSAGE_MS_MIN);
-        let last = status::condition(old, BLOCKED).filter(|last| is_recent && last["reason"] == *reason);
-        let message = last.map_or(json!(message), |last| last["message"].clone());
-        let condition = json!({"type": BLOCKED, "status": "True", "reason": reason, "message": message});
-        old["operatorLastSuccessfulVersion"].is_string().then_some(condition)
+        let is_recent = Status::of(old).since(BLOCKED).is_some_and(|since| now.0 < since.0 + MESSAGE_MS_MIN);
+        let last = Status::of(old).condition(BLOCKED).filter(|last| is_recent && last.reason() == *reason);
+        let message = last.and_then(Condition::message).unwrap_or(message);
+        Status::of(old).has_been_ready().then(|| condition::holding(BLOCKED, reason, message))
     }
 
     /// Adds that condition to a finished status.
     pub(crate) fn report(&self, plan: &mut Plan, kafka: &Kafka, now: Timestamp) {
-        let planned = plan.status["conditions"].as_array().into_iter().flatten().cloned();
-        let conditions = planned.chain(self.condition(&kafka.status, now)).collect();
-        plan.status["conditions"] = status::dated(conditions, &kafka.status, now);
+        condition::append(&mut plan.status, self.condition(&kafka.status, now), &kafka.status, now);
     }
 }
 
@@ -113,8 +111,7 @@ pub(crate) fn decide(
     }
     let nodes = covered(cluster, inquiry.world);
     let checked = check::all(cluster, &nodes, inquiry, now, findings);
-    let unlabelled =
-        nodes.iter().filter(|node| node.pod.is_some_and(|pod| world::label(pod, names::CAUGHT_UP).is_none()));
+    let unlabelled = nodes.iter().filter(|node| node.pod.is_some_and(|pod| pod.label(names::CAUGHT_UP).is_none()));
     let label = |node: &Covered<'_>| Action::Relabel {
         pod: node.name.to_owned(),
         labels: BTreeMap::from([(names::CAUGHT_UP.to_owned(), Some("true".to_owned()))]),
@@ -141,14 +138,14 @@ pub(crate) fn follow_accepted(
 ) -> Evictions {
     let present = inquiry.world.named(ObjectKind::PodDisruptionBudget, &names::component(kafka.name()));
     let present =
-        present.filter(|it| world::has_our_labels(it, kafka.name()) && suspended::is_deployed(kafka, inquiry));
+        present.filter(|it| Meta::of(it).has_our_labels(kafka.name()) && suspended::is_deployed(kafka, inquiry));
     let found = present.and_then(|present| Some((present, accepted_nodes(kafka, inquiry, settings, now)?)));
     let Some((present, mut cluster)) = found else { return Evictions::Fixed };
     decide(&mut cluster, settings, inquiry, now, &mut Findings::default()).add_to(plan);
     let mut budget = render::disruption_budget(&cluster);
     parts::mark(&mut budget);
     // Users pause a cluster to edit its objects, so their changes stay until another budget is needed.
-    let is_other = world::annotation(&budget.body, names::APPLIED) != world::annotation(present, names::APPLIED);
+    let is_other = Meta::of(&budget.body).annotation(names::APPLIED) != Meta::of(present).annotation(names::APPLIED);
     plan.actions.extend((is_other && cluster.evictions != Evictions::Fixed).then_some(Action::Apply(budget)));
     cluster.evictions
 }
@@ -176,13 +173,13 @@ fn covered<'a>(cluster: &'a Cluster, world: &'a World) -> Vec<Covered<'a>> {
     let all = of_pools.chain(cluster.departing.iter().map(|node| (node.id, &node.pod)));
     let uncovered = uncovered(cluster);
     let nodes = all.filter(|(_, name)| !uncovered.contains(name));
-    nodes.map(|(id, name)| Covered { id, name, pod: world.named(ObjectKind::Pod, name) }).collect()
+    nodes.map(|(id, name)| Covered { id, name, pod: world.pod(name) }).collect()
 }
 
 /// Returns when to check again, or `None` while a pod is down, because its return causes a new plan.
 fn next_check(cluster: &Cluster, nodes: &[Covered<'_>], is_open: bool, now: Timestamp) -> Option<Timestamp> {
-    let ready: Option<Vec<&Value>> = nodes.iter().map(|node| node.pod.filter(|pod| world::is_ready(pod))).collect();
-    let settled_ms = ready?.into_iter().map(world::ready_since).max()?.0 + cluster.settling_ms;
+    let ready: Option<Vec<Pod<'_>>> = nodes.iter().map(|node| node.pod.filter(|pod| pod.is_ready())).collect();
+    let settled_ms = ready?.into_iter().map(Pod::ready_since).max()?.0 + cluster.settling_ms;
     // Most nodes catch up within seconds of their start, so the checks begin often and thin out.
     let pause_ms = if is_open { CHECK_MS_MAX } else { ((now.0 - settled_ms) / 2).clamp(0, CHECK_MS_MAX) };
     Some(Timestamp(settled_ms.max(now.0 + pause_ms)))

@@ -5,16 +5,15 @@
 
 use std::collections::BTreeMap;
 
-use ottla_model::ObjectKind;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Pod;
 use ottla_vocabulary::NodeId;
-use serde_json::Value;
 
+use crate::access;
 use crate::model::{Cluster, Pool, Rack};
 use crate::plan::Action;
 use crate::question::Inquiry;
 use crate::rules::racks;
-use crate::{access, world};
 
 /// The rack or machine of each node, or `None` while it is unknown.
 type Places<'a> = Vec<Option<&'a str>>;
@@ -32,7 +31,7 @@ pub(crate) fn inspect(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut F
         findings.warn(&Subject::Kafka, reason, message);
     };
 
-    let machines = |nodes: &[_]| places(nodes, |_, pod| pod["spec"]["nodeName"].as_str());
+    let machines = |nodes: &[_]| places(nodes, |_, pod| pod.machine());
     let remedy = "spread the pods with template.pod.topologySpreadConstraints";
     if let Some(machine) = shared_by_majority(&machines(&controllers)) {
         warn(Reason::QuorumOnOneMachine, format!("at least half of the controllers run on node {machine}"), remedy);
@@ -55,32 +54,25 @@ pub(crate) fn inspect(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut F
 
     let Some(Rack::Label(key)) = &cluster.rack else { return Vec::new() };
     let others = cluster.pools.iter().filter(|pool| !pool.is_broker).flat_map(|pool| &pool.nodes);
-    let label = |name: &str| racks::decide_label(name, inquiry.world.named(ObjectKind::Pod, name)?, key, inquiry)?.ok();
+    let label = |name: &str| racks::decide_label(name, inquiry.world.pod(name)?, key, inquiry)?.ok();
     others.filter_map(|node| label(&node.pod)).collect()
 }
 
 /// Returns the wanted nodes of some pools, with their pods.
-fn nodes<'a>(
-    cluster: &Cluster,
-    inquiry: &Inquiry<'a>,
-    has_role: fn(&Pool) -> bool,
-) -> Vec<(NodeId, Option<&'a Value>)> {
+fn nodes<'a>(cluster: &Cluster, inquiry: &Inquiry<'a>, has_role: fn(&Pool) -> bool) -> Vec<(NodeId, Option<Pod<'a>>)> {
     let nodes = cluster.pools.iter().filter(|pool| has_role(pool)).flat_map(|pool| &pool.nodes[..pool.wanted]);
-    nodes.map(|node| (node.id, inquiry.world.named(ObjectKind::Pod, &node.pod))).collect()
+    nodes.map(|node| (node.id, inquiry.world.pod(&node.pod))).collect()
 }
 
-fn places<'a>(
-    nodes: &[(NodeId, Option<&'a Value>)],
-    place: impl Fn(NodeId, &'a Value) -> Option<&'a str>,
-) -> Places<'a> {
+fn places<'a>(nodes: &[(NodeId, Option<Pod<'a>>)], place: impl Fn(NodeId, Pod<'a>) -> Option<&'a str>) -> Places<'a> {
     nodes.iter().map(|(id, pod)| place(*id, (*pod)?)).collect()
 }
 
-fn rack_of<'a>(cluster: &Cluster, id: NodeId, pod: &'a Value, inquiry: &Inquiry<'a>) -> Option<&'a str> {
+fn rack_of<'a>(cluster: &Cluster, id: NodeId, pod: Pod<'a>, inquiry: &Inquiry<'a>) -> Option<&'a str> {
     match cluster.rack.as_ref()? {
-        Rack::Label(key) => world::label(pod, key),
+        Rack::Label(key) => pod.label(key),
         // Only the broker knows the value of its variable.
-        Rack::Variable(_) if world::is_ready(pod) => {
+        Rack::Variable(_) if pod.is_ready() => {
             let members = inquiry.members(access::to_cluster(&cluster.name, &cluster.namespace, inquiry))?.ok()?;
             members.brokers.iter().find(|broker| broker.id == id)?.rack.as_deref()
         }

@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 
 use ottla_crds::Kafka;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::{Claim, ConfigMap, Meta, Pod, Status};
 use ottla_model::{ObjectKey, ObjectKind, names};
 use serde_json::Value;
 
@@ -24,7 +25,7 @@ use crate::model::{Founding, Node, Pool, VolumeSource};
 use crate::plan::Action;
 use crate::render;
 use crate::validate;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Replaces the claim's uid in the record if the volume has no claim.
 const NO_CLAIM: &str = "ephemeral";
@@ -41,8 +42,8 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     let Some((pool, node)) = find_founder(kafka.name(), &controllers, world) else { return Founding::default() };
     let founder = node.pod.clone();
     let claims = controllers.iter().filter_map(|(pool, node)| metadata_claim(pool, node));
-    let find = |name: String| (world.named(ObjectKind::PersistentVolumeClaim, &name), name);
-    let claims: Vec<(Option<&Value>, String)> = claims.map(find).collect();
+    let find = |name: String| (world.claim(&name), name);
+    let claims: Vec<(Option<Claim<'_>>, String)> = claims.map(find).collect();
     let has_disks = pools.iter().any(has_disk);
     if has_disks && claims.len() < controllers.len() {
         let message = "brokers have persistent storage, but the cluster's metadata would be lost with a controller's pod: give \
@@ -65,24 +66,23 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     if 1 < controllers.len() && claims.iter().any(|(claim, _)| claim.is_some_and(is_of_strimzi)) {
         require_adoption(kafka, findings);
     }
-    let present: Vec<&Value> = claims.iter().filter_map(|(claim, _)| *claim).collect();
-    let staying: Vec<&Value> = present.iter().copied().filter(|claim| !world::is_terminating(claim)).collect();
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(kafka.name(), &pool.name));
-    let config = config.filter(|config| world::has_our_labels(config, kafka.name()));
+    let present: Vec<Claim<'_>> = claims.iter().filter_map(|(claim, _)| *claim).collect();
+    let staying: Vec<Claim<'_>> = present.iter().copied().filter(|claim| !claim.is_terminating()).collect();
+    let config = world.pool_config(kafka.name(), &pool.name);
+    let config = config.filter(|config| config.has_our_labels(kafka.name()));
     let recorded = config.and_then(|config| record(kafka, config, &present)).or_else(|| inherited.clone());
     let is_old = is_older_than_record(kafka, config, &staying);
     let is_forced = kafka.annotation(names::FOUND_ANEW) == Some("true");
     let disk = metadata_claim(pool, node).and_then(|name| find(name).0);
-    let pod = world.named(ObjectKind::Pod, &founder);
-    let has_founded = pod.is_some_and(has_formatted) && !disk.is_some_and(world::is_terminating);
+    let pod = world.pod(&founder);
+    let has_founded = pod.is_some_and(has_formatted) && !disk.is_some_and(|it| it.is_terminating());
     let founded_on = match &recorded {
         // Other voters have joined and may leave later. The founder is ready, so it has the log too.
-        Some(_) if (1 < controllers.len() || inherited.is_some()) && pod.is_some_and(world::is_ready) => disk
-            .filter(|disk| !world::is_terminating(disk))
-            .map(|disk| world::uid(disk).to_owned())
-            .or(recorded.clone()),
+        Some(_) if (1 < controllers.len() || inherited.is_some()) && pod.is_some_and(Pod::is_ready) => {
+            disk.filter(|disk| !disk.is_terminating()).map(|disk| disk.uid().to_owned()).or(recorded.clone())
+        }
         Some(recorded) if !(is_forced && has_founded) => Some(recorded.clone()),
-        _ => (has_founded || is_old).then(|| staying.first().map_or(NO_CLAIM, |claim| world::uid(claim)).to_owned()),
+        _ => (has_founded || is_old).then(|| staying.first().map_or(NO_CLAIM, |claim| claim.uid()).to_owned()),
     };
     if is_forced {
         warn_of_forced_founding(findings);
@@ -90,13 +90,13 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     if let (Some(founded_on), [(Some(claim), name)], false) = (&founded_on, claims.as_slice(), is_forced)
         && controllers.len() == 1
         && inherited.is_none()
-        && founded_on != world::uid(claim)
+        && founded_on != claim.uid()
     {
         warn_of_lost_metadata(name, &founder, findings);
     }
     // The first start writes the voter into the log.
     let has_static_voter =
-        controllers.len() == 1 && !is_forced && disk.is_some_and(is_of_strimzi) && !pod.is_some_and(world::is_ready);
+        controllers.len() == 1 && !is_forced && disk.is_some_and(is_of_strimzi) && !pod.is_some_and(Pod::is_ready);
     start_others(kafka.name(), pools, &founder, recorded.is_some() || is_old, world);
     let is_allowed = founded_on.is_none() || is_forced;
     Founding { is_allowed, founder, founded_on, has_static_voter, ..of_adoption(kafka) }
@@ -130,13 +130,15 @@ pub(crate) fn await_withdrawal(kafka: &Kafka, pools: &mut [Pool], world: &World)
 
 /// Withdraws the permission from deleted pools. Their configurations are `held` until their nodes have left, and are not rendered.
 pub(crate) fn withdraw(held: &BTreeSet<ObjectKey>, world: &World) -> Vec<Action> {
-    let configs = held.iter().filter(|key| key.kind == ObjectKind::ConfigMap).filter_map(|key| world.get(key));
-    let apply = |config| Action::Apply(render::without_founding(config, founded_by_pod(config, world)));
-    configs.filter(|config| permits_founding(config)).map(apply).collect()
+    let configs =
+        held.iter().filter(|key| key.kind == ObjectKind::ConfigMap).filter_map(|key| world.config_map(&key.name));
+    let apply =
+        |config: ConfigMap<'_>| Action::Apply(render::without_founding(config.body(), founded_by_pod(config, world)));
+    configs.filter(|config| permits_founding(*config)).map(apply).collect()
 }
 
-fn permits_founding(config: &Value) -> bool {
-    config["data"][names::QUORUM_KEY] == names::STANDALONE
+fn permits_founding(config: ConfigMap<'_>) -> bool {
+    config.entry(names::QUORUM_KEY) == Some(names::STANDALONE)
 }
 
 /// Returns the controller that founds or founded the cluster. A pool that is added later must not found a second one.
@@ -145,10 +147,9 @@ fn find_founder<'a>(
     controllers: &[(&'a Pool, &'a Node)],
     world: &World,
 ) -> Option<(&'a Pool, &'a Node)> {
-    let config = |pool: &Pool| world.named(ObjectKind::ConfigMap, &names::pool_config(cluster, &pool.name));
-    let has_record = |(pool, _): &&(&Pool, &Node)| {
-        config(pool).is_some_and(|config| world::annotation(config, names::FOUNDED_ON).is_some())
-    };
+    let config = |pool: &Pool| world.pool_config(cluster, &pool.name);
+    let has_record =
+        |(pool, _): &&(&Pool, &Node)| config(pool).is_some_and(|config| config.annotation(names::FOUNDED_ON).is_some());
     let is_configured = |(pool, _): &&(&Pool, &Node)| config(pool).is_some();
     let found = controllers.iter().find(has_record).or_else(|| controllers.iter().find(is_configured));
     found.or(controllers.first()).copied()
@@ -169,28 +170,28 @@ fn decide_without_disks(
 ) -> Founding {
     let controllers = pools.iter().filter(|pool| pool.is_controller).flat_map(|pool| &pool.nodes);
     let departing = departing(kafka, pools, world);
-    let pods = controllers.filter_map(|node| Some((node.pod.as_str(), world.named(ObjectKind::Pod, &node.pod)?)));
-    let pods: Vec<(&str, &Value)> = pods.chain(departing.iter().copied()).collect();
-    let is_of_founder = |config: &&Value| validate::configured_pods(config).iter().any(|(pod, _)| pod == founder);
-    let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
-    let config = configs.filter(|config| world::has_our_labels(config, kafka.name())).find(is_of_founder);
-    let annotated = |key: &str| config.and_then(|config| world::annotation(config, key));
+    let pods = controllers.filter_map(|node| Some((node.pod.as_str(), world.pod(&node.pod)?)));
+    let pods: Vec<(&str, Pod<'_>)> = pods.chain(departing.iter().copied()).collect();
+    let is_of_founder =
+        |config: &ConfigMap<'_>| validate::configured_pods(*config).iter().any(|(pod, _)| pod == founder);
+    let config = world.config_maps_of(kafka.name()).map(|(_, config)| config).find(is_of_founder);
+    let annotated = |key: &str| config.and_then(|config| config.annotation(key));
     // The record of a deleted pool is no longer updated, so it counts only while one of its pods lives.
-    let inherited = inherited(kafka, pools, world).filter(|record| pods.iter().any(|(_, pod)| is_listed(record, pod)));
+    let inherited = inherited(kafka, pools, world).filter(|record| pods.iter().any(|(_, pod)| is_listed(record, *pod)));
     let recorded = annotated(names::FOUNDED_ON).or(inherited.as_deref());
     let present = pods.iter().find(|(pod, _)| *pod == founder).map(|(_, pod)| *pod);
     let outdated = annotated(names::OUTDATED_FOUNDER);
-    let has_founded = |pod: &&Value| has_formatted(pod) && Some(world::uid(pod)) != outdated;
-    let has_log = |pod: &Value| match recorded {
+    let has_founded = |pod: &Pod<'_>| has_formatted(*pod) && Some(pod.uid()) != outdated;
+    let has_log = |pod: Pod<'_>| match recorded {
         // A ready controller has joined the others and has the log too.
-        _ if world::is_ready(pod) => true,
+        _ if pod.is_ready() => true,
         Some(record) => is_listed(record, pod) || inherited.as_deref().is_some_and(|record| is_listed(record, pod)),
-        None => present.filter(has_founded).is_some_and(|founder| world::uid(founder) == world::uid(pod)),
+        None => present.filter(has_founded).is_some_and(|founder| founder.uid() == pod.uid()),
     };
-    let (with_log, without): (Vec<_>, Vec<_>) = pods.iter().partition(|(_, pod)| has_log(pod));
-    let holders: BTreeSet<&str> = with_log.iter().map(|(_, pod)| world::uid(pod)).collect();
+    let (with_log, without): (Vec<_>, Vec<_>) = pods.iter().partition(|(_, pod)| has_log(*pod));
+    let holders: BTreeSet<&str> = with_log.iter().map(|(_, pod)| pod.uid()).collect();
     let count = pods.len();
-    let has_been_ready = kafka.status["operatorLastSuccessfulVersion"].is_string();
+    let has_been_ready = Status::of(&kafka.status).has_been_ready();
     // Nodes that replace a pool have not lost the log: they have yet to fetch it.
     let is_minority = departing.is_empty() && !holders.is_empty() && holders.len() * 2 <= count;
     if has_been_ready && is_minority && !without.is_empty() {
@@ -205,7 +206,7 @@ fn decide_without_disks(
     let outdated = match recorded {
         _ if !holders.is_empty() => None,
         // The current founder pod has formatted its disk to join an existing quorum.
-        Some(_) => present.map(|pod| world::uid(pod).to_owned()),
+        Some(_) => present.map(|pod| pod.uid().to_owned()),
         None => outdated.map(str::to_owned),
     };
     start_others(kafka.name(), pools, founder, recorded.is_some(), world);
@@ -220,8 +221,8 @@ fn decide_without_disks(
 }
 
 /// Returns whether the record of an ephemeral cluster lists this pod.
-fn is_listed(record: &str, pod: &Value) -> bool {
-    record.strip_prefix(PODS).unwrap_or(record).split(',').any(|uid| uid == world::uid(pod))
+fn is_listed(record: &str, pod: Pod<'_>) -> bool {
+    record.strip_prefix(PODS).unwrap_or(record).split(',').any(|uid| uid == pod.uid())
 }
 
 /// Returns the uid in the record of an ephemeral cluster, if it lists exactly one pod.
@@ -238,21 +239,20 @@ pub(crate) fn mark(founding: &Founding) -> &'static str {
     }
 }
 
-fn is_of_strimzi(claim: &Value) -> bool {
-    world::is_strimzis(claim) || world::annotation(claim, names::FOUNDED) == Some(BY_STRIMZI)
+fn is_of_strimzi(claim: Claim<'_>) -> bool {
+    claim.is_strimzis() || claim.annotation(names::FOUNDED) == Some(BY_STRIMZI)
 }
 
 /// Returns the uid of the claim on which the cluster was founded. Returns `None` if the ConfigMap is left over from a
 /// deleted resource of the same name whose claims are being deleted, because that was a different cluster.
-fn record(kafka: &Kafka, config: &Value, claims: &[&Value]) -> Option<String> {
+fn record(kafka: &Kafka, config: ConfigMap<'_>, claims: &[Claim<'_>]) -> Option<String> {
     let owner = kafka.metadata.uid.as_deref().unwrap_or_default();
-    let founded_on = world::annotation(config, names::FOUNDED_ON)?;
+    let founded_on = config.annotation(names::FOUNDED_ON)?;
     let is_of_another =
-        |body: &Value| body["metadata"]["ownerReferences"].is_array() && !world::is_owned_by(body, owner);
-    let goes = |claim: &&Value| world::is_terminating(claim) && (is_of_another(config) || is_of_another(claim));
-    let is_lost = founded_on != NO_CLAIM && is_of_another(config) && claims.is_empty();
-    (!is_lost && !claims.iter().any(|claim| world::uid(claim) == founded_on && goes(claim)))
-        .then(|| founded_on.to_owned())
+        |object: &Meta<'_>| object.body()["metadata"]["ownerReferences"].is_array() && !object.is_owned_by(owner);
+    let goes = |claim: &Claim<'_>| claim.is_terminating() && (is_of_another(&config) || is_of_another(claim));
+    let is_lost = founded_on != NO_CLAIM && is_of_another(&config) && claims.is_empty();
+    (!is_lost && !claims.iter().any(|claim| claim.uid() == founded_on && goes(claim))).then(|| founded_on.to_owned())
 }
 
 /// Returns the founding record from the ConfigMap of a deleted or empty pool. Other nodes take over the metadata log
@@ -261,49 +261,46 @@ fn record(kafka: &Kafka, config: &Value, claims: &[&Value]) -> Option<String> {
 /// A single ephemeral controller keeps no record. Once its pod has started a log, that pod serves as the record.
 fn inherited(kafka: &Kafka, pools: &[Pool], world: &World) -> Option<String> {
     let deleted = deleted_configs(kafka, pools, world);
-    let recorded = deleted.iter().find_map(|config| world::annotation(config, names::FOUNDED_ON));
-    recorded.map(str::to_owned).or_else(|| deleted.iter().find_map(|config| founded_by_pod(config, world)))
+    let recorded = deleted.iter().find_map(|config| config.annotation(names::FOUNDED_ON));
+    recorded.map(str::to_owned).or_else(|| deleted.iter().find_map(|config| founded_by_pod(*config, world)))
 }
 
 /// Returns a record that lists the pod which has used the permission in `config`, if there is one.
-fn founded_by_pod(config: &Value, world: &World) -> Option<String> {
-    let (_, pod) = controllers_of(config, world).into_iter().find(|(_, pod)| has_formatted(pod))?;
-    permits_founding(config).then(|| format!("{PODS}{}", world::uid(pod)))
+fn founded_by_pod(config: ConfigMap<'_>, world: &World) -> Option<String> {
+    let (_, pod) = controllers_of(config, world).into_iter().find(|(_, pod)| has_formatted(*pod))?;
+    permits_founding(config).then(|| format!("{PODS}{}", pod.uid()))
 }
 
 /// Returns the pods of controllers whose pool was deleted, with their names.
-fn departing<'a>(kafka: &Kafka, pools: &[Pool], world: &'a World) -> Vec<(&'a str, &'a Value)> {
+fn departing<'a>(kafka: &Kafka, pools: &[Pool], world: &'a World) -> Vec<(&'a str, Pod<'a>)> {
     deleted_configs(kafka, pools, world).into_iter().flat_map(|config| controllers_of(config, world)).collect()
 }
 
 /// Returns the ConfigMaps of pools that were deleted or have no nodes left.
-fn deleted_configs<'a>(kafka: &Kafka, pools: &[Pool], world: &'a World) -> Vec<&'a Value> {
+fn deleted_configs<'a>(kafka: &Kafka, pools: &[Pool], world: &'a World) -> Vec<ConfigMap<'a>> {
     let owner = kafka.metadata.uid.as_deref().unwrap_or_default();
-    let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
+    let configs = world.config_maps_of(kafka.name()).map(|(_, config)| config);
     let deleted = configs.filter(|config| {
-        let pool = world::label(config, names::POOL_NAME);
-        let is_ours = world::has_our_labels(config, kafka.name()) && world::is_owned_by(config, owner);
+        let pool = config.label(names::POOL_NAME);
         let is_empty = |present: &Pool| present.nodes.is_empty() || Some(present.name.as_str()) != pool;
-        is_ours && pools.iter().all(is_empty)
+        config.is_owned_by(owner) && pools.iter().all(is_empty)
     });
     deleted.collect()
 }
 
 /// Returns the controller pods that a pool's ConfigMap lists, with their names.
-fn controllers_of<'a>(config: &Value, world: &'a World) -> Vec<(&'a str, &'a Value)> {
+fn controllers_of<'a>(config: ConfigMap<'_>, world: &'a World) -> Vec<(&'a str, Pod<'a>)> {
     let configured = validate::configured_pods(config);
-    let pods = world.of_kind(ObjectKind::Pod).filter(|(name, _)| configured.iter().any(|(pod, _)| pod == name));
-    pods.filter(|(_, pod)| world::label(pod, names::CONTROLLER_ROLE) == Some("true")).collect()
+    let pods = world.pods().filter(|(name, _)| configured.iter().any(|(pod, _)| pod == name));
+    pods.filter(|(_, pod)| pod.is_controller()).collect()
 }
 
 /// Returns whether a cluster without a record was already founded: either its ConfigMap was lost and its claims hold
 /// data, or an earlier release kept no record but reported the cluster as ready.
-fn is_older_than_record(kafka: &Kafka, config: Option<&Value>, claims: &[&Value]) -> bool {
+fn is_older_than_record(kafka: &Kafka, config: Option<ConfigMap<'_>>, claims: &[Claim<'_>]) -> bool {
     match config {
-        None => claims.iter().any(|claim| world::annotation(claim, names::FOUNDED) != Some("false")),
-        Some(config) => {
-            config["data"][names::QUORUM_KEY].is_null() && kafka.status["operatorLastSuccessfulVersion"].is_string()
-        }
+        None => claims.iter().any(|claim| claim.annotation(names::FOUNDED) != Some("false")),
+        Some(config) => config.entry(names::QUORUM_KEY).is_none() && Status::of(&kafka.status).has_been_ready(),
     }
 }
 
@@ -329,7 +326,7 @@ fn warn_of_lost_metadata(claim: &str, founder: &str, findings: &mut Findings) {
 /// Holds back all nodes but the founder until the founding is recorded, and until pods of a release without TLS have
 /// been restarted, because new nodes could not join those. Never stops a running node.
 fn start_others(cluster: &str, pools: &mut [Pool], founder: &str, is_recorded: bool, world: &World) {
-    let mut pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster));
+    let mut pods = world.pods_of(cluster);
     let is_plaintext = pods.any(|(_, pod)| !render::has_certificates(pod));
     for pool in pools.iter_mut().filter(|_| !is_recorded || is_plaintext) {
         let running = running(cluster, pool, world);
@@ -340,11 +337,11 @@ fn start_others(cluster: &str, pools: &mut [Pool], founder: &str, is_recorded: b
 
 /// Returns how many nodes of a pool have been started, counting from the first.
 pub(crate) fn running(cluster: &str, pool: &Pool, world: &World) -> usize {
-    match world.named(ObjectKind::StatefulSet, &names::pool(cluster, &pool.name)) {
-        Some(set) => usize::try_from(set["spec"]["replicas"].as_u64().unwrap_or(0)).unwrap_or(usize::MAX),
+    match world.stateful_set(&names::pool(cluster, &pool.name)) {
+        Some(set) => usize::try_from(set.replicas().unwrap_or(0)).unwrap_or(usize::MAX),
         // The StatefulSet is being recreated, and its pods are still running.
         None => {
-            let last = pool.nodes.iter().rposition(|node| world.named(ObjectKind::Pod, &node.pod).is_some());
+            let last = pool.nodes.iter().rposition(|node| world.pod(&node.pod).is_some());
             last.map_or(0, |last| last + 1)
         }
     }
@@ -357,11 +354,7 @@ fn metadata_claim(pool: &Pool, node: &Node) -> Option<String> {
 }
 
 /// Returns whether the init container has finished formatting.
-fn has_formatted(pod: &Value) -> bool {
-    let containers = pod["status"]["initContainerStatuses"].as_array().into_iter().flatten();
-    let done: BTreeSet<&str> = containers
-        .filter(|container| container["state"]["terminated"]["exitCode"] == 0)
-        .filter_map(|container| container["name"].as_str())
-        .collect();
-    done.contains(names::INIT_CONTAINER) || world::is_ready(pod)
+fn has_formatted(pod: Pod<'_>) -> bool {
+    let is_done = |one: &Value| one["name"] == names::INIT_CONTAINER && one["state"]["terminated"]["exitCode"] == 0;
+    pod.init_containers().any(is_done) || pod.is_ready()
 }

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::{Endpoint, Properties};
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -14,7 +15,7 @@ use serde_json::{Value, json};
 use crate::difference::{self, Changes, is_up_to_date};
 use crate::model::{Cluster, Listener};
 use crate::parts;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// One protection of a port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -47,8 +48,7 @@ pub(crate) fn safe_changes(cluster: &Cluster, objects: &mut [Object], world: &Wo
 /// Restricts the rendered objects, and returns those that must stay as they are for now.
 fn restrict(cluster: &Cluster, objects: &mut [Object], world: &World) -> BTreeSet<ObjectKey> {
     let (mut held, mut outdated) = (BTreeSet::new(), outdated_nodes(cluster, objects, world));
-    let is_broker = |pod: &Value| world::label(pod, names::BROKER_ROLE) == Some("true");
-    outdated.retain(|name| world.named(ObjectKind::Pod, name).is_some_and(is_broker));
+    outdated.retain(|name| world.pod(name).is_some_and(Pod::is_broker));
     if cluster.platform.machine().is_some() || outdated.is_empty() {
         return held;
     }
@@ -82,10 +82,10 @@ fn restrict(cluster: &Cluster, objects: &mut [Object], world: &World) -> BTreeSe
 
 /// Returns the names of the nodes' pods that have not started with their wanted configuration.
 pub(crate) fn outdated_nodes(cluster: &Cluster, objects: &[Object], world: &World) -> BTreeSet<String> {
-    let hash = |body| world::annotation(body, names::CONFIGURATION_HASH);
+    let hash = |body| Meta::of(body).annotation(names::CONFIGURATION_HASH);
     let wanted: BTreeSet<&str> = objects.iter().filter_map(|object| hash(&object.body["spec"]["template"])).collect();
-    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, &cluster.name));
-    let outdated = pods.filter(|(_, pod)| hash(pod).is_some_and(|hash| !wanted.contains(hash)));
+    let pods = world.pods_of(&cluster.name);
+    let outdated = pods.filter(|(_, pod)| hash(pod.body()).is_some_and(|hash| !wanted.contains(hash)));
     outdated.map(|(name, _)| name.to_owned()).collect()
 }
 
@@ -126,7 +126,7 @@ fn guards_of(listener: &str, properties: &Properties) -> Span {
 }
 
 fn remembered(map: &Value) -> Guards {
-    world::annotation(map, names::RUNNING_GUARDS).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+    Meta::of(map).annotation(names::RUNNING_GUARDS).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
 }
 
 /// Admits no peer to a port that the present NetworkPolicy does not admit. If brokers also lose a guard, only the peers

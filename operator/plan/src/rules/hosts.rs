@@ -4,14 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::{ObjectKind, names};
-use serde_json::Value;
+use ottla_model::names;
+use ottla_model::view::Pod;
 
 use crate::model::{Cluster, Listener, ListenerType, Node};
 use crate::plan::Action;
 use crate::question::Inquiry;
 use crate::render;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Kubernetes' node address types, ordered by how widely they are reachable.
 const TYPES: [&str; 5] = ["ExternalDNS", "ExternalIP", "InternalDNS", "InternalIP", "Hostname"];
@@ -27,11 +27,9 @@ pub(crate) fn annotation(listener: &Listener) -> String {
 /// Annotates the pods that wait for an address.
 pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Vec<Action> {
     let mut actions = Vec::new();
-    let pods = inquiry.world.of_kind(ObjectKind::Pod);
-    for (name, pod) in pods.filter(|(_, pod)| world::has_our_labels(pod, cluster) && !world::is_terminating(pod)) {
-        let awaited: Vec<&str> =
-            render::awaited_hosts(pod).filter(|key| world::annotation(pod, key).is_none()).collect();
-        let Some(machine) = pod["spec"]["nodeName"].as_str() else { continue };
+    for (name, pod) in inquiry.world.pods_of(cluster).filter(|(_, pod)| !pod.is_terminating()) {
+        let awaited: Vec<&str> = render::awaited_hosts(pod).filter(|key| pod.annotation(key).is_none()).collect();
+        let Some(machine) = pod.machine() else { continue };
         match of_machine(machine, &awaited, inquiry) {
             None => {}
             Some(Ok(found)) => {
@@ -68,15 +66,15 @@ fn choose(annotation: &str, addresses: &BTreeMap<String, String>) -> Option<Stri
 }
 
 /// Returns the address that a pod was given for a listener.
-pub(crate) fn of_pod<'a>(listener: &Listener, pod: &'a Value) -> Option<&'a str> {
-    world::annotation(pod, &annotation(listener))
+pub(crate) fn of_pod<'a>(listener: &Listener, pod: Pod<'a>) -> Option<&'a str> {
+    pod.annotation(&annotation(listener))
 }
 
 /// Returns whether any broker has yet to get its address.
 pub(crate) fn is_awaited(cluster: &Cluster, world: &World) -> bool {
     let is_advertised = |listener: &Listener, node: &Node| {
         listener.advertised.get(&node.id).is_some_and(|announced| announced.host.is_some())
-            || world.named(ObjectKind::Pod, &node.pod).is_some_and(|pod| of_pod(listener, pod).is_some())
+            || world.pod(&node.pod).is_some_and(|pod| of_pod(listener, pod).is_some())
     };
     let brokers = || cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
     let mut listeners = cluster.listeners.iter().filter(|listener| listener.kind == ListenerType::NodePort);
@@ -85,7 +83,7 @@ pub(crate) fn is_awaited(cluster: &Cluster, world: &World) -> bool {
 
 /// Returns the addresses that the pods of a cluster were given for a listener.
 pub(crate) fn known(cluster: &str, listener: &Listener, world: &World) -> BTreeSet<String> {
-    let pods = world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, cluster));
+    let pods = world.pods_of(cluster);
     pods.filter_map(|(_, pod)| of_pod(listener, pod).map(str::to_owned)).collect()
 }
 

@@ -15,7 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_balance::{Broker, BrokerState, Mode, Move, Partition, Request};
 use ottla_config::catalogue;
-use ottla_model::{ObjectKind, names};
+use ottla_model::names;
+use ottla_model::view::Pod;
 use ottla_vocabulary::{NodeId, Timestamp, TopicName, TopicPartition};
 
 use crate::access::{self, Access};
@@ -25,7 +26,7 @@ use crate::question::{Assignments, Inquiry, Members, ObservedPartition};
 use crate::rules::reconfigure;
 use crate::rules::removal::INTERVAL_MS;
 use crate::rules::roll::RECOVERY_MS;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The topic setting for the number of replicas that must have a record before it is acknowledged.
 const IN_SYNC_MIN: &str = "min.insync.replicas";
@@ -111,8 +112,8 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -
 /// Changes begin when all brokers are ready. One that is still due minutes later is being rejected, and a restart may cure that.
 pub(crate) fn precede_restarts(cluster: &Cluster, world: &World, now: Timestamp) -> bool {
     let brokers = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
-    let mut pods = brokers.filter_map(|node| world.named(ObjectKind::Pod, &node.pod));
-    pods.any(|pod| now.0 < world::ready_since(pod).0 + RECOVERY_MS)
+    let mut pods = brokers.filter_map(|node| world.pod(&node.pod));
+    pods.any(|pod| now.0 < pod.ready_since().0 + RECOVERY_MS)
 }
 
 fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> ReplicaCount {
@@ -125,8 +126,8 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
     let nodes = pools.iter().flat_map(|pool| &pool.nodes[..pool.wanted]);
     let is_open = |pool: &&Pool| {
         // The controller rejects a move to a cordoned broker.
-        let takes = |pod| world::is_ready(pod) && !reconfigure::may_be_cordoned(cluster, pool, pod, inquiry.world);
-        pool.nodes.iter().all(|node| inquiry.world.named(ObjectKind::Pod, &node.pod).is_some_and(takes))
+        let takes = |pod: Pod<'_>| pod.is_ready() && !reconfigure::may_be_cordoned(cluster, pool, pod, inquiry.world);
+        pool.nodes.iter().all(|node| inquiry.world.pod(&node.pod).is_some_and(takes))
     };
     let is_leaving = pools.iter().any(|pool| pool.wanted < pool.nodes.len());
     if count == wanted || is_leaving || !pools.iter().all(is_open) {
@@ -200,12 +201,12 @@ fn setting<'a>(cluster: &'a Cluster, key: &str) -> Option<&'a str> {
 /// founded, a new pool needs no record: the topic will be created with `wanted` replicas.
 fn recorded(topic: &Internal, cluster: &Cluster, pools: &[&Pool], wanted: usize, world: &World) -> usize {
     let record = |pool: &&Pool| {
-        let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
+        let config = world.pool_config(&cluster.name, &pool.name);
         match config {
             None if cluster.founding.is_allowed => wanted,
             None => 1,
             Some(config) => {
-                let record = topic.records.iter().find_map(|record| world::annotation(config, record));
+                let record = topic.records.iter().find_map(|record| config.annotation(record));
                 record.and_then(|count| count.parse().ok()).unwrap_or(1)
             }
         }

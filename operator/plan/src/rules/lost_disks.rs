@@ -6,6 +6,8 @@
 //! outage, or unless other nodes have all of the node's data (`new_disks`).
 
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::time::text_of;
+use ottla_model::view::{Claim, Pod};
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
@@ -15,9 +17,8 @@ use crate::model::{Cluster, Node, Pool};
 use crate::plan::{Action, Plan, Wait};
 use crate::question::Inquiry;
 use crate::rules::new_disks;
-use crate::rules::roll::{self, RestartReason};
+use crate::rules::roll::RestartReason;
 use crate::upkeep::{self, HEALING, Healing};
-use crate::world;
 
 /// How to find the one machine that a volume is tied to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,9 +42,9 @@ pub(crate) struct Replacement {
 struct Loss<'a> {
     pool: &'a Pool,
     node: &'a Node,
-    pod: &'a Value,
+    pod: Pod<'a>,
     /// The claims, each with the evidence.
-    claims: Vec<(&'a str, &'a Value, String)>,
+    claims: Vec<(&'a str, Claim<'a>, String)>,
 }
 
 impl Replacement {
@@ -114,15 +115,15 @@ pub(crate) fn decide(
 
 fn find_loss<'a>(pool: &'a Pool, node: &'a Node, inquiry: &Inquiry<'a>, findings: &mut Findings) -> Option<Loss<'a>> {
     // A running broker has its volume mounted, whatever has become of the objects.
-    let pod = inquiry.world.named(ObjectKind::Pod, &node.pod);
-    let pod = pod.filter(|pod| !world::is_ready(pod) && !world::is_terminating(pod) && roll::is_stuck(pod))?;
+    let pod = inquiry.world.pod(&node.pod);
+    let pod = pod.filter(|pod| !pod.is_ready() && !pod.is_terminating() && pod.is_stuck())?;
     let mut claims = Vec::new();
-    for name in world::claims_of(pod).filter(|name| names::is_claim_of(name, &node.pod)) {
-        let Some(claim) = inquiry.world.named(ObjectKind::PersistentVolumeClaim, name) else { continue };
-        let Some(volume) = claim["spec"]["volumeName"].as_str() else { continue };
-        if claim["status"]["phase"] == "Lost" {
+    for name in pod.claims().filter(|name| names::is_claim_of(name, &node.pod)) {
+        let Some(claim) = inquiry.world.claim(name) else { continue };
+        let Some(volume) = claim.volume() else { continue };
+        if claim.status().phase() == Some("Lost") {
             claims.push((name, claim, format!("Kubernetes reports claim {name} as Lost")));
-        } else if pod["spec"]["nodeName"].is_null() {
+        } else if pod.machine().is_none() {
             match inquiry.missing_machine(volume) {
                 Some(Ok(Some(machine))) => {
                     claims.push((
@@ -147,11 +148,11 @@ fn check(cluster: &Cluster, loss: &Loss<'_>, inquiry: &Inquiry<'_>, now: Timesta
     let wait = |what: String| Err(Some(Wait::Disks(loss.node.pod.clone(), what)));
     // Counting from the latest failure also replaces one node at a time, because a new pod starts the period again.
     let pods = cluster.pools.iter().flat_map(|pool| &pool.nodes);
-    let pods = pods.filter_map(|node| inquiry.world.named(ObjectKind::Pod, &node.pod));
-    let latest = pods.filter(|pod| !world::is_ready(pod)).map(world::down_since).max().unwrap_or(now);
+    let pods = pods.filter_map(|node| inquiry.world.pod(&node.pod));
+    let latest = pods.filter(|pod| !pod.is_ready()).map(Pod::down_since).max().unwrap_or(now);
     let due = Timestamp(latest.0 + cluster.upkeep.graces.volume_ms);
     if now < due {
-        return wait(format!("its grace period ends at {}", crate::status::text_of(due)));
+        return wait(format!("its grace period ends at {}", text_of(due)));
     }
     let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
     let (members, partitions) = match (inquiry.members(access.clone()), inquiry.partitions(access)) {
@@ -174,12 +175,12 @@ fn check(cluster: &Cluster, loss: &Loss<'_>, inquiry: &Inquiry<'_>, now: Timesta
 /// Deletes the lost claims and the pod in one plan. A pod without a machine does not protect its claims, so no later plan
 /// would see them terminating.
 fn replace(loss: &Loss<'_>) -> Vec<Action> {
-    let claims = loss.claims.iter().filter(|(_, claim, _)| !world::is_terminating(claim));
+    let claims = loss.claims.iter().filter(|(_, claim, _)| !claim.is_terminating());
     let deletions = claims.map(|(name, claim, _)| Action::Delete {
         key: ObjectKind::PersistentVolumeClaim.named(*name),
-        uid: world::uid(claim).to_owned(),
+        uid: claim.uid().to_owned(),
     });
-    let (pod, uid) = (loss.node.pod.clone(), world::uid(loss.pod).to_owned());
+    let (pod, uid) = (loss.node.pod.clone(), loss.pod.uid().to_owned());
     deletions.chain([Action::RestartPod { pod, uid, reasons: vec![RestartReason::VolumeLost] }]).collect()
 }
 

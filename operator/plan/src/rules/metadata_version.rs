@@ -6,13 +6,13 @@
 use ottla_crds::Kafka;
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::{ObjectKind, names};
+use ottla_model::names;
 
 use crate::access;
 use crate::adoption;
 use crate::question::Inquiry;
 use crate::validate::METADATA_VERSION;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The field of the status.
 pub(crate) const FIELD: &str = "kafkaMetadataVersion";
@@ -59,9 +59,8 @@ pub(crate) fn observe<'a>(
 /// Returns whether the cluster's data comes from Strimzi, or it was seen with another version. The status remembers both:
 /// brokers report a full name such as `4.4-IV2`, never a bare release.
 fn has_own_version(kafka: &Kafka, world: &World) -> bool {
-    let mut claims = world.of_kind(ObjectKind::PersistentVolumeClaim);
-    claims
-        .any(|(_, claim)| world::label(claim, names::CLUSTER) == Some(kafka.name()) && adoption::is_from_strimzi(claim))
+    let mut claims = world.claims();
+    claims.any(|(_, claim)| claim.label(names::CLUSTER) == Some(kafka.name()) && adoption::is_from_strimzi(claim))
         || kafka.status[FIELD].as_str().is_some_and(|shown| shown != METADATA_VERSION)
 }
 

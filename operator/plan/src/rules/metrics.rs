@@ -10,16 +10,16 @@ use ottla_metrics::table::Process;
 use ottla_metrics::{AllowList, Rules};
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::ConfigMap;
 use ottla_model::{ObjectKind, names};
 use ottla_pki::{Certificate, Role};
 use ottla_vocabulary::Timestamp;
-use serde_json::Value;
 
 use crate::model::Cluster;
 use crate::model::metrics::{Naming, Source};
 use crate::question::{Answer, Inquiry, Question};
 use crate::rules::certificates;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The entry of a pool's ConfigMap with the rules, and their file beside a node's configuration.
 pub const RULES_FILE: &str = "metrics-config.yaml";
@@ -172,13 +172,12 @@ fn rules(
 
 /// Returns the spelling that the pools' ConfigMaps have now.
 fn in_force(cluster: &str, world: &World) -> Spelling {
-    let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
-    let mut pools = configs.filter(|config| world::has_our_labels(config, cluster));
-    let of_pool = |config: &Value| {
-        if let Some(text) = config["data"][RULES_FILE].as_str() {
+    let mut pools = world.config_maps_of(cluster).map(|(_, config)| config);
+    let of_pool = |config: ConfigMap<'_>| {
+        if let Some(text) = config.entry(RULES_FILE) {
             return Some(Spelling::Rules(text.to_owned()));
         }
-        let mut files = config["data"].as_object()?.values().filter_map(|text| Properties::parse(text.as_str()?).ok());
+        let mut files = config.entries().filter_map(|(_, text)| Properties::parse(text).ok());
         files.find_map(|mut file| file.remove(METRICS_ALLOW_LIST)).map(Spelling::AllowList)
     };
     pools.find_map(of_pool).unwrap_or(Spelling::Default)

@@ -4,33 +4,33 @@
 //! StatefulSet recreates both. The node replicates everything from the other nodes, so it must hold nothing that they
 //! lack. The same check applies to any restart of a pod whose claims were deleted by hand.
 
+use ottla_model::view::{Claim, Pod};
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::NodeId;
-use serde_json::Value;
 
 use crate::access;
 use crate::model::{Cluster, Node, Pool};
 use crate::plan::{Action, Wait};
 use crate::question::Inquiry;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Returns whether a user asks for new disks.
-pub(crate) fn are_requested(pod: &Value) -> bool {
-    world::annotation(pod, names::DELETE_POD_AND_CLAIMS) == Some("true")
+pub(crate) fn are_requested(pod: Pod<'_>) -> bool {
+    pod.annotation(names::DELETE_POD_AND_CLAIMS) == Some("true")
 }
 
 /// Deletes the claims of a node for which `goes` is true, except those that are being deleted already.
-pub(crate) fn delete_claims(node: &Node, world: &World, goes: impl Fn(&Value) -> bool) -> Vec<Action> {
-    let claims = claims(node, world).filter(|(_, claim)| goes(claim) && !world::is_terminating(claim));
-    let delete = |(name, claim): (&str, &Value)| Action::Delete {
+pub(crate) fn delete_claims(node: &Node, world: &World, goes: impl Fn(Claim<'_>) -> bool) -> Vec<Action> {
+    let claims = claims(node, world).filter(|(_, claim)| goes(*claim) && !claim.is_terminating());
+    let delete = |(name, claim): (&str, Claim<'_>)| Action::Delete {
         key: ObjectKind::PersistentVolumeClaim.named(name),
-        uid: world::uid(claim).to_owned(),
+        uid: claim.uid().to_owned(),
     };
     claims.map(delete).collect()
 }
 
-fn claims<'a>(node: &'a Node, world: &'a World) -> impl Iterator<Item = (&'a str, &'a Value)> {
-    world.of_kind(ObjectKind::PersistentVolumeClaim).filter(|(name, _)| names::is_claim_of(name, &node.pod))
+fn claims<'a>(node: &'a Node, world: &'a World) -> impl Iterator<Item = (&'a str, Claim<'a>)> {
+    world.claims().filter(|(name, _)| names::is_claim_of(name, &node.pod))
 }
 
 /// Checks that other nodes have everything that this node would lose with its pod. The error is the condition to wait
@@ -39,13 +39,13 @@ pub(crate) fn check_copies(
     cluster: &Cluster,
     pool: &Pool,
     node: &Node,
-    pod: &Value,
+    pod: Pod<'_>,
     inquiry: &Inquiry<'_>,
 ) -> Result<(), Option<Wait>> {
     // A removed volume has already been drained, so its claim does not count.
     let is_kept = |name: &str| pool.storage.ids().iter().any(|id| names::claim(&names::volume(*id), &node.pod) == name);
     let mut claims = claims(node, inquiry.world).filter(|(name, _)| is_kept(name));
-    if !are_requested(pod) && !claims.any(|(_, claim)| world::is_terminating(claim)) {
+    if !are_requested(pod) && !claims.any(|(_, claim)| claim.is_terminating()) {
         return Ok(());
     }
     check_dispensable(cluster, pool, node, inquiry)

@@ -5,13 +5,13 @@
 //! Each broker's pod records which log it follows. Creation times would not show this: a controller can also be younger
 //! than the brokers because it has taken the log over from another one.
 
+use ottla_model::view::Pod;
 use ottla_model::{ObjectKind, names};
-use serde_json::Value;
 
 use crate::model::Cluster;
 use crate::plan::Action;
 use crate::rules::founding;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The value of [`names::METADATA_LOG`] while the log does not depend on a single pod.
 const SHARED: &str = "shared";
@@ -22,12 +22,12 @@ pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
     if cluster.platform.machine().is_some() || cluster.pools.iter().any(founding::has_disk) {
         return Vec::new();
     }
-    let living = |name: &str| world.named(ObjectKind::Pod, name).filter(|pod| !world::is_terminating(pod));
+    let living = |name: &str| world.pod(name).filter(|pod| !pod.is_terminating());
     let founding = &cluster.founding;
     // A log is named after its pod until a second controller has it, however many are wanted. Otherwise a scale-up
     // would hide the loss of the only controller.
     let log = match living(&founding.founder) {
-        Some(pod) if founding.is_alone => Some(world::uid(pod)),
+        Some(pod) if founding.is_alone => Some(pod.uid()),
         None if founding.is_alone => return Vec::new(),
         _ => founding.founded_on.as_deref().map(|record| founding::only_holder(record).unwrap_or(SHARED)),
     };
@@ -36,15 +36,15 @@ pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
 }
 
 /// Returns the next step for one broker. `log` is absent while the cluster is being founded.
-fn decide_for_pod(name: &str, pod: &Value, log: Option<&str>) -> Option<Action> {
-    let (key, followed) = (ObjectKind::Pod.named(name), world::annotation(pod, names::METADATA_LOG));
+fn decide_for_pod(name: &str, pod: Pod<'_>, log: Option<&str>) -> Option<Action> {
+    let (key, followed) = (ObjectKind::Pod.named(name), pod.annotation(names::METADATA_LOG));
     if followed == log {
         return None;
     }
     // A log stays the same when controllers join or leave.
     let is_lost = followed.is_some_and(|followed| log.is_none_or(|log| followed != SHARED && log != SHARED));
     Some(if is_lost {
-        Action::Delete { key, uid: world::uid(pod).to_owned() }
+        Action::Delete { key, uid: pod.uid().to_owned() }
     } else {
         Action::Annotate { key, annotation: names::METADATA_LOG, value: log.map(str::to_owned) }
     })

@@ -1,13 +1,14 @@
 //! Checks who owns the objects whose names the cluster needs. Another operator, usually Strimzi, may run a cluster of
 //! the same name. Nothing is written then, because two operators managing the same nodes would be worse than none.
 
+use ottla_model::view::{Claim, Meta};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::Role;
 use serde_json::Value;
 
 use crate::model::Cluster;
 use crate::question::Inquiry;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Returns the keys at which a foreign object would conflict, whether or not it has the cluster's label.
 fn expected(cluster: &str, pools: &[&str]) -> Vec<ObjectKey> {
@@ -67,7 +68,7 @@ pub(crate) fn foreign(cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'
     keys.extend(objects.iter().filter(is_way).map(|object| object.key.clone()));
     keys.extend(objects.iter().map(|object| &object.key).filter(|key| key.kind == ObjectKind::Certificate).cloned());
     // Any StrimziPodSet with this cluster's label shows that Strimzi runs it, whatever its name.
-    let pod_sets = world::pod_sets(&cluster.name, inquiry.world).into_iter();
+    let pod_sets = inquiry.world.pod_sets(&cluster.name).into_iter();
     keys.extend(pod_sets.map(|(name, _)| ObjectKind::StrimziPodSet.named(name)));
     keys.sort();
     keys.dedup();
@@ -83,37 +84,37 @@ pub(crate) fn foreign(cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'
 /// as the CA Secrets, are leftovers then.
 fn has_begun(cluster: &Cluster, world: &World) -> bool {
     let is_of_resource =
-        |body| world::has_our_labels(body, &cluster.name) && world::is_owned_by(body, &cluster.owner.uid);
+        |body| Meta::of(body).has_our_labels(&cluster.name) && Meta::of(body).is_owned_by(&cluster.owner.uid);
     world.iter().any(|(_, body)| is_of_resource(body))
 }
 
 fn is_ours(cluster: &Cluster, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -> bool {
     match key.kind {
         // These are created by a StatefulSet, which may be gone for a while, so they are recognized by their labels.
-        ObjectKind::Pod => world::has_our_labels(body, &cluster.name),
-        ObjectKind::PersistentVolumeClaim => is_claim_of(&cluster.name, cluster.adopts_claims, body),
+        ObjectKind::Pod => Meta::of(body).has_our_labels(&cluster.name),
+        ObjectKind::PersistentVolumeClaim => is_claim_of(&cluster.name, cluster.adopts_claims, Claim::of(body)),
         ObjectKind::StrimziPodSet => false,
         // Strimzi's objects are owned by the same Kafka resource as ours.
         _ => {
-            let is_strimzis = world::is_strimzis(body);
+            let is_strimzis = Meta::of(body).is_strimzis();
             // CA Secrets may have no owner, so that they outlive the resource. A broker's Service belongs to a pool.
             let is_of_cluster = (key.kind == ObjectKind::Secret || cluster.adopts_claims)
-                && world::label(body, names::CLUSTER) == Some(&cluster.name);
-            let is_owned = world::is_owned_by(body, &cluster.owner.uid) || (is_strimzis && is_of_cluster);
+                && Meta::of(body).label(names::CLUSTER) == Some(&cluster.name);
+            let is_owned = Meta::of(body).is_owned_by(&cluster.owner.uid) || (is_strimzis && is_of_cluster);
             (is_owned && (!is_strimzis || succeeds_strimzi)) || is_left_behind(&cluster.name, body)
         }
     }
 }
 
 /// Returns whether a claim holds data of this cluster.
-pub(crate) fn is_claim_of(cluster: &str, adopts_claims: bool, claim: &Value) -> bool {
-    let is_of_strimzi = || world::is_strimzis(claim) && world::label(claim, names::CLUSTER) == Some(cluster);
-    world::has_our_labels(claim, cluster) || (adopts_claims && is_of_strimzi())
+pub(crate) fn is_claim_of(cluster: &str, adopts_claims: bool, claim: Claim<'_>) -> bool {
+    let is_of_strimzi = || claim.is_strimzis() && claim.label(names::CLUSTER) == Some(cluster);
+    claim.has_our_labels(cluster) || (adopts_claims && is_of_strimzi())
 }
 
 /// Returns whether one of our objects has no owner, or is owned by a deleted Kafka resource of this name. The current
 /// resource adopts it. If the garbage collector is faster, the object is recreated.
 fn is_left_behind(cluster: &str, body: &Value) -> bool {
     let mut owners = body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-    world::has_our_labels(body, cluster) && owners.all(|owner| owner["kind"] == "Kafka" && owner["name"] == cluster)
+    Meta::of(body).has_our_labels(cluster) && owners.all(|owner| owner["kind"] == "Kafka" && owner["name"] == cluster)
 }

@@ -6,14 +6,13 @@
 
 use std::collections::BTreeMap;
 
-use ottla_model::ObjectKind;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::{Meta, Pod};
 use serde_json::Value;
 
 use crate::plan::Action;
 use crate::question::Inquiry;
 use crate::render;
-use crate::world;
 
 /// A pod that cannot learn its rack.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +27,7 @@ pub struct Unknown {
 
 /// Decides which pods of a cluster get the label of their machine.
 pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Vec<Action> {
-    let (actions, unknown) = decide_labels(|pod| world::has_our_labels(pod, cluster), inquiry);
+    let (actions, unknown) = decide_labels(|pod| Meta::of(pod).has_our_labels(cluster), inquiry);
     for Unknown { pod, key, why } in unknown {
         let message =
             format!("the broker of pod {pod} waits for its rack: spec.kafka.rack.topologyKey is {key}, and {why}");
@@ -40,8 +39,8 @@ pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findin
 /// Labels the pods that `is_ours` accepts and that wait for their rack. Also returns the pods that cannot be labelled.
 pub fn decide_labels(is_ours: impl Fn(&Value) -> bool, inquiry: &Inquiry<'_>) -> (Vec<Action>, Vec<Unknown>) {
     let (mut actions, mut unknown) = (Vec::new(), Vec::new());
-    let pods = inquiry.world.of_kind(ObjectKind::Pod);
-    for (name, pod) in pods.filter(|(_, pod)| is_ours(pod)) {
+    let pods = inquiry.world.pods();
+    for (name, pod) in pods.filter(|(_, pod)| is_ours(pod.body())) {
         let Some(key) = render::awaited_rack(pod) else { continue };
         match decide_label(name, pod, key, inquiry) {
             None => {}
@@ -55,12 +54,12 @@ pub fn decide_labels(is_ours: impl Fn(&Value) -> bool, inquiry: &Inquiry<'_>) ->
 /// Returns the step that copies a label from its machine to a pod that lacks it, or why its value is unknown.
 pub(crate) fn decide_label(
     name: &str,
-    pod: &Value,
+    pod: Pod<'_>,
     key: &str,
     inquiry: &Inquiry<'_>,
 ) -> Option<Result<Action, String>> {
-    let is_lacking = world::label(pod, key).is_none() && !world::is_terminating(pod);
-    let machine = pod["spec"]["nodeName"].as_str().filter(|_| is_lacking)?;
+    let is_lacking = pod.label(key).is_none() && !pod.is_terminating();
+    let machine = pod.machine().filter(|_| is_lacking)?;
     Some(of_machine(machine, key, inquiry)?.map(|rack| {
         let labels = BTreeMap::from([(key.to_owned(), Some(rack))]);
         Action::Relabel { pod: name.to_owned(), labels, annotations: BTreeMap::new() }

@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_config::key::{Default, Key, Support, Update};
 use ottla_config::{catalogue, layers, providers};
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
-use serde_json::Value;
 
 use crate::access::{self, Access};
 use crate::model::{Cluster, Departing, Node, Pool};
@@ -21,7 +21,7 @@ use crate::question::{Inquiry, Setting};
 use crate::render;
 use crate::rules::remove_volume;
 use crate::validate;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Settings by key.
 pub(crate) type Settings = BTreeMap<String, String>;
@@ -59,7 +59,7 @@ pub(crate) fn changeable(cluster: &Cluster) -> Settings {
 }
 
 /// Adds a broker's own settings to those of the cluster: its cordoned directories and its advertised listeners.
-fn of_node(cluster: &Cluster, of_cluster: &Settings, pool: &Pool, node: &Node, pod: &Value) -> Settings {
+fn of_node(cluster: &Cluster, of_cluster: &Settings, pool: &Pool, node: &Node, pod: Pod<'_>) -> Settings {
     let mut settings = of_cluster.clone();
     let cordoned = match cluster.upkeep.cordoned.contains(&node.id) {
         true => Some(ALL_DIRECTORIES.to_owned()),
@@ -95,23 +95,21 @@ const ANY_KEY: &str = "*";
 pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSet<String> {
     let of_cluster = changeable(cluster);
     let mut keys = remembered(cluster, pool, world);
-    let is_new = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name)).is_none();
+    let is_new = world.pool_config(&cluster.name, &pool.name).is_none();
     if is_new && !cluster.founding.is_allowed {
         keys.insert(ALWAYS_SET.to_owned()); // the cluster was founded under another configuration
         // Cluster-wide values outlive the pools under which they were set.
         let kinds = [ObjectKind::ConfigMap, ObjectKind::PersistentVolumeClaim];
-        let records = kinds.into_iter().flat_map(|kind| world.of_kind(kind)).map(|(_, body)| body);
-        keys.extend(records.filter(|body| world::has_our_labels(body, &cluster.name)).flat_map(recorded_keys));
+        let records = kinds.into_iter().flat_map(|kind| world.of_kind(kind)).map(|(_, body)| Meta::of(body));
+        keys.extend(records.filter(|body| body.has_our_labels(&cluster.name)).flat_map(recorded_keys));
         keys.remove(ANY_KEY); // a claim that no node uses keeps it forever
-        let mut claims = world.of_kind(ObjectKind::PersistentVolumeClaim);
+        let mut claims = world.claims();
         let is_of_pool = |claim: &str| pool.nodes.iter().any(|node| names::is_claim_of(claim, &node.pod));
-        if claims.any(|(name, claim)| world::is_strimzis(claim) && is_of_pool(name)) {
+        if claims.any(|(name, claim)| claim.is_strimzis() && is_of_pool(name)) {
             keys.insert(ANY_KEY.to_owned());
         }
     }
-    let is_checked = |node: &Node| {
-        world.named(ObjectKind::Pod, &node.pod).is_some_and(|pod| world::annotation(pod, names::CONFIGURED).is_some())
-    };
+    let is_checked = |node: &Node| world.pod(&node.pod).is_some_and(|pod| pod.annotation(names::CONFIGURED).is_some());
     if !pool.is_broker || pool.nodes.iter().all(is_checked) {
         keys.remove(ANY_KEY);
     }
@@ -120,7 +118,7 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
         keys.insert(CORDONED.to_owned());
     }
     for node in &pool.nodes {
-        let pod = world.named(ObjectKind::Pod, &node.pod);
+        let pod = world.pod(&node.pod);
         if let Some((pod, present)) = pod.and_then(|pod| Some((pod, in_force(pod)?))) {
             let wanted = of_node(cluster, &of_cluster, pool, node, pod);
             let has_changed = |key: &&String| *key != ADVERTISED && wanted.get(*key) != present.get(*key);
@@ -137,8 +135,8 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Fi
     for pool in cluster.pools.iter().filter(|pool| pool.is_broker) {
         let remembered = remembered(cluster, pool, inquiry.world);
         for node in &pool.nodes {
-            let pod = inquiry.world.named(ObjectKind::Pod, &node.pod);
-            let Some(pod) = pod.filter(|pod| world::is_ready(pod) && !world::is_terminating(pod)) else { continue };
+            let pod = inquiry.world.pod(&node.pod);
+            let Some(pod) = pod.filter(|pod| pod.is_up()) else { continue };
             // A pod from an earlier release is restarted once anyway.
             let Some(present) = in_force(pod) else { continue };
             let wanted = of_node(cluster, &of_cluster, pool, node, pod);
@@ -178,21 +176,21 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Fi
 }
 
 /// Returns whether a pod's broker was told to take no new replicas. A pod from an earlier release records no settings.
-pub(crate) fn is_cordoned(pod: &Value) -> Option<bool> {
+pub(crate) fn is_cordoned(pod: Pod<'_>) -> Option<bool> {
     Some(in_force(pod)?.get(CORDONED).is_some_and(|directories| directories == ALL_DIRECTORIES))
 }
 
 /// Returns whether a pod's broker may be cordoned. A new pod inherits the setting from an earlier broker with its id, until
 /// its settings have been checked.
-pub(crate) fn may_be_cordoned(cluster: &Cluster, pool: &Pool, pod: &Value, world: &World) -> bool {
+pub(crate) fn may_be_cordoned(cluster: &Cluster, pool: &Pool, pod: Pod<'_>, world: &World) -> bool {
     let is_unchecked = in_force(pod).is_some() && annotated(pod, names::CONFIGURED).is_none();
     is_cordoned(pod) == Some(true) || (is_unchecked && remembered(cluster, pool, world).contains(CORDONED))
 }
 
 /// Cordons a broker of a deleted pool, whose other settings stay as they are.
 fn cordon(cluster: &Cluster, node: &Departing, inquiry: &Inquiry<'_>, changes: &mut Changes) {
-    let pod = inquiry.world.named(ObjectKind::Pod, &node.pod);
-    let pod = pod.filter(|pod| world::is_ready(pod) && !world::is_terminating(pod) && is_cordoned(pod) == Some(false));
+    let pod = inquiry.world.pod(&node.pod);
+    let pod = pod.filter(|pod| pod.is_up() && is_cordoned(*pod) == Some(false));
     let Some(mut wanted) = pod.and_then(in_force) else { return };
     wanted.insert(CORDONED.to_owned(), ALL_DIRECTORIES.to_owned());
     let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
@@ -265,12 +263,12 @@ fn send_settings(
 }
 
 /// Returns the current settings of a pod's broker, according to its annotations.
-fn in_force(pod: &Value) -> Option<Settings> {
+fn in_force(pod: Pod<'_>) -> Option<Settings> {
     annotated(pod, names::CONFIGURED).or_else(|| annotated(pod, names::STARTED_WITH))
 }
 
-fn annotated(pod: &Value, annotation: &str) -> Option<Settings> {
-    serde_json::from_str(world::annotation(pod, annotation)?).ok()
+fn annotated(pod: Pod<'_>, annotation: &str) -> Option<Settings> {
+    serde_json::from_str(pod.annotation(annotation)?).ok()
 }
 
 /// Serializes settings for an annotation.
@@ -279,12 +277,12 @@ pub(crate) fn text(settings: &Settings) -> String {
 }
 
 fn remembered(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSet<String> {
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
-    config.map(recorded_keys).unwrap_or_default()
+    let config = world.pool_config(&cluster.name, &pool.name);
+    config.map(|config| recorded_keys(*config)).unwrap_or_default()
 }
 
-fn recorded_keys(object: &Value) -> BTreeSet<String> {
-    let text = world::annotation(object, names::SET_AT_RUN_TIME);
+fn recorded_keys(object: Meta<'_>) -> BTreeSet<String> {
+    let text = object.annotation(names::SET_AT_RUN_TIME);
     text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
 }
 

@@ -6,12 +6,11 @@
 
 use std::collections::BTreeMap;
 
-use ottla_model::ObjectKind;
 use ottla_model::names::{self, Keys};
 
 use crate::model::{Cluster, Metadata, Pool};
 use crate::plan::Action;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Returns the user's metadata for a pool's pods, from the resources' labels and the pod template.
 pub(crate) fn given(cluster: &Cluster, pool: &Pool) -> Metadata {
@@ -41,9 +40,9 @@ pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
 /// Adds missing keys to a running pod, and removes recorded keys that are no longer wanted.
 pub fn decide_for_pod(name: &str, wanted: &Metadata, world: &World) -> Option<Action> {
     let memory = memory(wanted);
-    let pod = world.named(ObjectKind::Pod, name).filter(|pod| !world::is_terminating(pod));
-    let pod = pod.filter(|pod| world::annotation(pod, names::GIVEN) != memory.as_deref())?;
-    let before = world::annotation(pod, names::GIVEN).and_then(|text| serde_json::from_str(text).ok());
+    let pod = world.pod(name).filter(|pod| !pod.is_terminating());
+    let pod = pod.filter(|pod| pod.annotation(names::GIVEN) != memory.as_deref())?;
+    let before = pod.annotation(names::GIVEN).and_then(|text| serde_json::from_str(text).ok());
     let before: Metadata = before.unwrap_or_default();
     let labels = changes(before.labels, &wanted.labels);
     let mut annotations = changes(before.annotations, &wanted.annotations);

@@ -10,9 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::Kafka;
 use ottla_model::finding::Findings;
+use ottla_model::view::{Claim, Meta, Pod};
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::{NodeId, Timestamp};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::access::{self, Access};
 use crate::model::{Cluster, Departing, Node};
@@ -20,7 +21,7 @@ use crate::plan::{Action, Wait};
 use crate::question::{Assignments, Inquiry, Members};
 use crate::rules::{new_disks, reconfigure};
 use crate::validate;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The interval at which brokers are polled for the progress of moves, which no watch reports.
 pub(crate) const INTERVAL_MS: i64 = 5_000;
@@ -57,7 +58,7 @@ pub(crate) fn decide(
     let leaving: BTreeMap<NodeId, String> = leaving.chain(of_deleted).map(|(id, pod)| (id, pod.clone())).collect();
     let Some(first) = leaving.values().next() else { return Removal::default() };
     // Until the brokers say otherwise, those that are cordoned stay so.
-    let is_cordoned = |pod: &str| inquiry.world.named(ObjectKind::Pod, pod).and_then(reconfigure::is_cordoned);
+    let is_cordoned = |pod: &str| inquiry.world.pod(pod).and_then(reconfigure::is_cordoned);
     let cordoned = leaving.iter().filter(|(_, pod)| is_cordoned(pod) == Some(true)).map(|(id, _)| *id);
     let cordoned: BTreeSet<NodeId> = cordoned.collect();
     let mut removal = Removal { draining: cordoned.clone(), cordoned, ..Removal::default() };
@@ -122,10 +123,9 @@ pub(crate) fn find_departing(cluster: &Cluster, world: &World) -> Vec<Departing>
 
 /// Returns the nodes of deleted pools, by pool.
 fn deleted_pools(cluster: &Cluster, world: &World) -> BTreeMap<String, Vec<Node>> {
-    let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
-    let sets = world.of_kind(ObjectKind::StatefulSet).map(|(_, set)| set);
-    let ours = configs.chain(sets).filter(|body| world::has_our_labels(body, &cluster.name));
-    let names: BTreeSet<&str> = ours.filter_map(|body| world::label(body, names::POOL_NAME)).collect();
+    let configs = world.config_maps_of(&cluster.name).map(|(_, config)| *config);
+    let sets = world.stateful_sets_of(&cluster.name).map(|(_, set)| *set);
+    let names: BTreeSet<&str> = configs.chain(sets).filter_map(|object| object.label(names::POOL_NAME)).collect();
     let deleted = names.into_iter().filter(|name| cluster.pools.iter().all(|pool| pool.name != *name));
     deleted.map(|name| (name.to_owned(), validate::started_nodes(&cluster.name, name, world))).collect()
 }
@@ -190,8 +190,8 @@ impl Departure<'_> {
         let controllers = self.cluster.pools.iter().filter(|pool| pool.is_controller);
         let mut staying = controllers.flat_map(|pool| &pool.nodes[..pool.wanted]);
         let is_missing = |other: &&Node| {
-            let pod = self.inquiry.world.named(ObjectKind::Pod, &other.pod);
-            !self.members.voters.contains_key(&other.id) || !pod.is_some_and(world::is_ready)
+            let pod = self.inquiry.world.pod(&other.pod);
+            !self.members.voters.contains_key(&other.id) || !pod.is_some_and(Pod::is_ready)
         };
         if let Some(other) = staying.find(is_missing) {
             removal.waits.push(Wait::Removal(pod.clone(), format!("controller {} votes and is ready", other.pod)));
@@ -213,7 +213,7 @@ fn stand_still<'a>(
 ) {
     for pool in &mut cluster.pools {
         let set = names::pool(&cluster.name, &pool.name);
-        let Some(body) = world.named(ObjectKind::StatefulSet, &set) else { continue };
+        let Some(body) = world.stateful_set(&set) else { continue };
         let made = validate::pods_made((&set, body));
         let last = pool.nodes.iter().rposition(|node| made.iter().any(|(pod, _)| *pod == node.pod));
         pool.started = pool.started.min(pool.wanted).max(last.map_or(0, |last| last + 1));
@@ -271,8 +271,8 @@ fn release(
     let set = names::pool(&cluster.name, pool);
     let config = ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, pool));
     // On one machine, only the deletion of a StatefulSet stops its nodes.
-    let scalable = world.named(ObjectKind::StatefulSet, &set).filter(|_| cluster.platform.machine().is_none());
-    let is_empty = scalable.map(|body| body["spec"]["replicas"] == 0);
+    let scalable = world.stateful_set(&set).filter(|_| cluster.platform.machine().is_none());
+    let is_empty = scalable.map(|body| body.replicas() == Some(0));
     if nodes.iter().any(|node| needed.contains(&node.id)) {
         removal
             .actions
@@ -282,14 +282,13 @@ fn release(
     }
     if let Some(node) = nodes.iter().find(|node| !has_stopped(&set, node, world)) {
         removal.waits.push(Wait::Removal(node.pod.clone(), "it has stopped".to_owned()));
-        if world.named(ObjectKind::StatefulSet, &set).is_none() {
+        if world.stateful_set(&set).is_none() {
             // Without a StatefulSet, nothing else deletes these pods.
-            let pods = nodes.iter().filter_map(|node| Some((&node.pod, world.named(ObjectKind::Pod, &node.pod)?)));
-            let running =
-                pods.filter(|(_, pod)| world::has_our_labels(pod, &cluster.name) && !world::is_terminating(pod));
-            let delete = |(name, pod): (&String, &Value)| Action::Delete {
+            let pods = nodes.iter().filter_map(|node| Some((&node.pod, world.pod(&node.pod)?)));
+            let running = pods.filter(|(_, pod)| pod.has_our_labels(&cluster.name) && !pod.is_terminating());
+            let delete = |(name, pod): (&String, Pod<'_>)| Action::Delete {
                 key: ObjectKind::Pod.named(name),
-                uid: world::uid(pod).to_owned(),
+                uid: pod.uid().to_owned(),
             };
             removal.actions.extend(running.map(delete));
         }
@@ -300,8 +299,10 @@ fn release(
     }
     // The ConfigMap is the only record of the pool, so it is deleted last.
     let certificates = ObjectKind::Secret.named(names::pool_certificates(&cluster.name, pool));
-    if let Some(secret) = inquiry.object(&certificates).filter(|secret| world::has_our_labels(secret, &cluster.name)) {
-        removal.actions.push(Action::Delete { key: certificates, uid: world::uid(secret).to_owned() });
+    if let Some(secret) =
+        inquiry.object(&certificates).map(Meta::of).filter(|secret| secret.has_our_labels(&cluster.name))
+    {
+        removal.actions.push(Action::Delete { key: certificates, uid: secret.uid().to_owned() });
         removal.held.insert(config);
         return;
     }
@@ -327,15 +328,15 @@ fn scale(set: &str, replicas: usize, because: &str) -> Action {
 
 /// Returns whether a node's pod is gone and its StatefulSet will not create it again.
 fn has_stopped(set: &str, node: &Node, world: &World) -> bool {
-    let made = world.named(ObjectKind::StatefulSet, set).map(|body| validate::pods_made((set, body)));
+    let made = world.stateful_set(set).map(|body| validate::pods_made((set, body)));
     let is_made = made.is_some_and(|pods| pods.iter().any(|(pod, _)| *pod == node.pod));
-    !is_made && world.named(ObjectKind::Pod, &node.pod).is_none()
+    !is_made && world.pod(&node.pod).is_none()
 }
 
 /// Deletes a node's claims that have `deleteClaim`. Returns whether there are any. The node stays recorded until then,
 /// because nothing else refers to them.
 fn delete_claims(cluster: &str, owner: &str, node: &Node, world: &World, removal: &mut Removal) -> bool {
-    let goes = |claim: &Value| world::has_our_labels(claim, cluster) && world::is_owned_by(claim, owner);
+    let goes = |claim: Claim<'_>| claim.has_our_labels(cluster) && claim.is_owned_by(owner);
     let claims = new_disks::delete_claims(node, world, goes);
     let has_any = !claims.is_empty();
     if has_any {

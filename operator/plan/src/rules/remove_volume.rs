@@ -13,9 +13,9 @@ mod moves;
 use std::collections::BTreeSet;
 
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::{Claim, Pod};
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
-use serde_json::Value;
 
 use self::moves::Moves;
 use crate::access;
@@ -25,7 +25,7 @@ use crate::question::{Inquiry, ObservedDirectory};
 use crate::render;
 use crate::rules::removal::INTERVAL_MS;
 use crate::rules::{add_volume, new_disks, roll};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The next steps for all volumes that are being removed.
 #[derive(Debug, Default)]
@@ -70,20 +70,19 @@ pub(crate) fn decide(
 }
 
 /// Returns the value of `cordoned.log.dirs` for a pod: the directories that must get no new replicas.
-pub(crate) fn cordoned(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value) -> Option<String> {
+pub(crate) fn cordoned(cluster: &Cluster, pool: &Pool, node: &Node, pod: Pod<'_>) -> Option<String> {
     let directories: Vec<String> = directories(cluster, pool, node, pod).into_iter().collect();
     (!directories.is_empty()).then(|| directories.join(","))
 }
 
 /// Returns the volumes that the pods of a pool have.
 pub(crate) fn volumes_in_use(cluster: &str, pool: &str, world: &World) -> BTreeSet<Option<i64>> {
-    let is_of_pool =
-        |pod: &&Value| world::has_our_labels(pod, cluster) && world::label(pod, names::POOL_NAME) == Some(pool);
-    world.of_kind(ObjectKind::Pod).map(|(_, pod)| pod).filter(is_of_pool).flat_map(render::volumes_of).collect()
+    let pods = world.pods_of(cluster).filter(|(_, pod)| pod.label(names::POOL_NAME) == Some(pool));
+    pods.flat_map(|(_, pod)| render::volumes_of(pod)).collect()
 }
 
 /// Returns the log directories that a pod is going to lose.
-fn directories(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value) -> BTreeSet<String> {
+fn directories(cluster: &Cluster, pool: &Pool, node: &Node, pod: Pod<'_>) -> BTreeSet<String> {
     let stays = |id: &Option<i64>| pool.storage.ids().contains(id) && !pool.leaving.contains(id);
     let volumes = render::volumes_of(pod).into_iter().filter(|id| !stays(id));
     volumes.map(|id| cluster.platform.log_directory(&node.pod, id, &node.id.to_string())).collect()
@@ -102,12 +101,12 @@ fn empty(
     if !pool.is_broker {
         return true;
     }
-    let pod = inquiry.world.named(ObjectKind::Pod, &node.pod);
-    let is_ready = pod.is_some_and(|pod| world::is_ready(pod) && !world::is_terminating(pod));
+    let pod = inquiry.world.pod(&node.pod);
+    let is_ready = pod.is_some_and(Pod::is_up);
     if !is_ready && pool.leaving.iter().all(|volume| was_never_there(pool, node, *volume, inquiry.world)) {
         return true;
     }
-    let Some(pod) = pod.filter(|pod| !world::is_terminating(pod)) else { return false };
+    let Some(pod) = pod.filter(|pod| !pod.is_terminating()) else { return false };
     let directories = directories(cluster, pool, node, pod);
     if directories.is_empty() {
         return true;
@@ -135,8 +134,8 @@ fn was_never_there(pool: &Pool, node: &Node, volume: Option<i64>, world: &World)
     let claim = names::claim(&names::volume(volume), &node.pod);
     let is_claimed = |one: &Volume| one.id == volume && matches!(one.source, VolumeSource::Claim { .. });
     match pool.storage.volumes.iter().any(is_claimed) {
-        true => !world.named(ObjectKind::PersistentVolumeClaim, &claim).is_some_and(world::is_bound),
-        false => world.named(ObjectKind::Pod, &node.pod).is_none(),
+        true => !world.claim(&claim).is_some_and(Claim::is_bound),
+        false => world.pod(&node.pod).is_none(),
     }
 }
 
@@ -185,8 +184,8 @@ fn relocate(
 
 /// Returns the previously removed volumes that may still have claims.
 fn remembered(cluster: &str, pool: &Pool, world: &World) -> BTreeSet<Option<i64>> {
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(cluster, &pool.name));
-    let text = config.and_then(|config| world::annotation(config, names::REMOVED_VOLUMES));
+    let config = world.pool_config(cluster, &pool.name);
+    let text = config.and_then(|config| config.annotation(names::REMOVED_VOLUMES));
     let mut removed: BTreeSet<Option<i64>> = text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
     removed.retain(|id| !pool.storage.ids().contains(id));
     removed
@@ -211,21 +210,20 @@ fn settle_claims(
     world: &World,
     actions: &mut Vec<Action>,
 ) -> bool {
-    let goes =
-        |claim: &Value| world::has_our_labels(claim, &cluster.name) && world::is_owned_by(claim, &cluster.owner.uid);
+    let goes = |claim: Claim<'_>| claim.has_our_labels(&cluster.name) && claim.is_owned_by(&cluster.owner.uid);
     let mut is_left = false;
     for node in &pool.nodes {
         let name = names::claim(&names::volume(volume), &node.pod);
         let key = ObjectKind::PersistentVolumeClaim.named(name);
-        let is_marked = |claim: &Value| world::annotation(claim, names::EMPTIED) == Some("true");
-        let Some(claim) = world.get(&key).filter(|claim| goes(claim) || !is_marked(claim)) else { continue };
+        let is_marked = |claim: Claim<'_>| claim.annotation(names::EMPTIED) == Some("true");
+        let Some(claim) = world.claim(&key.name).filter(|claim| goes(*claim) || !is_marked(*claim)) else { continue };
         is_left = true;
-        let pod = world.named(ObjectKind::Pod, &node.pod);
-        if world::is_terminating(claim) || pod.is_some_and(|pod| render::volumes_of(pod).contains(&volume)) {
+        let pod = world.pod(&node.pod);
+        if claim.is_terminating() || pod.is_some_and(|pod| render::volumes_of(pod).contains(&volume)) {
             continue;
         }
         actions.push(match goes(claim) {
-            true => Action::Delete { key, uid: world::uid(claim).to_owned() },
+            true => Action::Delete { key, uid: claim.uid().to_owned() },
             false => Action::Annotate { key, annotation: names::EMPTIED, value: Some("true".to_owned()) },
         });
     }

@@ -2,13 +2,12 @@
 //! never, which shows only in the claim's status.
 
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::{ObjectKind, names, quantity};
+use ottla_model::view::{Claim, Pod};
+use ottla_model::{names, quantity};
 use ottla_vocabulary::Timestamp;
-use serde_json::Value;
 
 use crate::model::Cluster;
-use crate::status;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The condition of a claim whose volume has grown, and whose file system has not.
 const FILE_SYSTEM_PENDING: &str = "FileSystemResizePending";
@@ -22,7 +21,7 @@ pub(crate) fn inspect(cluster: &Cluster, world: &World, findings: &mut Findings)
     for pool in &cluster.pools {
         let volumes = pool.storage.ids().into_iter().map(names::volume);
         for name in volumes.flat_map(|volume| pool.nodes.iter().map(move |node| names::claim(&volume, &node.pod))) {
-            let Some(claim) = world.named(ObjectKind::PersistentVolumeClaim, &name) else { continue };
+            let Some(claim) = world.claim(&name) else { continue };
             let Some((capacity, request)) = shortfall(claim) else { continue };
             let message =
                 format!("the claim {name} asks for {request}, and its volume has {capacity}: {}", explain(claim));
@@ -32,40 +31,40 @@ pub(crate) fn inspect(cluster: &Cluster, world: &World, findings: &mut Findings)
 }
 
 /// Returns the size that a claim has reached: its request, unless the volume is smaller.
-pub(crate) fn reached(claim: &Value) -> Option<&str> {
-    shortfall(claim).map(|(capacity, _)| capacity).or_else(|| world::claimed(claim))
+pub(crate) fn reached(claim: Claim<'_>) -> Option<&str> {
+    shortfall(claim).map(|(capacity, _)| capacity).or_else(|| claim.request())
 }
 
 /// Returns the request for an existing claim, which is `wanted` unless the API server would reject that. It lets a
 /// request shrink only while the volume is smaller still, and only if the driver reports what it has allocated.
-pub(crate) fn request<'a>(wanted: &'a str, claim: &'a Value) -> &'a str {
-    let may_shrink = claim["status"]["allocatedResources"].is_object()
+pub(crate) fn request<'a>(wanted: &'a str, claim: Claim<'a>) -> &'a str {
+    let may_shrink = claim.body()["status"]["allocatedResources"].is_object()
         && shortfall(claim).is_some_and(|(capacity, _)| quantity::parse(capacity) < quantity::parse(wanted));
-    world::claimed(claim).filter(|_| !may_shrink).map_or(wanted, |present| quantity::larger(wanted, present))
+    claim.request().filter(|_| !may_shrink).map_or(wanted, |present| quantity::larger(wanted, present))
 }
 
 /// Returns whether a pod has a file system that does not grow while it is mounted. A pod that was created after its
 /// volume had grown has mounted it since, so another restart would not help.
-pub(crate) fn needs_remount(pod: &Value, world: &World, now: Timestamp) -> bool {
-    let claims = world::claims_of(pod).filter_map(|name| world.named(ObjectKind::PersistentVolumeClaim, name));
+pub(crate) fn needs_remount(pod: Pod<'_>, world: &World, now: Timestamp) -> bool {
+    let claims = pod.claims().filter_map(|name| world.claim(name));
     // A kubelet that fails to grow a file system does not mount it, unless it has failed only because it was mounted.
-    let can_mount = |claim: &&Value| {
-        let error = status::condition(&claim["status"], NODE_ERROR);
-        error.is_none_or(|error| error["message"].as_str().is_some_and(|text| text.contains("FailedPrecondition")))
+    let can_mount = |claim: &Claim<'_>| {
+        let error = claim.status().condition(NODE_ERROR);
+        error.is_none_or(|error| error.message().is_some_and(|text| text.contains("FailedPrecondition")))
     };
-    let mut pending = claims.filter(can_mount).filter_map(|claim| status::since(&claim["status"], FILE_SYSTEM_PENDING));
-    pending.any(|since| world::created(pod) < since && since.0 + ONLINE_MS_MAX <= now.0)
+    let mut pending = claims.filter(can_mount).filter_map(|claim| claim.status().since(FILE_SYSTEM_PENDING));
+    pending.any(|since| pod.created() < Some(since) && since.0 + ONLINE_MS_MAX <= now.0)
 }
 
 /// Returns the capacity and the request of a claim, if the former is less.
-fn shortfall(claim: &Value) -> Option<(&str, &str)> {
-    let (capacity, request) = (claim["status"]["capacity"]["storage"].as_str()?, world::claimed(claim)?);
+fn shortfall(claim: Claim<'_>) -> Option<(&str, &str)> {
+    let (capacity, request) = (claim.capacity()?, claim.request()?);
     (quantity::parse(capacity) < quantity::parse(request)).then_some((capacity, request))
 }
 
-fn explain(claim: &Value) -> String {
-    let condition = |kind: &str| status::condition(&claim["status"], kind);
-    let error = ["ControllerResizeError", NODE_ERROR].into_iter().find_map(|kind| condition(kind)?["message"].as_str());
+fn explain(claim: Claim<'_>) -> String {
+    let condition = |kind: &str| claim.status().condition(kind);
+    let error = ["ControllerResizeError", NODE_ERROR].into_iter().find_map(|kind| condition(kind)?.message());
     match error {
         Some(error) => format!("the storage driver reports: {error}"),
         None if condition(FILE_SYSTEM_PENDING).is_some() => "its file system has yet to grow".to_owned(),

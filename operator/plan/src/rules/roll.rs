@@ -10,6 +10,7 @@ pub(crate) mod spare;
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_model::view::{Meta, Pod, StatefulSet};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::Value;
@@ -19,7 +20,7 @@ use crate::plan::{Action, Wait};
 use crate::progress::needs;
 use crate::question::Inquiry;
 use crate::rules::{add_volume, new_disks, resizing};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Why a pod is restarted; the names are those of Strimzi's events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -120,7 +121,7 @@ pub(crate) const RECOVERY_MS: i64 = 300_000;
 struct Due<'a> {
     pool: &'a Pool,
     node: &'a Node,
-    pod: &'a Value,
+    pod: Pod<'a>,
     reasons: Vec<RestartReason>,
 }
 
@@ -140,13 +141,12 @@ pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs
     // before the brokers that depend on them, and the active controller is the last of them.
     let active = active_controller(cluster, &due, inquiry);
     let is_active = |due: &Due<'_>| Some(due.node.id) == active;
-    due.sort_by_key(|due| (world::is_ready(due.pod), !due.pool.is_controller, is_active(due), due.node.id));
+    due.sort_by_key(|due| (due.pod.is_ready(), !due.pool.is_controller, is_active(due), due.node.id));
     let idle_since = idle_since(cluster, world);
     let mut reason_to_wait = None;
     for next in due {
-        let is_running = !world::is_ready(next.pod)
-            && !is_stuck(next.pod)
-            && inputs.outdated.as_deref() != Some(next.node.pod.as_str());
+        let is_running =
+            !next.pod.is_ready() && !next.pod.is_stuck() && inputs.outdated.as_deref() != Some(next.node.pod.as_str());
         if let Some(again_at) = idle_since.map(|since| Timestamp(since.0 + RECOVERY_MS)).filter(|_| is_running)
             && inputs.now < again_at
         {
@@ -172,7 +172,7 @@ pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs
                 }
                 // The reason for the restart may be what keeps the pod from being ready, so do not wait for that.
                 roll.waits.retain(|wait| !matches!(wait, Wait::PodReady(name, _) if *name == next.node.pod));
-                let (pod, uid) = (next.node.pod.clone(), world::uid(next.pod).to_owned());
+                let (pod, uid) = (next.node.pod.clone(), next.pod.uid().to_owned());
                 roll.step = Some(Action::RestartPod { pod, uid, reasons: next.reasons });
                 return roll;
             }
@@ -200,7 +200,7 @@ fn examine_pool<'a>(
     let is_changing = pending.contains(&wanted.key)
         || needs(objects, &wanted.key).iter().any(|key| pending.contains(key))
         || pods.any(|pod| pending.contains(&pod));
-    if !world.get(&wanted.key).is_some_and(is_observed) {
+    if !world.stateful_set(&wanted.key.name).is_some_and(|set| set.is_observed()) {
         if !is_changing {
             roll.waits.push(Wait::StatefulSetObserved(wanted.key.name.clone()));
         } else {
@@ -209,19 +209,19 @@ fn examine_pool<'a>(
         }
         return Vec::new();
     }
-    let turn = world::annotation(&wanted.body, names::RESTART_AFTER).and_then(|text| text.parse().ok());
+    let turn = Meta::of(&wanted.body).annotation(names::RESTART_AFTER).and_then(|text| text.parse().ok());
     let turn = turn.map(Timestamp).filter(|turn| now < turn);
     let mut due = Vec::new();
     // Pods get an added volume in ordinal order, and none gets it while the StatefulSet is back on the old volumes; see
     // `add_volume`.
     let mut is_behind = pool.storage_now != pool.storage;
     for node in pool.nodes.iter().take(pool.started) {
-        let Some(pod) = world.named(ObjectKind::Pod, &node.pod) else {
+        let Some(pod) = world.pod(&node.pod) else {
             roll.waits.push(Wait::PodCreated(node.pod.clone()));
             continue;
         };
         roll.waits.extend(outage(node, world));
-        if world::is_terminating(pod) {
+        if pod.is_terminating() {
             continue;
         }
         let is_lacking = add_volume::lacks_volume(pool, pod);
@@ -237,10 +237,10 @@ fn examine_pool<'a>(
         }
         match turn {
             Some(turn)
-                if world::is_ready(pod)
+                if pod.is_ready()
                     && !must_restart
                     && !must_remount
-                    && !requests_restart(pod)
+                    && !pod.requests_restart()
                     && !new_disks::are_requested(pod) =>
             {
                 roll.restart_at = Some(turn);
@@ -253,15 +253,15 @@ fn examine_pool<'a>(
 
 /// Returns the wait for a pod that exists and does not serve.
 fn outage(node: &Node, world: &World) -> Option<Wait> {
-    outage_of(&node.pod, world.named(ObjectKind::Pod, &node.pod)?)
+    outage_of(&node.pod, world.pod(&node.pod)?)
 }
 
 /// Returns the wait for a pod, unless it serves.
-pub(crate) fn outage_of(name: &str, pod: &Value) -> Option<Wait> {
-    if world::is_terminating(pod) {
+pub(crate) fn outage_of(name: &str, pod: Pod<'_>) -> Option<Wait> {
+    if pod.is_terminating() {
         return Some(Wait::PodGone(name.to_owned()));
     }
-    (!world::is_ready(pod)).then(|| Wait::PodReady(name.to_owned(), crashes::explain(pod, why_not_ready(pod))))
+    (!pod.is_ready()).then(|| Wait::PodReady(name.to_owned(), crashes::explain(pod, pod.why_not_ready())))
 }
 
 /// Propagates the restart requests of all pools.
@@ -277,11 +277,11 @@ pub(crate) fn propagate_requests(cluster: &Cluster, world: &World) -> Vec<Action
 /// disappears with the pod, so each pod is restarted once, however often the operator restarts.
 pub fn propagate_request<'a>(set: &str, pods: impl Iterator<Item = &'a str>, world: &World) -> Vec<Action> {
     let (set, annotation) = (ObjectKind::StatefulSet.named(set), names::MANUAL_ROLLING_UPDATE);
-    if !world.get(&set).is_some_and(requests_restart) {
+    if !world.stateful_set(&set.name).is_some_and(|set| set.requests_restart()) {
         return Vec::new();
     }
     let pods = pods.map(|pod| ObjectKind::Pod.named(pod));
-    let pods = pods.filter(|key| world.get(key).is_some_and(|pod| !requests_restart(pod)));
+    let pods = pods.filter(|key| world.pod(&key.name).is_some_and(|pod| !pod.requests_restart()));
     let asked: Vec<Action> =
         pods.map(|key| Action::Annotate { key, annotation, value: Some("true".to_owned()) }).collect();
     if asked.is_empty() { vec![Action::Annotate { key: set, annotation, value: None }] } else { asked }
@@ -292,14 +292,9 @@ fn stateful_set<'a>(cluster: &Cluster, pool: &Pool, objects: &'a [Object]) -> Op
     objects.iter().find(|object| object.key == key)
 }
 
-/// Returns whether an annotation of a pod or StatefulSet asks for a restart.
-pub fn requests_restart(object: &Value) -> bool {
-    names::is_true(world::annotation(object, names::MANUAL_ROLLING_UPDATE))
-}
-
 /// Returns the active controller, if several controllers are due for a restart.
 fn active_controller(cluster: &Cluster, due: &[Due<'_>], inquiry: &Inquiry<'_>) -> Option<NodeId> {
-    if due.iter().filter(|due| due.pool.is_controller && world::is_ready(due.pod)).count() < 2 {
+    if due.iter().filter(|due| due.pool.is_controller && due.pod.is_ready()).count() < 2 {
         return None;
     }
     controllers::quorum(cluster, inquiry)?.ok()?.active
@@ -308,41 +303,26 @@ fn active_controller(cluster: &Cluster, due: &[Due<'_>], inquiry: &Inquiry<'_>) 
 /// Returns the latest time at which a running pod became unready.
 fn idle_since(cluster: &Cluster, world: &World) -> Option<Timestamp> {
     let nodes = cluster.pools.iter().flat_map(|pool| &pool.nodes);
-    let pods = nodes.filter_map(|node| world.named(ObjectKind::Pod, &node.pod));
-    pods.filter(|pod| !world::is_ready(pod) && !is_stuck(pod)).map(world::ready_since).max()
-}
-
-/// Returns whether a pod's node is not running: the pod cannot be scheduled, or its containers cannot start or keep
-/// crashing. A node next to a broken sidecar still replicates and serves.
-pub(crate) fn is_stuck(pod: &Value) -> bool {
-    let mut containers = pod["status"]["containerStatuses"].as_array().into_iter().flatten();
-    let is_running = containers.any(|one| one["name"] == names::CONTAINER && one["state"]["running"].is_object());
-    !is_running && !why_not_ready(pod).is_empty()
+    let pods = nodes.filter_map(|node| world.pod(&node.pod));
+    pods.filter(|pod| !pod.is_ready() && !pod.is_stuck()).map(Pod::ready_since).max()
 }
 
 /// Returns whether a pod is stuck rather than starting. Kubernetes gives the same reasons for a normal start as for a
 /// volume that cannot be mounted, so only time tells them apart.
-pub(crate) fn cannot_start(pod: &Value, now: Timestamp) -> bool {
-    let may_be_starting = matches!(why_not_ready(pod).as_str(), "PodInitializing" | "ContainerCreating");
-    is_stuck(pod) && !(may_be_starting && now.0 < world::ready_since(pod).0 + RECOVERY_MS)
-}
-
-/// Returns whether the StatefulSet controller has observed the latest spec, and so creates pods from the latest
-/// template.
-pub fn is_observed(stateful_set: &Value) -> bool {
-    let generation = stateful_set["metadata"]["generation"].as_i64().unwrap_or(0);
-    generation <= stateful_set["status"]["observedGeneration"].as_i64().unwrap_or(-1)
+pub(crate) fn cannot_start(pod: Pod<'_>, now: Timestamp) -> bool {
+    let may_be_starting = matches!(pod.why_not_ready().as_str(), "PodInitializing" | "ContainerCreating");
+    pod.is_stuck() && !(may_be_starting && now.0 < pod.ready_since().0 + RECOVERY_MS)
 }
 
 /// Returns why a pod must be restarted, given the wanted StatefulSet.
 pub fn restart_reasons(
     wanted: &Value,
-    pod: &Value,
+    pod: Pod<'_>,
     must_restart: bool,
     new_key: Option<RestartReason>,
 ) -> Vec<RestartReason> {
-    let template = &wanted["spec"]["template"];
-    let differs = |key: &str| world::annotation(template, key) != world::annotation(pod, key);
+    let template = StatefulSet::of(wanted).template();
+    let differs = |key: &str| template.annotation(key) != pod.annotation(key);
     let mut reasons = Vec::new();
     if must_restart || differs(names::CONFIGURATION_HASH) {
         reasons.push(RestartReason::ConfigChangeRequiresRestart);
@@ -350,30 +330,11 @@ pub fn restart_reasons(
         reasons.push(RestartReason::PodHasOldRevision);
     }
     reasons.extend(new_key);
-    if requests_restart(pod) {
+    if pod.requests_restart() {
         reasons.push(RestartReason::ManualRollingUpdate);
     }
     if new_disks::are_requested(pod) {
         reasons.push(RestartReason::NewDisks);
     }
     reasons
-}
-
-/// Returns why a pod is not ready: it cannot be scheduled, or one of its containers is waiting.
-pub fn why_not_ready(pod: &Value) -> String {
-    let status = &pod["status"];
-    let conditions = status["conditions"].as_array().into_iter().flatten();
-    let unscheduled = conditions.into_iter().find(|c| c["type"] == "PodScheduled" && c["status"] == "False");
-    if let Some(condition) = unscheduled {
-        return reason_text(&condition["reason"], &condition["message"]);
-    }
-    let containers = ["initContainerStatuses", "containerStatuses"];
-    let mut containers = containers.iter().filter_map(|name| status[*name].as_array()).flatten();
-    let waiting = containers.find_map(|container| container["state"].get("waiting"));
-    waiting.map(|waiting| reason_text(&waiting["reason"], &waiting["message"])).unwrap_or_default()
-}
-
-fn reason_text(reason: &Value, message: &Value) -> String {
-    let parts: Vec<&str> = [reason, message].iter().filter_map(|part| part.as_str()).collect();
-    parts.join(": ")
 }

@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 
 use ottla_config::broker::service::FAILURES;
 use ottla_config::broker::tiered::STORE_FAILURES;
-use ottla_model::ObjectKind;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Pod;
 use ottla_vocabulary::Timestamp;
 
+use crate::access;
 use crate::model::{Authentication, Cluster, Listener};
 use crate::question::Inquiry;
 use crate::rules::tiered;
-use crate::{access, world};
 
 /// How often brokers are asked.
 const INTERVAL_MS: i64 = 30_000;
@@ -41,7 +41,7 @@ pub(crate) fn inspect(
     }
     let mut failures = BTreeMap::new();
     for node in cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes) {
-        if inquiry.world.named(ObjectKind::Pod, &node.pod).is_some_and(world::is_ready) {
+        if inquiry.world.pod(&node.pod).is_some_and(Pod::is_ready) {
             let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
             let reported = inquiry.settings(node.id, access, fields.keys().cloned().collect()).and_then(Result::ok);
             let reported = reported.into_iter().flatten();

@@ -5,11 +5,11 @@
 
 use ottla_crds::Kafka;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Pod;
 use ottla_vocabulary::Timestamp;
-use serde_json::Value;
 
 use crate::settings::Settings;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Annotation that users set on a cluster: its settling time in seconds.
 pub const SECONDS: &str = "ottla.io/settling-seconds";
@@ -38,8 +38,8 @@ pub(crate) fn read_ms(kafka: &Kafka, world: &World, settings: &Settings, finding
 }
 
 /// Returns when a ready pod will have settled, unless it has already.
-pub(crate) fn ends_at(pod: &Value, settling_ms: i64, now: Timestamp) -> Option<Timestamp> {
-    let end = Timestamp(world::ready_since(pod).0 + settling_ms);
+pub(crate) fn ends_at(pod: Pod<'_>, settling_ms: i64, now: Timestamp) -> Option<Timestamp> {
+    let end = Timestamp(pod.ready_since().0 + settling_ms);
     // Without a settling time, a machine whose clock is ahead must not cause a wait.
-    (0 < settling_ms && world::is_ready(pod) && now < end).then_some(end)
+    (0 < settling_ms && pod.is_ready() && now < end).then_some(end)
 }

@@ -1,11 +1,11 @@
 //! Refuses the removal of tiered storage while topics use it, because their remote records would become unreadable.
 
-use ottla_model::ObjectKind;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Pod;
 
+use crate::access;
 use crate::model::Cluster;
 use crate::question::{Answer, Inquiry, Question};
-use crate::{access, world};
 
 const ENABLED: &str = "remote.log.storage.system.enable";
 /// The most topics that a message names.
@@ -21,13 +21,11 @@ pub(crate) fn check_removal(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: 
         return;
     }
     let (world, enabling) = (inquiry.world, format!("{ENABLED}=true"));
-    let configs =
-        world.of_kind(ObjectKind::ConfigMap).filter(|(_, config)| world::has_our_labels(config, &cluster.name));
-    let mut files = configs.filter_map(|(_, config)| config["data"].as_object()).flat_map(|data| data.values());
-    let was_enabled = files.any(|file| file.as_str().is_some_and(|text| text.lines().any(|line| line == enabling)));
+    let mut files = world.config_maps_of(&cluster.name).flat_map(|(_, config)| config.entries());
+    let was_enabled = files.any(|(_, text)| text.lines().any(|line| line == enabling));
     let mut brokers = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
     // If no broker is ready, the section itself may be the cause. Removing it deletes nothing.
-    if !was_enabled || !brokers.any(|node| world.named(ObjectKind::Pod, &node.pod).is_some_and(world::is_ready)) {
+    if !was_enabled || !brokers.any(|node| world.pod(&node.pod).is_some_and(Pod::is_ready)) {
         return;
     }
     let question = Question::TieredTopics(access::to_cluster(&cluster.name, &cluster.namespace, inquiry));

@@ -3,13 +3,13 @@
 //!
 //! The origin of a template is recorded on the pool's ConfigMap, because a StatefulSet can be recreated at any time.
 
-use ottla_model::{ObjectKind, fingerprint, names};
+use ottla_model::{fingerprint, names};
 use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::model::{Cluster, Pool};
 use crate::settings::Settings;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The period over which restarts are spread after an upgrade. A hundred clusters are six seconds apart on average.
 const SPREAD_MS: u64 = 600_000;
@@ -45,9 +45,9 @@ pub(crate) fn origin(
         asked_for: cluster.asked_for.clone(),
         restart_after: None,
     };
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name));
-    let Some(config) = config.filter(|config| world::has_our_labels(config, &cluster.name)) else { return origin };
-    let last = world::annotation(config, names::ORIGIN).and_then(|text| serde_json::from_str::<Origin>(text).ok());
+    let config = world.pool_config(&cluster.name, &pool.name);
+    let Some(config) = config.filter(|config| config.has_our_labels(&cluster.name)) else { return origin };
+    let last = config.annotation(names::ORIGIN).and_then(|text| serde_json::from_str::<Origin>(text).ok());
     let turn = || {
         let place = fingerprint::number(&cluster.owner.uid) % u128::from(SPREAD_MS);
         now.0 + i64::try_from(place).unwrap_or(0)

@@ -5,7 +5,6 @@
 //! back.
 
 use ottla_crds::Kafka;
-use ottla_model::ObjectKind;
 use ottla_model::finding::{Findings, Reason};
 use ottla_vocabulary::Timestamp;
 
@@ -50,7 +49,7 @@ pub(crate) fn decide(
     // The record may be older than a pool, whose brokers would then seem to be leaving.
     let upkeep = &mut cluster.upkeep;
     upkeep.draining.retain(|id| {
-        let pod = upkeep.brokers.get(id).and_then(|broker| world.named(ObjectKind::Pod, &broker.pod));
+        let pod = upkeep.brokers.get(id).and_then(|broker| world.pod(&broker.pod));
         pod.and_then(reconfigure::is_cordoned) == Some(true)
     });
     findings.warnings.retain(|warning| warning.reason != Reason::Healing);

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use ottla_model::condition;
+use serde_json::Value;
 
 use super::{TopicCommand, path_of};
 use crate::settings::ALTERABLE_SETTINGS;
@@ -19,6 +20,6 @@ pub(super) fn restrict(commands: &mut Vec<TopicCommand>, alterable: &BTreeSet<St
     (!held.is_empty()).then(|| {
         let message =
             format!("{}: not changed, because {ALTERABLE_SETTINGS} of the cluster does not allow it", held.join(", "));
-        json!({"type": "Warning", "status": "True", "reason": "NotConfigurable", "message": message})
+        condition::warning("NotConfigurable", &message)
     })
 }

@@ -5,6 +5,7 @@
 //! deleted with the KafkaUser. The operator adds `sasl.jaas.config`, and leaves all other entries to their author.
 
 use ottla_crds::{KafkaUser, Kind};
+use ottla_model::view::Meta;
 use ottla_model::{Object, names};
 use serde_json::{Value, json};
 
@@ -12,13 +13,12 @@ use super::asked::PasswordSource;
 use super::secret::{JAAS, PASSWORD};
 use crate::parts;
 use crate::validate;
-use crate::world;
 
 /// Returns the password of a Secret as a source, if the user may borrow it. The operator's other Secrets are excluded,
 /// because applying to one would remove its other fields.
 pub(super) fn source(secret: &Object, resource: &KafkaUser) -> Option<PasswordSource> {
     let body = &secret.body;
-    let is_free = match world::annotation(body, names::BORROWED_BY) {
+    let is_free = match Meta::of(body).annotation(names::BORROWED_BY) {
         Some(user) => user == resource.name(),
         None => !is_generated(body),
     };
@@ -55,13 +55,13 @@ pub(super) fn reduce(wanted: &Object, resource: &KafkaUser) -> Object {
 /// Returns whether the operator may add to a borrowed Secret: it is mutable, and its author has no JAAS entry in it.
 pub(super) fn is_writable(secret: &Value) -> bool {
     secret["immutable"] != true
-        && (secret["data"][JAAS].is_null() || world::annotation(secret, names::BORROWED_BY).is_some())
+        && (secret["data"][JAAS].is_null() || Meta::of(secret).annotation(names::BORROWED_BY).is_some())
 }
 
 fn is_generated(secret: &Value) -> bool {
-    let is_of_kind = world::label(secret, names::KIND).is_some_and(|kind| kind != Kind::KafkaUser.name());
+    let is_of_kind = Meta::of(secret).label(names::KIND).is_some_and(|kind| kind != Kind::KafkaUser.name());
     let mut owners = secret["metadata"]["ownerReferences"].as_array().into_iter().flatten();
     is_of_kind
-        || world::annotation(secret, names::APPLIED).is_some()
+        || Meta::of(secret).annotation(names::APPLIED).is_some()
         || owners.any(|owner| owner["kind"] == Kind::KafkaUser.name())
 }

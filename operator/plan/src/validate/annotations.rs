@@ -2,9 +2,9 @@
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::{ObjectKind, names};
+use ottla_model::names;
 
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The annotation with which Strimzi changes the CPU and memory of running pods.
 pub const IN_PLACE_RESIZING: &str = "strimzi.io/in-place-resizing";
@@ -14,8 +14,8 @@ pub(super) fn warn(kafka: &Kafka, pools: &[&KafkaNodePool], world: &World, findi
     for key in [names::SKIP_SCALE_DOWN_CHECK, names::FOUND_ANEW] {
         warn_of_spelling(key, kafka.annotation(key), findings);
     }
-    for (name, pod) in world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::has_our_labels(pod, kafka.name())) {
-        if let Some(value) = world::annotation(pod, names::DELETE_POD_AND_CLAIMS) {
+    for (name, pod) in world.pods_of(kafka.name()) {
+        if let Some(value) = pod.annotation(names::DELETE_POD_AND_CLAIMS) {
             warn_of_spelling(&format!("{} of pod {name}", names::DELETE_POD_AND_CLAIMS), Some(value), findings);
         }
     }

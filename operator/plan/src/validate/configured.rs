@@ -3,8 +3,9 @@
 use ottla_config::broker::authorization::CLASS;
 use ottla_config::{Endpoint, Properties};
 use ottla_model::ObjectKind;
+use ottla_model::view::ConfigMap;
 
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Returns whether any node has an authorizer.
 pub(super) fn has_authorizer(world: &World) -> bool {
@@ -18,7 +19,7 @@ pub(super) fn has_listener(world: &World, identifier: &str) -> bool {
 }
 
 fn files(world: &World) -> impl Iterator<Item = Properties> {
-    let configs = world.of_kind(ObjectKind::ConfigMap).filter(|(_, config)| !world::is_of_other_kind(config));
-    let entries = configs.filter_map(|(_, config)| config["data"].as_object()).flatten();
-    entries.filter_map(|(_, text)| Properties::parse(text.as_str()?).ok())
+    let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| ConfigMap::of(config));
+    let entries = configs.filter(|config| !config.is_of_other_kind()).flat_map(ConfigMap::entries);
+    entries.filter_map(|(_, text)| Properties::parse(text).ok())
 }

@@ -6,11 +6,10 @@
 use std::collections::BTreeMap;
 
 use ottla_config::{Properties, lag};
-use ottla_model::ObjectKind;
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
 
-use crate::world::{self, World};
+use crate::world::World;
 
 /// The fields that select names, each with its key.
 const REGEXES: [(&str, &str); 4] = [
@@ -67,11 +66,6 @@ pub(super) fn read(
 
 /// Returns the present configuration of one of a cluster's nodes, if it has settings for the lag metrics.
 fn file_in_force(cluster: &str, world: &World) -> Option<Properties> {
-    let configs = world.of_kind(ObjectKind::ConfigMap).map(|(_, config)| config);
-    let ours = configs.filter(|config| world::has_our_labels(config, cluster));
-    let files = ours.filter_map(|config| config["data"].as_object()).flat_map(|data| data.values());
-    files
-        .filter_map(|text| text.as_str())
-        .filter(|text| text.contains(lag::ENABLE))
-        .find_map(|text| Properties::parse(text).ok())
+    let files = world.config_maps_of(cluster).flat_map(|(_, config)| config.entries());
+    files.filter(|(_, text)| text.contains(lag::ENABLE)).find_map(|(_, text)| Properties::parse(text).ok())
 }

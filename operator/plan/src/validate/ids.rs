@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::{Claim, ConfigMap, Meta, StatefulSet};
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
@@ -16,7 +17,7 @@ use serde_json::Value;
 use super::nodes::replicas_of;
 use crate::model::{Node, Pool};
 use crate::rules::ownership;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// More nodes than any pool has. It keeps a huge range from filling memory.
 const IDS_MAX: usize = 1000;
@@ -33,19 +34,18 @@ pub(super) struct Ids {
 impl Ids {
     /// Collects the recorded ids of a cluster's nodes.
     pub(super) fn of_cluster(kafka: &Kafka, world: &World) -> Ids {
-        let ours = |kind| world.of_kind(kind).filter(|(_, body)| world::has_our_labels(body, kafka.name()));
         // The ConfigMaps have the ids that the pods were started with.
         let mut known: BTreeMap<String, i32> =
-            ours(ObjectKind::ConfigMap).flat_map(|(_, config)| configured(config)).collect();
+            world.config_maps_of(kafka.name()).flat_map(|(_, config)| configured(config)).collect();
         let listed = known.keys().cloned().collect();
         let mut taken: BTreeSet<i32> = known.values().copied().collect();
         let adopts = kafka.annotation(names::ADOPT_CLAIMS).is_some();
-        let claims = world.of_kind(ObjectKind::PersistentVolumeClaim);
-        let claims = claims.filter(|(_, claim)| ownership::is_claim_of(kafka.name(), adopts, claim));
+        let claims = world.claims();
+        let claims = claims.filter(|(_, claim)| ownership::is_claim_of(kafka.name(), adopts, *claim));
         let claims = claims.filter_map(|claim| claimed(kafka.name(), claim));
         // A StatefulSet that was scaled by hand creates pods, and leaves claims, whose ordinals are the ids of other
         // nodes.
-        for (pod, id) in claims.chain(ours(ObjectKind::StatefulSet).flat_map(made)) {
+        for (pod, id) in claims.chain(world.stateful_sets_of(kafka.name()).flat_map(made)) {
             if !known.contains_key(&pod) && taken.insert(id) {
                 known.insert(pod, id);
             }
@@ -79,11 +79,11 @@ impl Ids {
 /// was scaled by hand: they have no configuration, never run and hold no data.
 pub(crate) fn started(cluster: &str, pool: &str, world: &World) -> Vec<Node> {
     let set = names::pool(cluster, pool);
-    let ours = |kind, name: &str| world.named(kind, name).filter(|body| world::has_our_labels(body, cluster));
+    let ours = |kind, name: &str| world.named(kind, name).filter(|body| Meta::of(body).has_our_labels(cluster));
     let config = ours(ObjectKind::ConfigMap, &names::pool_config(cluster, pool));
-    let mut pods = config.map(configured).unwrap_or_default();
+    let mut pods = config.map(ConfigMap::of).map(configured).unwrap_or_default();
     if pods.is_empty() {
-        pods = ours(ObjectKind::StatefulSet, &set).map(|body| made((&set, body))).unwrap_or_default();
+        pods = ours(ObjectKind::StatefulSet, &set).map(|body| made((&set, StatefulSet::of(body)))).unwrap_or_default();
     }
     let node = |(pod, id): (String, i32)| {
         let ordinal = pod.strip_prefix(&set)?.strip_prefix('-')?.parse().ok()?;
@@ -95,26 +95,26 @@ pub(crate) fn started(cluster: &str, pool: &str, world: &World) -> Vec<Node> {
 }
 
 /// Returns the node ids that a pool's ConfigMap assigns to its pods.
-pub(crate) fn configured(config: &Value) -> Vec<(String, i32)> {
-    let text = world::annotation(config, names::NODE_IDS);
+pub(crate) fn configured(config: ConfigMap<'_>) -> Vec<(String, i32)> {
+    let text = config.annotation(names::NODE_IDS);
     let bound = text.and_then(|text| serde_json::from_str::<BTreeMap<String, Value>>(text).ok()).unwrap_or_default();
     bound.into_iter().filter_map(|(pod, id)| Some((pod, whole(&id)?))).collect()
 }
 
 /// Returns the pod and node id of a claim. Claims are named after their volume and pod, such as
 /// `data-0-my-cluster-a-3`.
-fn claimed(cluster: &str, (name, claim): (&str, &Value)) -> Option<(String, i32)> {
+fn claimed(cluster: &str, (name, claim): (&str, Claim<'_>)) -> Option<(String, i32)> {
     let start = name.find(&format!("-{cluster}-"))?;
     let pod = &name[start + 1..];
     let (_, ordinal) = pod.rsplit_once('-')?;
-    let id = world::annotation(claim, names::NODE_ID).unwrap_or(ordinal);
+    let id = claim.annotation(names::NODE_ID).unwrap_or(ordinal);
     Some((pod.to_owned(), id.parse().ok().filter(|id| 0 <= *id)?))
 }
 
 /// Returns the pods that a StatefulSet creates, with their ordinals as default node ids.
-pub(crate) fn made((name, set): (&str, &Value)) -> Vec<(String, i32)> {
-    let start = whole(&set["spec"]["ordinals"]["start"]).unwrap_or(0);
-    let count = whole(&set["spec"]["replicas"]).unwrap_or(0);
+pub(crate) fn made((name, set): (&str, StatefulSet<'_>)) -> Vec<(String, i32)> {
+    let start = whole(&set.body()["spec"]["ordinals"]["start"]).unwrap_or(0);
+    let count = whole(&set.body()["spec"]["replicas"]).unwrap_or(0);
     let ordinals = (start..start.saturating_add(count)).take(IDS_MAX);
     ordinals.map(|ordinal| (format!("{name}-{ordinal}"), ordinal)).collect()
 }
@@ -126,13 +126,13 @@ fn whole(value: &Value) -> Option<i32> {
 /// Refuses to adopt Strimzi's claims if a new pool would leave out the data of a node. Strimzi's ids may have gaps, and
 /// a StatefulSet's ordinals cannot. `status` is that of the KafkaNodePool, where Strimzi lists its nodes.
 pub(super) fn check_adoption(kafka: &Kafka, pool: &Pool, status: &Value, world: &World, findings: &mut Findings) {
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(kafka.name(), &pool.name));
+    let config = world.pool_config(kafka.name(), &pool.name);
     if kafka.annotation(names::ADOPT_CLAIMS).is_none() || config.is_some() {
         return;
     }
-    let claims = world.of_kind(ObjectKind::PersistentVolumeClaim).filter(|(_, claim)| {
-        ownership::is_claim_of(kafka.name(), true, claim) && !world::has_our_labels(claim, kafka.name())
-    });
+    let claims = world
+        .claims()
+        .filter(|(_, claim)| ownership::is_claim_of(kafka.name(), true, *claim) && !claim.has_our_labels(kafka.name()));
     let of_pool = |(name, claim)| {
         let (pod, id) = claimed(kafka.name(), (name, claim))?;
         (pod == names::pod(kafka.name(), &pool.name, id)).then_some((id, name))
@@ -207,7 +207,7 @@ mod tests {
     fn a_huge_stateful_set_neither_fills_memory_nor_overflows() {
         for (start, expected) in [(7, IDS_MAX), (i32::MAX - 2, 2)] {
             let set = json!({"spec": {"ordinals": {"start": start}, "replicas": i32::MAX}});
-            assert_eq!(made(("pool", &set)).len(), expected);
+            assert_eq!(made(("pool", StatefulSet::of(&set))).len(), expected);
         }
     }
 }

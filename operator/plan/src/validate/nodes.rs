@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::{ObjectKind, names};
+use ottla_model::names;
 use serde_json::Value;
 
 use super::ids::{self, Ids};
@@ -16,7 +16,7 @@ use crate::layout;
 use crate::model::Pool;
 use crate::rules::add_volume;
 use crate::settings::Settings;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Enough for any known cluster, and small enough to keep planning fast.
 const NODES_MAX: i64 = 1000;
@@ -257,8 +257,8 @@ fn complete(pool: &mut Pool, cluster: &str, world: &World) {
 
 /// Keeps the roles of existing nodes. Only a node that leaves hands over its replicas and its vote.
 fn keep_roles(pool: &mut Pool, cluster: &str, subject: &Subject, world: &World, findings: &mut Findings) {
-    let set = world.named(ObjectKind::StatefulSet, &names::pool(cluster, &pool.name));
-    if set.is_some_and(|set| set["spec"]["replicas"] == 0) {
+    let set = world.stateful_set(&names::pool(cluster, &pool.name));
+    if set.is_some_and(|set| set.replicas() == Some(0)) {
         return;
     }
     let Some([is_broker, is_controller]) = present_roles(cluster, &pool.name, world) else { return };
@@ -279,18 +279,13 @@ fn keep_roles(pool: &mut Pool, cluster: &str, subject: &Subject, world: &World, 
 /// Returns whether a pool's existing nodes are brokers and whether they are controllers. Reads the StatefulSet, or the
 /// ConfigMap while the StatefulSet is being recreated.
 pub(crate) fn present_roles(cluster: &str, pool: &str, world: &World) -> Option<[bool; 2]> {
-    let is_ours = |body: &&Value| world::has_our_labels(body, cluster);
-    if let Some(set) = world.named(ObjectKind::StatefulSet, &names::pool(cluster, pool)).filter(is_ours) {
-        let template = &set["spec"]["template"];
-        return Some(
-            [names::BROKER_ROLE, names::CONTROLLER_ROLE].map(|role| world::label(template, role) == Some("true")),
-        );
+    if let Some(set) = world.stateful_set(&names::pool(cluster, pool)).filter(|set| set.has_our_labels(cluster)) {
+        return Some([set.template().is_broker(), set.template().is_controller()]);
     }
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(cluster, pool)).filter(is_ours)?;
-    let mut objects =
-        [ObjectKind::Pod, ObjectKind::PersistentVolumeClaim].into_iter().flat_map(|kind| world.of_kind(kind));
-    objects.find(|(_, body)| is_ours(body) && world::label(body, names::POOL_NAME) == Some(pool))?;
-    let mut lines = config["data"].as_object()?.values().filter_map(Value::as_str).flat_map(str::lines);
+    let config = world.pool_config(cluster, pool).filter(|config| config.has_our_labels(cluster))?;
+    let mut objects = world.pods().map(|(_, pod)| *pod).chain(world.claims().map(|(_, claim)| *claim));
+    objects.find(|object| object.has_our_labels(cluster) && object.label(names::POOL_NAME) == Some(pool))?;
+    let mut lines = config.entries().flat_map(|(_, text)| text.lines());
     let roles = lines.find_map(|line| line.strip_prefix("process.roles="))?;
     Some(["broker", "controller"].map(|role| roles.split(',').any(|one| one == role)))
 }

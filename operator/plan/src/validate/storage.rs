@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::{ObjectKind, names, quantity};
-use serde_json::Value;
+use ottla_model::view::{Claim, Meta};
+use ottla_model::{names, quantity};
 
 use super::ids;
 use crate::model::{Pool, Storage, Volume, VolumeSource};
 use crate::rules::{remove_volume, resizing};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Returns the storage of a pool and the volumes that are being removed, or `None` if the storage is refused.
 pub(super) fn read(
@@ -44,11 +44,11 @@ pub(super) fn read(
 /// Returns the storage that a pool's nodes were created with, from their StatefulSet. While that is being replaced or
 /// was deleted, the pool's ConfigMap is used, which is written earlier and never replaced.
 fn remembered(world: &World, cluster: &str, pool: &str) -> Option<Storage> {
-    let stateful_set = world.named(ObjectKind::StatefulSet, &names::pool(cluster, pool));
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(cluster, pool));
-    let read =
-        |body: &Value| Storage::from_value(&serde_json::from_str(world::annotation(body, names::STORAGE)?).ok()?);
-    [stateful_set, config].into_iter().flatten().filter(|body| world::has_our_labels(body, cluster)).find_map(read)
+    let stateful_set = world.stateful_set(&names::pool(cluster, pool));
+    let config = world.pool_config(cluster, pool);
+    let read = |object: Meta<'_>| Storage::from_value(&serde_json::from_str(object.annotation(names::STORAGE)?).ok()?);
+    let objects = [stateful_set.as_deref(), config.as_deref()].into_iter().flatten().copied();
+    objects.filter(|object| object.has_our_labels(cluster)).find_map(read)
 }
 
 /// Returns the remembered storage with each size lowered to that of the volume's largest claim. A size that no claim
@@ -59,9 +59,7 @@ fn as_claimed(remembered: &Storage, world: &World, cluster: &str, pool: &str) ->
     for volume in &mut storage.volumes {
         let name = names::volume(volume.id);
         let VolumeSource::Claim { size, .. } = &mut volume.source else { continue };
-        let claims = nodes
-            .iter()
-            .filter_map(|node| world.named(ObjectKind::PersistentVolumeClaim, &names::claim(&name, &node.pod)));
+        let claims = nodes.iter().filter_map(|node| world.claim(&names::claim(&name, &node.pod)));
         if let Some(largest) = claims.filter_map(resizing::reached).reduce(quantity::larger)
             && quantity::parse(largest) < quantity::parse(size)
         {
@@ -81,11 +79,11 @@ fn refuse_forgotten(
     set: &str,
     findings: &mut Findings,
 ) {
-    let claims = world.of_kind(ObjectKind::PersistentVolumeClaim).filter(|(_, claim)| world::is_bound(claim));
-    let of_node = |(name, claim): (&'_ str, &'_ Value)| {
+    let claims = world.claims().filter(|(_, claim)| claim.is_bound());
+    let of_node = |(name, claim): (&'_ str, Claim<'_>)| {
         let (volume, ordinal) = name.split_once(&format!("-{set}-"))?;
         let ordinal: u32 = ordinal.parse().ok()?;
-        let is_empty = world::annotation(claim, names::EMPTIED) == Some("true");
+        let is_empty = claim.annotation(names::EMPTIED) == Some("true");
         (!is_empty).then(|| (ordinal, volume.to_owned(), name.to_owned()))
     };
     let claims: Vec<(u32, String, String)> = claims.filter_map(of_node).collect();
@@ -221,8 +219,8 @@ pub(super) fn warn_of_others(
     {
         let VolumeSource::Claim { size, class, .. } = &volume.source else { continue };
         let name = names::claim(&names::volume(volume.id), &node.pod);
-        let claim = world.named(ObjectKind::PersistentVolumeClaim, &name);
-        let present_class = claim.and_then(|claim| claim["spec"]["storageClassName"].as_str());
+        let claim = world.claim(&name);
+        let present_class = claim.and_then(|claim| claim.body()["spec"]["storageClassName"].as_str());
         if let (Some(class), Some(present)) = (class, present_class)
             && class != present
         {

@@ -3,6 +3,7 @@
 
 use ottla_crds::Kafka;
 use ottla_model::ObjectKind;
+use ottla_model::view::Meta;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, again, built, labelled, messages, pool, pooled, smallest, state, with};
@@ -55,7 +56,7 @@ fn what_a_deleted_resource_left_behind_is_taken_over_without_a_restart() {
         assert_eq!(again.status["clusterId"], kafka.status["clusterId"]);
         assert_eq!(namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap()["metadata"]["uid"], pod);
         let set = namespace.world.named(ObjectKind::StatefulSet, "my-cluster-kafka").unwrap();
-        assert!(ottla_plan::world::is_owned_by(set, again.metadata.uid.as_ref().unwrap()));
+        assert!(Meta::of(set).is_owned_by(again.metadata.uid.as_ref().unwrap()));
     }
 }
 

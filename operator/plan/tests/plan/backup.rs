@@ -1,8 +1,9 @@
 //! `ottla.io/backup-to` and `ottla.io/restore-from`: their Jobs, and the conditions that report on them.
 
 use ottla_crds::Kafka;
+use ottla_model::time::text_of;
+use ottla_model::view::{Condition, Status};
 use ottla_model::{Object, ObjectKind};
-use ottla_plan::status::{condition, text_of};
 use serde_json::{Value, json};
 
 use crate::support::users::{Cluster, RANDOM, user};
@@ -39,7 +40,7 @@ fn end(namespace: &mut Namespace, name: &str, outcome: &str, message: &str) -> V
 /// Converges, and returns the phase and one condition.
 fn report(namespace: &mut Namespace, kafka: &mut Kafka, kind: &str) -> String {
     namespace.converge(kafka, &mut []);
-    let found = condition(&kafka.status, kind).unwrap_or(&Value::Null);
+    let found = Status::of(&kafka.status).condition(kind).map(Condition::to_value).unwrap_or_default();
     [&kafka.status["phase"], &found["status"], &found["message"]].map(|text| text.as_str().unwrap_or("-")).join(" ")
 }
 

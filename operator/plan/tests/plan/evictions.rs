@@ -2,8 +2,8 @@
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
+use ottla_model::view::{Meta, Pod};
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::world;
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
@@ -46,15 +46,15 @@ impl Cluster {
         let is_covered = |name: &str, pod: &Value| {
             let mut requirements = budget["selector"]["matchExpressions"].as_array().into_iter().flatten();
             requirements.all(|requirement| match requirement["operator"].as_str().unwrap() {
-                "Exists" => world::label(pod, requirement["key"].as_str().unwrap()).is_some(),
+                "Exists" => Meta::of(pod).label(requirement["key"].as_str().unwrap()).is_some(),
                 _ => !requirement["values"].as_array().unwrap().contains(&json!(name)),
             })
         };
         let pods = || world.of_kind(ObjectKind::Pod);
-        let healthy = pods().filter(|(name, pod)| is_covered(name, pod) && world::is_ready(pod)).count() as u64;
+        let healthy = pods().filter(|(name, pod)| is_covered(name, pod) && Pod::of(pod).is_ready()).count() as u64;
         let least = budget["minAvailable"].as_u64().unwrap();
-        let evictable =
-            pods().filter(|(name, pod)| !is_covered(name, pod) || least + u64::from(world::is_ready(pod)) <= healthy);
+        let evictable = pods()
+            .filter(|(name, pod)| !is_covered(name, pod) || least + u64::from(Pod::of(pod).is_ready()) <= healthy);
         evictable.map(|(name, _)| name.chars().last().unwrap()).collect()
     }
 

@@ -1,6 +1,7 @@
 //! Failures: a rejected write delays only what depends on it, and additions by other controllers are not a difference.
 
 use ottla_model::ObjectKind;
+use ottla_model::view::Claim;
 use ottla_plan::Action;
 use serde_json::{Value, json};
 
@@ -53,7 +54,7 @@ fn an_expansion_that_failed_can_be_reverted() {
     // Any further attempt to expand the claim would now succeed.
     namespace.refused.clear();
     namespace.converge(&mut kafka, &mut []);
-    assert_eq!(ottla_plan::world::claimed(namespace.world.get(&claim).unwrap()), Some("10Gi"));
+    assert_eq!(Claim::of(namespace.world.get(&claim).unwrap()).request(), Some("10Gi"));
     assert_eq!(messages(&kafka.status), [""; 0]);
 }
 

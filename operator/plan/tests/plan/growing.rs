@@ -1,6 +1,7 @@
 //! Clusters that get more nodes: which quorum the new nodes join, and what must not be lost on the way.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
 use ottla_plan::{Action, plan_kafka};
@@ -297,10 +298,6 @@ fn a_rejected_change_to_an_internal_topic_delays_restarts_only_for_a_while() {
         namespace.clock = clock;
         let plan = namespace.reconcile(&mut kafka, &mut []);
         assert!(plan.actions.iter().any(|action| matches!(action, Action::Replicate { .. })), "{plan}");
-        assert_eq!(
-            !ottla_plan::rules::roll::requests_restart(namespace.world.get(&key).unwrap()),
-            is_restarted,
-            "{plan}"
-        );
+        assert_eq!(!Meta::of(namespace.world.get(&key).unwrap()).requests_restart(), is_restarted, "{plan}");
     }
 }

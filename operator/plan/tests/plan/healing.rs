@@ -36,7 +36,7 @@ impl Cluster {
     fn unschedule(&mut self, id: i32) {
         let key = ObjectKind::Pod.named(format!("my-cluster-a-{id}"));
         let mut body = self.namespace.world.remove(&key).unwrap();
-        body["metadata"]["creationTimestamp"] = json!(ottla_plan::status::text_of(self.namespace.now()));
+        body["metadata"]["creationTimestamp"] = json!(ottla_model::time::text_of(self.namespace.now()));
         body["spec"]["nodeName"] = json!(null);
         body["status"] =
             json!({"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]});
@@ -193,7 +193,7 @@ fn a_controller_that_stays_down_and_a_pod_that_does_not_stop_keep_their_volumes_
     cluster.assert_says("the quorum misses its controller. Repair it, or give it new disks");
 
     let mut cluster = Cluster::new(&[1]);
-    let deadline = ottla_plan::status::text_of(cluster.namespace.now());
+    let deadline = ottla_model::time::text_of(cluster.namespace.now());
     cluster.change_pod("my-cluster-a-0", |metadata| metadata["deletionTimestamp"] = json!(deadline));
     assert!(!cluster.is_replaced_after(GRACE_MS));
     cluster.assert_says("pod my-cluster-a-0 does not stop, so node machine-0 is most likely unreachable");

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
+use ottla_plan::Action;
 use ottla_plan::recovery::{self, Contents, Recovery};
-use ottla_plan::{Action, world};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
@@ -15,8 +16,8 @@ use crate::support::{Namespace, Resources, again, built, built_of, pool, smalles
 /// Returns the contents of all volumes. The nodes of the `stale` pool have not received a record for a while.
 fn volumes(namespace: &Namespace, stale: &str) -> BTreeMap<String, Contents> {
     let read = |(name, claim): (&str, &Value)| {
-        let pool = world::label(claim, names::POOL_NAME).unwrap();
-        let [cluster, node] = [names::CLUSTER_ID, names::NODE_ID].map(|key| world::annotation(claim, key).unwrap());
+        let pool = Meta::of(claim).label(names::POOL_NAME).unwrap();
+        let [cluster, node] = [names::CLUSTER_ID, names::NODE_ID].map(|key| Meta::of(claim).annotation(key).unwrap());
         let record =
             String::from_utf8(namespace.entry(&format!("my-cluster-{pool}-node-certs"), "recovery.json")).unwrap();
         let text = format!("cluster.id={cluster}\nnode.id={node}\nkept.at={}\n\n{record}\n", u8::from(pool != stale));

@@ -3,6 +3,7 @@
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
+use ottla_model::view::Meta;
 use ottla_plan::Action;
 use ottla_plan::question::ObservedPartition;
 use ottla_vocabulary::NodeId;
@@ -83,7 +84,7 @@ fn a_node_stays_while_its_replicas_have_nowhere_to_go() {
 /// Deletes a StatefulSet and leaves its pods.
 fn leave_alone(namespace: &mut Namespace, set: &str) {
     let key = ObjectKind::StatefulSet.named(set);
-    let uid = ottla_plan::world::uid(namespace.world.get(&key).unwrap()).to_owned();
+    let uid = Meta::of(namespace.world.get(&key).unwrap()).uid().to_owned();
     namespace.act(&Action::Replace { key, uid, because: String::new() });
 }
 

@@ -1,9 +1,9 @@
 //! Volumes that grow late or not at all. The statuses are those that Kubernetes' resizer and kubelet write.
 
 use ottla_crds::Kafka;
+use ottla_model::time::text_of;
+use ottla_model::view::Claim;
 use ottla_model::{ObjectKey, ObjectKind};
-use ottla_plan::status::text_of;
-use ottla_plan::world;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, reasons, restarted, smallest, with};
@@ -52,7 +52,7 @@ fn a_size_that_was_never_reached_can_be_taken_back_as_far_as_kubernetes_allows()
         let (mut namespace, kafka) = growing(status);
         let mut kafka = with(&kafka, "/kafka/storage/size", json!(size));
         namespace.converge(&mut kafka, &mut []);
-        assert_eq!(world::claimed(namespace.world.get(&claim()).unwrap()), Some(request), "{size}");
+        assert_eq!(Claim::of(namespace.world.get(&claim()).unwrap()).request(), Some(request), "{size}");
         let said = reasons(&kafka.status, "Warning").concat();
         assert_eq!(said.contains("KafkaStorage"), is_refused, "{size}: {said}");
     }

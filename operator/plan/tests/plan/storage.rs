@@ -3,6 +3,7 @@
 
 use ottla_crds::Kafka;
 use ottla_model::ObjectKind;
+use ottla_model::view::Meta;
 use ottla_plan::Action;
 use serde_json::{Value, json};
 
@@ -46,7 +47,7 @@ fn a_refused_change_of_storage_is_never_carried_out_later() {
         }),
         ("the stateful set is deleted and its pod stays", |namespace, _| {
             let key = ObjectKind::StatefulSet.named("my-cluster-kafka");
-            let uid = ottla_plan::world::uid(namespace.world.get(&key).unwrap()).to_owned();
+            let uid = Meta::of(namespace.world.get(&key).unwrap()).uid().to_owned();
             namespace.act(&Action::Replace { key, uid, because: String::new() });
         }),
         ("the configuration is deleted", |namespace, _| {
@@ -123,7 +124,7 @@ fn a_stateful_set_of_an_earlier_operator_is_replaced_once_and_its_pod_stays() {
     let (mut namespace, kafka) = built(&labelled(&smallest(), &[("team", "a")]));
     let uid = |namespace: &Namespace| {
         let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap();
-        ottla_plan::world::uid(pod).to_owned()
+        Meta::of(pod).uid().to_owned()
     };
     let pod = uid(&namespace);
     let key = ObjectKind::StatefulSet.named("my-cluster-kafka");
@@ -181,7 +182,7 @@ fn claims_that_are_to_be_deleted_belong_to_the_resource_and_to_no_stateful_set()
         for (id, delete) in deletes.into_iter().enumerate() {
             let name = format!("data-{id}-my-cluster-kafka-0");
             let claim = namespace.world.named(ObjectKind::PersistentVolumeClaim, &name).unwrap();
-            assert_eq!(ottla_plan::world::is_owned_by(claim, crate::support::UID), delete, "{deletes:?} {claim:#}");
+            assert_eq!(Meta::of(claim).is_owned_by(crate::support::UID), delete, "{deletes:?} {claim:#}");
             assert_eq!(claim["metadata"]["annotations"]["strimzi.io/delete-claim"], delete.to_string());
         }
         let set = namespace.world.named(ObjectKind::StatefulSet, "my-cluster-kafka").unwrap();

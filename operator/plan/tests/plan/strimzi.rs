@@ -1,8 +1,9 @@
 //! A running Strimzi cluster is adopted and returned. The operator is interrupted after every write.
 
 use ottla_model::ObjectKind;
+use ottla_model::view::Meta;
+use ottla_plan::adoption;
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{adoption, world};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
@@ -52,7 +53,7 @@ fn a_number_holds_the_cluster_mixed_and_brokers_go_first() {
     cluster.ask("1");
     assert_eq!(cluster.adopted(), ["my-cluster-b-3"]);
     let pod = cluster.namespace.world.named(ObjectKind::Pod, "my-cluster-b-3").unwrap();
-    assert_eq!(world::label(pod, "strimzi.io/pod-name"), Some("my-cluster-b-3"), "its Service selects it");
+    assert_eq!(Meta::of(pod).label("strimzi.io/pod-name"), Some("my-cluster-b-3"), "its Service selects it");
     assert!(pod["spec"]["containers"][0]["ports"].to_string().contains("tcp-theirs"), "its Service finds the port");
     assert!(!configuration(&cluster).contains("broker.session.timeout.ms"), "Apache's brokers need the default");
 
@@ -66,7 +67,7 @@ fn a_confirmed_cluster_keeps_its_id_authorities_claims_and_user() {
     let mut cluster = Strimzi::new();
     let kept = |cluster: &Strimzi| {
         let claims = cluster.namespace.world.of_kind(ObjectKind::PersistentVolumeClaim);
-        let claims = Vec::from_iter(claims.map(|(_, claim)| world::uid(claim).to_owned()));
+        let claims = Vec::from_iter(claims.map(|(_, claim)| Meta::of(claim).uid().to_owned()));
         let authorities = ["cluster", "clients"].map(|ca| cluster.namespace.data(&format!("my-cluster-{ca}-ca")));
         (cluster.kafka.status["clusterId"].clone(), claims, authorities)
     };
@@ -84,7 +85,7 @@ fn a_confirmed_cluster_keeps_its_id_authorities_claims_and_user() {
     assert_eq!((state(&cluster.kafka.status).as_str(), kept(&cluster)), ("Ready", before));
     assert!(!configuration(&cluster).contains(VOTERS) && !configuration(&cluster).contains("entity-user-operator"));
     for (key, body) in cluster.namespace.world.iter() {
-        assert!(world::has_our_labels(body, "my-cluster") && !world::is_owned_by(body, "pool"), "{key}");
+        assert!(Meta::of(body).has_our_labels("my-cluster") && !Meta::of(body).is_owned_by("pool"), "{key}");
         assert!(key.kind != ObjectKind::Pod || body["spec"]["securityContext"]["runAsUser"] == 1001, "{key}");
     }
 }

@@ -2,7 +2,7 @@
 
 use ottla_crds::Kafka;
 use ottla_model::ObjectKind;
-use ottla_plan::status::text_of;
+use ottla_model::time::text_of;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, reasons, restarted, smallest, with};

@@ -1,5 +1,6 @@
 //! Clusters created by an earlier release keep running under this one.
 
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::Action;
 use serde::Deserialize;
@@ -25,7 +26,7 @@ fn a_cluster_of_the_first_release_keeps_its_pod_until_its_turn_and_its_data_for_
     });
     let pod = ObjectKind::Pod.named("my-cluster-kafka-0");
     let claim = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-kafka-0");
-    let uid = |namespace: &Namespace, key| ottla_plan::world::uid(namespace.world.get(key).unwrap()).to_owned();
+    let uid = |namespace: &Namespace, key| Meta::of(namespace.world.get(key).unwrap()).uid().to_owned();
     let (first_pod, first_claim) = (uid(&namespace, &pod), uid(&namespace, &claim));
     namespace.converge(&mut kafka, &mut []);
     assert_eq!((state(&kafka.status).as_str(), uid(&namespace, &pod)), ("Ready", first_pod.clone()));

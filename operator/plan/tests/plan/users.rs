@@ -435,7 +435,8 @@ fn a_password_is_set_again_when_a_change_that_failed_halfway_is_taken_back() {
     cluster.settle(&mut alice);
     // The brokers accepted a new password, and the API server rejected its Secret.
     cluster.passwords.insert("alice".to_owned(), "never written".to_owned());
-    alice.status = ottla_plan::not_ready(&alice.status, &alice.status, ottla_plan::REFUSED, "immutable", cluster.now);
+    alice.status =
+        ottla_model::condition::not_ready(&alice.status, &alice.status, ottla_plan::REFUSED, "immutable", cluster.now);
     cluster.settle(&mut alice);
     assert_eq!((cluster.passwords["alice"].as_str(), state(&alice.status).as_str()), (RANDOM, "Ready"));
 }

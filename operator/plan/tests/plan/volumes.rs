@@ -3,6 +3,7 @@
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
+use ottla_model::view::Pod;
 use ottla_plan::Action;
 use ottla_plan::question::ObservedPartition;
 use ottla_vocabulary::NodeId;
@@ -104,10 +105,7 @@ fn a_volume_for_which_there_is_no_disk_can_be_taken_back() {
         let plan = namespace.reconcile(&mut kafka, &mut pools);
         assert!(!plan.is_settled());
     }
-    assert!(
-        !ottla_plan::world::is_ready(namespace.world.named(ObjectKind::Pod, PODS[0]).unwrap()),
-        "it waits for a disk"
-    );
+    assert!(!Pod::of(namespace.world.named(ObjectKind::Pod, PODS[0]).unwrap()).is_ready(), "it waits for a disk");
     pools[0].spec["storage"] = jbod(&[0, 1, 2]);
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(state(&kafka.status), "Ready");

@@ -7,9 +7,9 @@ use ottla_connect_plan::WorkersPlan;
 use ottla_connect_plan::connector::{self, SECRETS_DELAY, Sources, Unserved};
 use ottla_connect_plan::model::Connector;
 use ottla_crds::{Kind, WorkerResource};
-use ottla_model::Object;
 use ottla_model::finding::Reason;
-use ottla_plan::status::condition;
+use ottla_model::view::{Condition, Status};
+use ottla_model::{Object, condition};
 
 use crate::compact::CompactAny;
 
@@ -59,10 +59,10 @@ impl Link {
         is_strimzis: bool,
         earlier: Option<&Link>,
     ) -> Link {
-        let unready = condition(&plan.plan.status, "NotReady");
-        let is_unready_for = |reason: Reason| unready.is_some_and(|unready| unready["reason"] == reason.name());
-        let why = unready.and_then(|unready| unready["message"].as_str()).unwrap_or("its pods are starting");
-        let is_paused = condition(&plan.plan.status, "ReconciliationPaused").is_some();
+        let unready = Status::of(&plan.plan.status).condition("NotReady");
+        let is_unready_for = |reason: Reason| unready.is_some_and(|unready| unready.reason() == reason.name());
+        let why = unready.and_then(Condition::message).unwrap_or("its pods are starting");
+        let is_paused = Status::of(&plan.plan.status).condition(condition::PAUSED).is_some();
         let is_conflicting = plan.is_conflicting();
         let service = match &plan.api {
             _ if is_paused || is_strimzis || is_unready_for(Reason::ForeignObject) => Service::Suspended,

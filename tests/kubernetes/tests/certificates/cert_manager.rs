@@ -5,7 +5,7 @@
 use std::process::{Command, Stdio};
 
 use ottla_harness::process::Process;
-use ottla_plan::status::text_of;
+use ottla_model::time::text_of;
 use ottla_test_kubernetes::operator::{Operator, eventually, service_account};
 use ottla_test_kubernetes::pods::Pods;
 use ottla_test_kubernetes::{Kubectl, api_server};

@@ -1,6 +1,7 @@
 //! Reads from a route's status whether an OpenShift router or a Gateway has admitted it.
 
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::{Condition, Status};
 use serde_json::Value;
 
 use super::routes;
@@ -19,9 +20,9 @@ pub(super) fn admitted_host(route: &Value) -> Option<String> {
 /// Warns about the listener's first route that all of its routers reject.
 pub(super) fn check(cluster: &Cluster, listener: &Listener, world: &World, findings: &mut Findings) {
     let warning = routes(cluster, listener).into_iter().find_map(|key| {
-        let objections: Vec<&Value> = verdicts(world.get(&key)?).iter().map(objection).collect::<Option<_>>()?;
+        let objections: Vec<Condition<'_>> = verdicts(world.get(&key)?).iter().map(objection).collect::<Option<_>>()?;
         let first = objections.first()?;
-        let [reason, message] = ["reason", "message"].map(|field| first[field].as_str().unwrap_or_default());
+        let (reason, message) = (first.reason(), first.message().unwrap_or_default());
         Some(format!(
             "listener {} cannot be reached by {key}, which is rejected ({reason}: {message}); change {}.configuration, or let the \
              router or Gateway admit it",
@@ -38,8 +39,6 @@ fn verdicts(route: &Value) -> &[Value] {
     ["ingress", "parents"].iter().find_map(|field| route["status"][field].as_array()).map_or(&[], Vec::as_slice)
 }
 
-fn objection(verdict: &Value) -> Option<&Value> {
-    let mut conditions = verdict["conditions"].as_array()?.iter();
-    conditions
-        .find(|condition| condition["status"] == "False" && CONDITIONS.iter().any(|kind| condition["type"] == *kind))
+fn objection(verdict: &Value) -> Option<Condition<'_>> {
+    Status::of(verdict).conditions().find(|condition| condition.is_false() && CONDITIONS.contains(&condition.kind()))
 }

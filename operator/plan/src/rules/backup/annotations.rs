@@ -3,10 +3,10 @@
 use k8s_openapi::jiff;
 use ottla_crds::Kafka;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Status;
 use ottla_model::{names, quantity};
 
 use super::{HAS_SERVED, RESTORED};
-use crate::status;
 use crate::world::World;
 
 const BACKUP_PREFIX: &str = "ottla.io/backup-";
@@ -56,7 +56,7 @@ pub(crate) fn check(kafka: &Kafka, world: &World, findings: &mut Findings) {
              settings may apply"
         ));
     } else if let Some(key) = keys(kafka, RESTORE_PREFIX).next()
-        && status::condition(&kafka.status, RESTORED).is_none()
+        && Status::of(&kafka.status).condition(RESTORED).is_none()
     {
         warn(format!("annotation {key} has no effect on a cluster that has been ready; remove it"));
     }

@@ -5,8 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use k8s_openapi::jiff;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::time::{text_of, time_of};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::{Authority, Carried, Identity, Phase, Role, Secret, Term, Wanted};
 use ottla_vocabulary::Timestamp;
@@ -18,7 +19,6 @@ use crate::plan::Wait;
 use crate::question::Inquiry;
 use crate::render;
 use crate::rules::founding;
-use crate::status::{self, condition};
 use crate::world::World;
 
 /// The time after which an issuance is overdue. Most issuers take seconds, and cert-manager retries a failure after an hour.
@@ -179,26 +179,25 @@ fn read(secret: &Secret, authority: &Authority, wanted: &Wanted, now: Timestamp)
 fn failure(certificate: &Value) -> Option<String> {
     // With cert-manager's feature gate ServerSideApply, `Issuing` is also false after a success.
     let failed = |kind: &str| {
-        condition(&certificate["status"], kind)
-            .filter(|found| found["status"] == "False" && found["reason"] != "Issued")
+        Meta::of(certificate).status().condition(kind).filter(|found| found.is_false() && found.reason() != "Issued")
     };
     // During an issuance, `Ready` only says why it was started.
     let found = failed("Issuing").or(failed("Ready").filter(|_| !is_issuing(certificate)))?;
-    Some(format!("cert-manager says: {}", found["message"].as_str()?))
+    Some(format!("cert-manager says: {}", found.message()?))
 }
 
 /// Describes an issuance that is overdue. A Certificate shows no failure while cert-manager is down, or while its request
 /// waits for an issuer or for approval.
 fn delay(certificate: &Value, now: Timestamp) -> Option<String> {
-    let renewal = certificate["status"]["renewalTime"].as_str().and_then(|text| text.parse::<jiff::Timestamp>().ok());
-    let begin = status::since(&certificate["status"], "Issuing").filter(|_| is_issuing(certificate));
-    let due = renewal.map(|time| Timestamp(time.as_millisecond())).into_iter().chain(begin).min()?;
+    let renewal = time_of(&certificate["status"]["renewalTime"]);
+    let begin = Meta::of(certificate).status().since("Issuing").filter(|_| is_issuing(certificate));
+    let due = renewal.into_iter().chain(begin).min()?;
     (due.0 + ISSUANCE_MS_MAX < now.0).then(|| {
-        let due = status::text_of(due);
+        let due = text_of(due);
         format!("its issuance has been due since {due}; check that cert-manager runs, and read the status of its CertificateRequest")
     })
 }
 
 fn is_issuing(certificate: &Value) -> bool {
-    condition(&certificate["status"], "Issuing").is_some_and(|issuing| issuing["status"] == "True")
+    Meta::of(certificate).status().holds("Issuing")
 }

@@ -7,18 +7,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::broker::tls::{KEYSTORE_FINGERPRINT, TRUSTSTORE_FINGERPRINTS};
-use ottla_model::{ObjectKey, ObjectKind, names};
+use ottla_model::view::Pod;
+use ottla_model::{ObjectKey, names};
 use ottla_pki::{Carried, Certificate, Role, Secret};
-use serde_json::Value;
 
-use super::{Certificates, annotations, stored};
+use super::{Certificates, stored};
 use crate::access;
 use crate::model::{Authentication, Cluster, Node, Pool};
 use crate::plan::{Action, Wait};
 use crate::question::{Inquiry, Setting};
 use crate::render;
 use crate::rules::roll::RestartReason;
-use crate::world;
 
 /// The steps that follow from the nodes' reports.
 #[derive(Debug, Default)]
@@ -54,10 +53,9 @@ pub(crate) fn decide(
     }
     let checks_users = cluster.listeners.iter().any(|listener| listener.authentication == Authentication::Tls);
     for (pool, node) in cluster.pools.iter().flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node))) {
-        let pod = inquiry.world.named(ObjectKind::Pod, &node.pod).filter(|pod| !world::is_terminating(pod));
+        let pod = inquiry.world.pod(&node.pod).filter(|pod| !pod.is_terminating());
         let Some(pod) = pod else { continue };
-        let changes =
-            certificates.carried.iter().filter(|(key, value)| world::annotation(pod, key) != Some(value.as_str()));
+        let changes = certificates.carried.iter().filter(|(key, value)| pod.annotation(key) != Some(value.as_str()));
         let annotations: BTreeMap<_, _> = changes.map(|(key, value)| (key.clone(), Some(value.clone()))).collect();
         if annotations.is_empty() {
             continue;
@@ -83,8 +81,8 @@ pub(crate) fn decide(
 }
 
 /// Returns whether a pod's own certificate was renewed, and which key replacement waits for the pod.
-fn certificate_changes(certificates: &Certificates, pod: &Value, checks_users: bool) -> (bool, Option<RestartReason>) {
-    let present = annotations(pod);
+fn certificate_changes(certificates: &Certificates, pod: Pod<'_>, checks_users: bool) -> (bool, Option<RestartReason>) {
+    let present = pod.annotations();
     let of = |role| {
         (
             Carried::read(role, &present),
@@ -105,7 +103,7 @@ fn certificate_changes(certificates: &Certificates, pod: &Value, checks_users: b
 }
 
 /// Asks a node for its fingerprints. Returns `None` while the question is open.
-fn ask(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value, inquiry: &Inquiry<'_>) -> Option<Report> {
+fn ask(cluster: &Cluster, pool: &Pool, node: &Node, pod: Pod<'_>, inquiry: &Inquiry<'_>) -> Option<Report> {
     if !render::has_certificates(pod) {
         return Some(Report::Unsupported);
     }
@@ -113,8 +111,7 @@ fn ask(cluster: &Cluster, pool: &Pool, node: &Node, pod: &Value, inquiry: &Inqui
     let expected = expected(cluster, pool, node, &secret);
     // A controller answers before it has a quorum. Use the pod's role, because the pool's roles may have changed since
     // it started.
-    let is_controller = world::label(pod, names::CONTROLLER_ROLE) == Some("true");
-    let port = if is_controller { names::CONTROL_PLANE_PORT } else { names::REPLICATION_PORT };
+    let port = if pod.is_controller() { names::CONTROL_PLANE_PORT } else { names::REPLICATION_PORT };
     let access = access::to_port(&cluster.name, &cluster.namespace, &node.pod, port, inquiry);
     let is_loaded = |(key, setting): (&String, &Setting)| {
         let loaded: BTreeSet<String> =

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
+use ottla_model::time::text_of;
 use ottla_pki::{Certificate, Identity, Name};
 use ottla_vocabulary::Timestamp;
 
@@ -15,7 +16,6 @@ use super::{Certificates, stored};
 use crate::model::{Cluster, Listener, OwnCertificate};
 use crate::question::Inquiry;
 use crate::rules::addresses;
-use crate::status;
 
 /// The maximum number of hosts in a warning. A few are enough to show the problem.
 const HOSTS_LISTED_MAX: usize = 3;
@@ -110,7 +110,7 @@ fn read(own: &OwnCertificate, inquiry: &Inquiry<'_>, now: Timestamp) -> Option<R
             own.secret,
             own.certificate,
             certificate.subject,
-            status::text_of(certificate.expires)
+            text_of(certificate.expires)
         )),
         _ => Ok(identity),
     }))

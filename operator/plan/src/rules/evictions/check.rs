@@ -1,21 +1,22 @@
 //! The checks that any node of a cluster may be evicted. They are those of a rolling restart.
 
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::time::text_of;
+use ottla_model::view::Pod;
 use ottla_vocabulary::{NodeId, Timestamp};
-use serde_json::Value;
 
 use super::Obstacle;
+use crate::access;
 use crate::model::Cluster;
 use crate::question::{Inquiry, Members, ObservedPartition};
 use crate::rules::roll::{self, spare};
 use crate::rules::settling;
-use crate::{access, status, world};
 
 /// A node that the budget covers.
 pub(super) struct Covered<'a> {
     pub(super) id: NodeId,
     pub(super) name: &'a str,
-    pub(super) pod: Option<&'a Value>,
+    pub(super) pod: Option<Pod<'a>>,
 }
 
 /// The quorum and the partitions, as the brokers report them.
@@ -37,7 +38,7 @@ pub(super) fn all(
     let ends =
         nodes.iter().filter_map(|node| Some((settling::ends_at(node.pod?, cluster.settling_ms, now)?, node.name)));
     if let Some((end, pod)) = ends.max() {
-        let message = format!("DNS caches and load balancers have until {} to find pod {pod}", status::text_of(end));
+        let message = format!("DNS caches and load balancers have until {} to find pod {pod}", text_of(end));
         return Err(Obstacle { reason: "Settling", message, dispensable: None });
     }
     let reported = Reported::ask(cluster, inquiry)?;
@@ -49,7 +50,7 @@ pub(super) fn all(
 fn check_up(cluster: &Cluster, nodes: &[Covered<'_>], inquiry: &Inquiry<'_>) -> Result<(), Obstacle> {
     let mut down = nodes.iter().filter(|node| node.pod.is_none_or(|pod| roll::outage_of(node.name, pod).is_some()));
     let Some(first) = down.next() else { return Ok(()) };
-    let is_running = first.pod.is_some_and(|pod| !world::is_terminating(pod) && !roll::is_stuck(pod));
+    let is_running = first.pod.is_some_and(|pod| !pod.is_terminating() && !pod.is_stuck());
     // If no broker answers, no client is being served either.
     let is_needed = || is_running && Reported::ask(cluster, inquiry).is_ok_and(|reported| reported.needs(first.id));
     let dispensable = (down.next().is_none() && !is_needed()).then(|| first.name.to_owned());

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::{ObjectKind, names};
+use ottla_model::names;
 use ottla_vocabulary::NodeId;
 
 use super::{Departure, Removal};
@@ -13,7 +13,6 @@ use crate::plan::Wait;
 use crate::question::ObservedPartition;
 use crate::rules::reconfigure;
 use crate::upkeep::INTERNAL_TOPICS;
-use crate::world;
 
 impl Departure<'_> {
     /// Decides which brokers are cordoned and emptied. Returns those that must keep running.
@@ -47,8 +46,8 @@ impl Departure<'_> {
         removal.draining = draining;
         // An empty broker that is not cordoned could get a new topic while it stops.
         for (broker, pod) in self.leaving.iter().filter(|(id, _)| self.members.can_cordon && self.is_up(**id)) {
-            let found = self.inquiry.world.named(ObjectKind::Pod, pod);
-            let found = found.filter(|pod| world::is_ready(pod) && !world::is_terminating(pod));
+            let found = self.inquiry.world.pod(pod);
+            let found = found.filter(|pod| pod.is_up());
             if found.and_then(reconfigure::is_cordoned) == Some(false) && needed.insert(*broker) {
                 removal.waits.push(Wait::Removal(pod.clone(), "it takes no new partitions".to_owned()));
             }

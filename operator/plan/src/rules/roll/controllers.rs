@@ -1,7 +1,8 @@
 //! Lets controllers restart while brokers are down. A broker depends on the controllers to become ready, so their old
 //! configuration may be what keeps it down.
 
-use ottla_model::{ObjectKind, names};
+use ottla_model::names;
+use ottla_model::view::Pod;
 use ottla_vocabulary::Timestamp;
 
 use super::RECOVERY_MS;
@@ -9,7 +10,7 @@ use crate::access::{self, Access};
 use crate::model::{Cluster, Pool};
 use crate::plan::Wait;
 use crate::question::{Answer, Inquiry, Members, Question};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Returns whether the controllers may be the cause of a wait: it is for a broker without a vote that has been unready for
 /// longer than a start takes.
@@ -17,7 +18,7 @@ pub(super) fn may_cause(cluster: &Cluster, wait: &Wait, world: &World, now: Time
     let Wait::PodReady(name, _) = wait else { return false };
     let mut brokers = cluster.pools.iter().filter(|pool| !pool.is_controller).flat_map(|pool| &pool.nodes);
     brokers.any(|node| node.pod == *name)
-        && world.named(ObjectKind::Pod, name).is_some_and(|pod| world::down_since(pod).0 + RECOVERY_MS <= now.0)
+        && world.pod(name).is_some_and(|pod| pod.down_since().0 + RECOVERY_MS <= now.0)
 }
 
 /// Returns the state of the quorum, or the error. The controllers themselves are asked if no broker is ready. Returns
@@ -26,7 +27,7 @@ pub(super) fn quorum<'a>(cluster: &Cluster, inquiry: &Inquiry<'a>) -> Option<Res
     let (name, namespace, world) = (&cluster.name, &cluster.namespace, inquiry.world);
     let ready = |has_role: fn(&Pool) -> bool| {
         let nodes = cluster.pools.iter().filter(|pool| has_role(pool)).flat_map(|pool| &pool.nodes);
-        Vec::from_iter(nodes.filter(|node| world.named(ObjectKind::Pod, &node.pod).is_some_and(world::is_ready)))
+        Vec::from_iter(nodes.filter(|node| world.pod(&node.pod).is_some_and(Pod::is_ready)))
     };
     let controllers = ready(|pool| pool.is_controller);
     if controllers.is_empty() || !ready(|pool| pool.is_broker).is_empty() {

@@ -1,6 +1,5 @@
 //! The checks that a cluster can spare a node: it keeps its quorum, and each partition keeps enough replicas in sync.
 
-use ottla_model::ObjectKind;
 use ottla_vocabulary::{NodeId, Timestamp};
 
 use super::{Due, controllers};
@@ -9,7 +8,7 @@ use crate::model::Cluster;
 use crate::plan::Wait;
 use crate::question::{Inquiry, Members, ObservedPartition};
 use crate::rules::settling;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Checks that the cluster can spare a node during its restart. The error is the condition to wait for, unless `waits`
 /// already has it.
@@ -24,7 +23,7 @@ pub(super) fn check_availability(
     waits: &[Wait],
     inquiry: &Inquiry<'_>,
 ) -> Result<(), Option<Wait>> {
-    if !world::is_ready(next.pod) && !is_running {
+    if !next.pod.is_ready() && !is_running {
         return Ok(());
     }
     if !is_running && !waits.is_empty() {
@@ -56,10 +55,9 @@ pub(super) fn check_settled(
     now: Timestamp,
 ) -> Result<(), Option<Wait>> {
     let others = cluster.pools.iter().flat_map(|pool| &pool.nodes).filter(|node| node.id != next.node.id);
-    let ends = others.filter_map(|node| {
-        Some((settling::ends_at(world.named(ObjectKind::Pod, &node.pod)?, cluster.settling_ms, now)?, &node.pod))
-    });
-    match ends.max().filter(|_| world::is_ready(next.pod)) {
+    let ends = others
+        .filter_map(|node| Some((settling::ends_at(world.pod(&node.pod)?, cluster.settling_ms, now)?, &node.pod)));
+    match ends.max().filter(|_| next.pod.is_ready()) {
         Some((end, other)) => Err(Some(Wait::Settling(next.node.pod.clone(), other.clone(), end))),
         None => Ok(()),
     }

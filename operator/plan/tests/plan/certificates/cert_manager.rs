@@ -168,7 +168,7 @@ fn an_issuance_is_awaited_and_only_its_failure_gets_a_warning() {
 #[test]
 fn an_issuance_gets_a_warning_once_it_is_overdue() {
     let (mut namespace, mut kafka) = running(&[&Issuer::new()]);
-    let ago = |minutes: i64| ottla_plan::status::text_of(Timestamp(NOW.0 - minutes * 60_000));
+    let ago = |minutes: i64| ottla_model::time::text_of(Timestamp(NOW.0 - minutes * 60_000));
     let pending = |minutes| {
         let issuing = json!({"type": "Issuing", "status": "True", "lastTransitionTime": ago(minutes)});
         json!({"conditions": [issuing, {"type": "Ready", "status": "False", "message": "the request has changed"}]})

@@ -1,5 +1,7 @@
 //! The simulated API server: server-side apply, patches, deletions and garbage collection.
 
+use ottla_model::view::Meta;
+
 use super::*;
 
 impl Namespace {
@@ -163,9 +165,8 @@ impl Namespace {
     /// Removes the claims that were deleted while a pod used them, with all of their data.
     fn free_claims(&mut self, pod: &str) {
         let claims = self.world.of_kind(ObjectKind::PersistentVolumeClaim);
-        let deleted = claims.filter(|(name, claim)| {
-            ottla_model::names::is_claim_of(name, pod) && ottla_plan::world::is_terminating(claim)
-        });
+        let deleted = claims
+            .filter(|(name, claim)| ottla_model::names::is_claim_of(name, pod) && Meta::of(claim).is_terminating());
         let deleted: Vec<String> = deleted.map(|(name, _)| name.to_owned()).collect();
         if deleted.is_empty() {
             return;

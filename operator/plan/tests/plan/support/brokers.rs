@@ -1,5 +1,6 @@
 //! The simulated Kafka nodes: their settings, partitions, log directories and quorum.
 
+use ottla_model::view::{Meta, Pod};
 use ottla_plan::users::PasswordChange;
 
 use super::*;
@@ -114,7 +115,7 @@ impl Namespace {
     }
 
     pub(super) fn members(&self) -> Members {
-        let is_ready = |pod: &str| self.world.named(ObjectKind::Pod, pod).is_some_and(ottla_plan::world::is_ready);
+        let is_ready = |pod: &str| self.world.pod(pod).is_some_and(Pod::is_ready);
         let broker = |(id, pod): (&NodeId, &String)| ObservedBroker { id: *id, rack: None, is_fenced: !is_ready(pod) };
         Members {
             brokers: self.brokers.iter().map(broker).collect(),
@@ -149,7 +150,7 @@ impl Namespace {
 
     /// Registers brokers, adds voters, and completes partition moves.
     pub(super) fn take_part(&mut self) {
-        for (name, pod) in self.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| ottla_plan::world::is_ready(pod)) {
+        for (name, pod) in self.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| Pod::of(pod).is_ready()) {
             let Some(file) = self.files.get(name) else { continue };
             let Some(id) = file.get("node.id").and_then(|id| id.parse().ok()).map(NodeId) else { continue };
             let known = |pod: &String| file["controller.quorum.bootstrap.servers"].contains(&format!("{pod}."));
@@ -159,7 +160,7 @@ impl Namespace {
             if roles.contains("broker") {
                 self.brokers.insert(id, name.to_owned());
             }
-            let rests = self.retired.get_mut(ottla_plan::world::uid(pod)).filter(|passes| 0 < **passes);
+            let rests = self.retired.get_mut(Meta::of(pod).uid()).filter(|passes| 0 < **passes);
             if let Some(passes) = rests {
                 *passes -= 1;
             } else if roles.contains("controller") {

@@ -167,7 +167,7 @@ impl Namespace {
 
     /// Makes a pod ready from now on.
     pub fn make_ready(&mut self, pod: &str) {
-        let since = ottla_plan::status::text_of(self.now());
+        let since = ottla_model::time::text_of(self.now());
         let condition = json!({"type": "Ready", "status": "True", "lastTransitionTime": since});
         self.set_status(ObjectKind::Pod.named(pod), json!({"conditions": [condition]}));
     }

@@ -2,7 +2,7 @@
 //! a pause.
 
 use ottla_model::names;
-use ottla_plan::world;
+use ottla_model::view::{Meta, Pod};
 
 use super::*;
 
@@ -50,7 +50,7 @@ impl Strimzi {
         if let Some(annotations) = body["metadata"]["annotations"].as_object_mut() {
             annotations.retain(|key, _| !key.starts_with(names::OTTLA));
         }
-        let is_of_pool = world::label(&body, names::POOL_NAME).is_some();
+        let is_of_pool = Meta::of(&body).label(names::POOL_NAME).is_some();
         if is_of_pool {
             body["metadata"]["ownerReferences"] = json!([{"kind": "KafkaNodePool", "uid": "pool"}]);
         }
@@ -102,7 +102,7 @@ impl Strimzi {
                         self.namespace.world.insert(Object { key, body });
                         continue;
                     }
-                    Some(pod) if self.is_ottla_broken && world::has_our_labels(pod, "my-cluster") => {
+                    Some(pod) if self.is_ottla_broken && Meta::of(pod).has_our_labels("my-cluster") => {
                         json!({"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]})
                     }
                     Some(_) => json!({"conditions": [{"type": "Ready", "status": "True"}]}),
@@ -128,7 +128,7 @@ impl Strimzi {
             None => report(&mut self.kafka, &mut self.pools, &plan),
         }
         if let Some(Action::RestartPod { .. }) = plan.actions.first() {
-            let ready = self.namespace.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| world::is_ready(pod));
+            let ready = self.namespace.world.of_kind(ObjectKind::Pod).filter(|(_, pod)| Pod::of(pod).is_ready());
             assert_eq!(ready.count(), 4, "only one node is down at a time");
         }
         if self.is_running {
@@ -149,7 +149,7 @@ impl Strimzi {
     /// Returns the pods that run Ottla.
     pub fn adopted(&self) -> Vec<&str> {
         let pods = self.namespace.world.of_kind(ObjectKind::Pod);
-        pods.filter(|(_, pod)| world::has_our_labels(pod, "my-cluster")).map(|(name, _)| name).collect()
+        pods.filter(|(_, pod)| Meta::of(pod).has_our_labels("my-cluster")).map(|(name, _)| name).collect()
     }
 }
 
