@@ -123,8 +123,8 @@ pub fn unready(is_stalled: bool, reason: &str, message: &str) -> Vec<Value> {
 
 /// Returns the conditions of a resource, other than a Kafka, that only needs time.
 ///
-/// Strimzi sets `NotReady=True` on other kinds only after a failure. Argo CD therefore shows it as degraded whatever its
-/// reason, which fails a sync.
+/// Strimzi sets `NotReady=True` on other kinds only after a failure. Argo CD therefore shows it as degraded whatever
+/// its reason, which fails a sync.
 pub fn underway(reason: &str, message: &str) -> Vec<Value> {
     vec![with_status("NotReady", "Unknown", reason, message), for_kstatus(false, reason, message)]
 }
@@ -134,8 +134,8 @@ pub fn for_kstatus(is_stalled: bool, reason: &str, message: &str) -> Value {
     holding(if is_stalled { STALLED } else { RECONCILING }, reason, message)
 }
 
-/// Sets `lastTransitionTime` on conditions. One that the `old` status has with the same status, reason and message keeps
-/// its time, so that an unchanged status needs no write.
+/// Sets `lastTransitionTime` on conditions. One that the `old` status has with the same status, reason and message
+/// keeps its time, so that an unchanged status needs no write.
 pub fn dated(conditions: Vec<Value>, old: &Value, now: Timestamp) -> Value {
     let now = text_of(now);
     let same = |old: &Value, new: &Value| {

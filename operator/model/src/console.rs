@@ -1,4 +1,5 @@
-//! The console's user and topic, and the entries of the Secret through which the operator tells the console how to connect.
+//! The console's user and topic, and the entries of the Secret through which the operator tells the console how to
+//! connect.
 
 use std::collections::BTreeMap;
 

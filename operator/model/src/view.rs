@@ -1,8 +1,8 @@
 //! Typed, read-only views of observed objects.
 //!
 //! A view borrows a document and checks nothing: a field that is missing or has another type reads as absent, so an odd
-//! object never stops a plan. The view of each kind dereferences to [`Meta`]. Specs of custom resources are read through
-//! [`crate::document`] instead.
+//! object never stops a plan. The view of each kind dereferences to [`Meta`]. Specs of custom resources are read
+//! through [`crate::document`] instead.
 
 use core::ops::Deref;
 
@@ -181,8 +181,8 @@ impl<'a> Pod<'a> {
         Vec::from_iter(["reason", "message"].into_iter().filter_map(|field| cause[field].as_str())).join(": ")
     }
 
-    /// Returns whether the pod's node is not running: the pod cannot be scheduled, or its containers cannot start or keep
-    /// crashing. A node next to a broken sidecar still replicates and serves.
+    /// Returns whether the pod's node is not running: the pod cannot be scheduled, or its containers cannot start or
+    /// keep crashing. A node next to a broken sidecar still replicates and serves.
     pub fn is_stuck(self) -> bool {
         let is_running =
             self.containers().any(|one| one["name"] == names::CONTAINER && one["state"]["running"].is_object());

@@ -6,13 +6,15 @@
 use std::collections::BTreeMap;
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::finding::Findings;
 use ottla_model::names::{self, Keys};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::model::Spec;
 use crate::question::Inquiry;
-use crate::rules::{certificates, settling};
-use crate::upkeep;
+use crate::rules::{Pass, certificates, settling};
+use crate::{upkeep, validate};
 
 /// The entry of the Secret.
 pub(crate) const ENTRY: &str = "accepted.json";
@@ -56,4 +58,11 @@ pub(crate) fn recall(kafka: &Kafka, inquiry: &Inquiry<'_>) -> Option<(Kafka, Vec
     accepted.spec = record.spec;
     let pools = record.pools.into_iter().map(|(name, spec)| KafkaNodePool::new(kafka.namespace(), &name, spec));
     Some((accepted, pools.collect()))
+}
+
+/// Returns the resource as it was last accepted, with the result of validating it again.
+pub(crate) fn revalidate(pass: &Pass<'_>) -> Option<(Kafka, Spec, Findings)> {
+    let (accepted, pools) = recall(pass.kafka, pass.inquiry)?;
+    let (spec, findings) = validate::validate(&accepted, &Vec::from_iter(&pools), pass.world, pass.settings);
+    Some((accepted, spec?, findings))
 }

@@ -15,7 +15,7 @@ mod preview;
 
 use std::collections::BTreeMap;
 
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_crds::Kafka;
 use ottla_model::condition::PAUSED;
 use ottla_model::finding::Findings;
 use ottla_model::time::text_of;
@@ -27,12 +27,10 @@ pub(crate) use self::nodes::{FROM_STRIMZI, is_from_strimzi, keep_user};
 pub use self::preview::{Change, Preview, preview};
 
 use self::members::Member;
-use crate::difference;
 use crate::plan::{Action, Plan};
-use crate::question::Inquiry;
-use crate::rules::{hosts, racks};
-use crate::settings::Settings;
+use crate::rules::Pass;
 use crate::world::World;
+use crate::{difference, suspended};
 
 /// The user's request: `true`, a number of nodes, `false` or `confirm`.
 pub const ADOPT: &str = "ottla.io/adopt";
@@ -75,12 +73,8 @@ impl Report {
 
 /// The inputs of the rules in this module.
 struct Adoption<'a> {
-    kafka: &'a Kafka,
-    pools: &'a [&'a KafkaNodePool],
+    pass: Pass<'a>,
     members: Vec<Member<'a>>,
-    inquiry: &'a Inquiry<'a>,
-    settings: &'a Settings,
-    now: Timestamp,
 }
 
 /// Returns whether Strimzi runs the workers or servers of a resource, and so writes its status.
@@ -90,31 +84,25 @@ pub fn is_run_by_strimzi(world: &World) -> bool {
 }
 
 /// Plans for a cluster that Strimzi runs, or whose adoption is unfinished. Returns `None` for any other.
-pub(crate) fn plan(
-    kafka: &Kafka,
-    pools: &[&KafkaNodePool],
-    inquiry: &Inquiry<'_>,
-    settings: &Settings,
-    now: Timestamp,
-) -> Option<Plan> {
-    let (members, stage) = (members::of(kafka.name(), inquiry.world), kafka.annotation(STAGE));
+pub(crate) fn plan(pass: &Pass<'_>) -> Option<Plan> {
+    let Pass { kafka, world, .. } = *pass;
+    let (members, stage) = (members::of(kafka.name(), world), kafka.annotation(STAGE));
     // A recovery from volumes brings back only the voters, and leaves nothing to return to.
     let is_recovered = members.is_empty()
         && stage.is_none()
         && kafka.annotation(VOTERS).is_some()
         && kafka.annotation(names::PAUSE).is_none();
-    if inquiry.world.platform.machine().is_some() || (members.is_empty() && stage.is_none() && !is_recovered) {
+    if world.platform.machine().is_some() || (members.is_empty() && stage.is_none() && !is_recovered) {
         return None;
     }
-    let adoption = Adoption { kafka, pools, members, inquiry, settings, now };
+    let adoption = Adoption { pass: *pass, members };
     if is_recovered {
         return Some(adoption.confirm());
     }
     let mut plan = if stage == Some(CONFIRMED) { adoption.hand_over() } else { adoption.follow_request() };
     // A pod that was evicted needs these to start, whatever else is going on.
     let handled: Vec<_> = plan.actions.iter().map(Action::target).collect();
-    let racks = racks::decide(kafka.name(), inquiry, &mut Findings::default());
-    let facts = racks.into_iter().chain(hosts::decide(kafka.name(), inquiry, &mut Findings::default()));
+    let facts = suspended::tell_pods(pass).actions.into_iter();
     plan.actions.extend(facts.filter(|action| !handled.contains(&action.target())));
     Some(plan)
 }
@@ -127,7 +115,7 @@ impl Adoption<'_> {
         if self.has_stateful_sets() {
             return self.blocked(obstacles::STRIMZI_IS_BACK);
         }
-        let count = match self.kafka.annotation(ADOPT) {
+        let count = match self.pass.kafka.annotation(ADOPT) {
             None | Some("false") => Ok(0),
             Some("true" | "confirm") => Ok(usize::MAX),
             Some(text) => text.parse().map_err(|_| text),
@@ -136,7 +124,7 @@ impl Adoption<'_> {
             Ok(0) => self.give_back(),
             Ok(count) if self.has_paused() => self.take(count.min(self.members.len())),
             // Pausing again would roll the cluster back and forth for as long as a GitOps tool removes the pause.
-            Ok(_) if self.kafka.annotation(STAGE).is_some() => self.blocked(&format!(
+            Ok(_) if self.pass.kafka.annotation(STAGE).is_some() => self.blocked(&format!(
                 "{} was removed, so Strimzi takes the nodes back; set {ADOPT} to false before you begin again",
                 names::PAUSE
             )),
@@ -150,7 +138,7 @@ impl Adoption<'_> {
     /// Pauses Strimzi, unless there is an obstacle.
     fn begin(&self) -> Plan {
         let (rendered, mut findings) = self.render();
-        self.inquiry.withdraw_key_requests();
+        self.pass.inquiry.withdraw_key_requests();
         self.check_machines(rendered.map(|rendered| rendered.pods).unwrap_or_default(), &mut findings);
         self.check_rest(&mut findings);
         if !findings.refusals.is_empty() {
@@ -163,15 +151,15 @@ impl Adoption<'_> {
 
     /// Plans the next step towards a cluster whose first `count` nodes are Ottla's.
     fn take(&self, count: usize) -> Plan {
-        if Status::of(&self.kafka.status).condition(PAUSED).is_none() {
+        if Status::of(&self.pass.kafka.status).condition(PAUSED).is_none() {
             return self.moving("Adopting: waiting for Strimzi's operator to report that it has paused", Vec::new());
         }
         let (rendered, findings) = self.render();
         let Some(rendered) = rendered.filter(|_| findings.refusals.is_empty()) else {
-            self.inquiry.withdraw_key_requests();
+            self.pass.inquiry.withdraw_key_requests();
             return self.refused(&findings);
         };
-        let changes = difference::changes(&rendered.objects, self.inquiry.world);
+        let changes = difference::changes(&rendered.objects, self.pass.world);
         if !changes.actions.is_empty() || !changes.waits.is_empty() {
             return self.moving("Adopting: writing the configuration and the certificates", changes.actions);
         }
@@ -191,7 +179,7 @@ impl Adoption<'_> {
 
     /// Returns all nodes to Strimzi, and then removes every trace. It does not read the spec, which may be invalid.
     fn give_back(&self) -> Plan {
-        let has_begun = self.kafka.annotation(STAGE).is_some();
+        let has_begun = self.pass.kafka.annotation(STAGE).is_some();
         if self.has_paused() {
             if let Some(step) = self.exchange(&[]) {
                 let text = format!("Returning, {}: {}", self.share(), step.text);
@@ -214,30 +202,30 @@ impl Adoption<'_> {
     }
 
     fn is_confirming(&self) -> bool {
-        self.kafka.annotation(ADOPT) == Some("confirm")
+        self.pass.kafka.annotation(ADOPT) == Some("confirm")
     }
 
     /// Returns whether the operator has paused Strimzi.
     fn has_paused(&self) -> bool {
-        self.kafka.annotation(STAGE).is_some() && names::is_true(self.kafka.annotation(names::PAUSE))
+        self.pass.kafka.annotation(STAGE).is_some() && names::is_true(self.pass.kafka.annotation(names::PAUSE))
     }
 
     fn has_stateful_sets(&self) -> bool {
-        self.inquiry.world.stateful_sets_of(self.kafka.name()).next().is_some()
+        self.pass.world.stateful_sets_of(self.pass.kafka.name()).next().is_some()
     }
 
     /// Returns the static voters, unless the quorum is dynamic.
     fn voters(&self) -> Option<String> {
         let configured = || {
-            let properties = self.members.first()?.properties(self.inquiry.world)?;
+            let properties = self.members.first()?.properties(self.pass.world)?;
             properties.get("controller.quorum.voters").map(str::to_owned)
         };
-        configured().or_else(|| self.kafka.annotation(VOTERS).map(str::to_owned))
+        configured().or_else(|| self.pass.kafka.annotation(VOTERS).map(str::to_owned))
     }
 
     /// Returns the resource as the ordinary rules must see it: not paused, and entitled to Strimzi's objects.
     fn as_adopted(&self) -> Kafka {
-        let mut kafka = self.kafka.clone();
+        let mut kafka = self.pass.kafka.clone();
         let annotations = kafka.metadata.annotations.get_or_insert_default();
         annotations.remove(names::PAUSE);
         annotations.entry(names::ADOPT_CLAIMS.to_owned()).or_insert_with(|| "true".to_owned());
@@ -253,16 +241,16 @@ impl Adoption<'_> {
 
     fn annotate(&self, annotations: impl IntoIterator<Item = (&'static str, Option<String>)>) -> Plan {
         let report = Report { annotations: annotations.into_iter().collect(), leaves_status: true };
-        Plan { adoption: Some(report), status: self.kafka.status.clone(), ..Plan::default() }
+        Plan { adoption: Some(report), status: self.pass.kafka.status.clone(), ..Plan::default() }
     }
 
     fn moving(&self, text: &str, actions: Vec<Action>) -> Plan {
-        let again_at = Some(Timestamp(self.now.0 + POLL_MS));
+        let again_at = Some(Timestamp(self.pass.now.0 + POLL_MS));
         Plan { actions, again_at, ..self.annotate([(PROGRESS, Some(text.to_owned()))]) }
     }
 
     fn blocked(&self, why: &str) -> Plan {
-        let again_at = Some(Timestamp(self.now.0 + BLOCKED_MS));
+        let again_at = Some(Timestamp(self.pass.now.0 + BLOCKED_MS));
         Plan { again_at, ..self.annotate([(PROGRESS, Some(format!("Blocked: {why}")))]) }
     }
 

@@ -5,14 +5,12 @@ use std::collections::BTreeMap;
 
 use ottla_balance::{Capacity, Goal, Goals, Limits, Strategy};
 pub use ottla_config::emptied::{Emptied, KEY as EMPTIED_LOG_DIRS};
-use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::finding::Reason;
 use ottla_model::{ObjectKey, ObjectKind, quantity};
 use ottla_vocabulary::NodeId;
 
-use crate::model::{Cluster, Pool};
 use crate::settings::KeyPattern;
 use crate::upkeep;
-use crate::world::World;
 
 /// The entry of the balancer's ConfigMap with the warning about uneven load.
 pub const SKEW_KEY: &str = "skew.txt";
@@ -79,36 +77,6 @@ pub fn why_unsupported(goal: Goal) -> Option<String> {
     // In Cruise Control too, this goal does nothing without `topics.with.min.leaders.per.broker`, which gets a warning.
     let is_inert = goal == Goal::MinTopicLeadersPerBroker;
     (!goal.is_supported() && !is_inert).then(|| format!("{goal} is not supported; the other goals apply"))
-}
-
-/// Adds the capacities and directories of a cluster's brokers, and repeats the warning about uneven load.
-pub(crate) fn observe(cluster: &mut Cluster, world: &World, findings: &mut Findings) {
-    let balancing = &mut cluster.balancing;
-    for pool in cluster.pools.iter().filter(|pool| pool.is_broker) {
-        let common = balancing.common_capacity;
-        for node in &pool.nodes {
-            let capacity = balancing.capacities.entry(node.id).or_default();
-            capacity.bytes_in = capacity.bytes_in.or(common.bytes_in);
-            capacity.bytes_out = capacity.bytes_out.or(common.bytes_out);
-            capacity.cpu_micros = capacity.cpu_micros.or(common.cpu_micros).or_else(|| cpu_of(pool));
-            for id in pool.storage.volumes.iter().filter_map(|volume| volume.id) {
-                let path = cluster.platform.log_directory(&node.pod, Some(id), &node.id.to_string());
-                balancing.directories.insert((node.id, id), path);
-            }
-        }
-    }
-    let stored = world.config_map(&config_map(&cluster.name));
-    let stored = stored.filter(|stored| stored.is_owned_by(&cluster.owner.uid));
-    if let Some(message) = stored.and_then(|stored| stored.entry(SKEW_KEY)) {
-        findings.warn(&Subject::Kafka, Reason::UnevenLoad, message.to_owned());
-    }
-}
-
-/// Returns the CPU capacity of a pool's nodes: as in Strimzi, the request, or else the limit.
-fn cpu_of(pool: &Pool) -> Option<u64> {
-    let resources = pool.resources.as_ref()?;
-    let cpu = [&resources.requests, &resources.limits].into_iter().flatten().find_map(|all| all.get("cpu"))?;
-    cpu_micros(&cpu.0)
 }
 
 /// Converts a positive quantity of cores to microseconds per second.

@@ -13,10 +13,8 @@ use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 use crate::plan::{Action, Plan, Wait};
-use crate::question::Inquiry;
 use crate::render;
-use crate::rules::roll;
-use crate::settings::Settings;
+use crate::rules::{Pass, roll};
 use crate::status;
 use crate::suspended;
 use crate::validate;
@@ -67,17 +65,11 @@ pub(crate) fn is_dormant(cluster: &str, status: &Value, world: &World) -> bool {
 }
 
 /// Plans for a cluster that hibernates, or has not woken yet. Returns `None` for any other cluster.
-pub(crate) fn plan(
-    kafka: &Kafka,
-    pools: &[&KafkaNodePool],
-    inquiry: &Inquiry<'_>,
-    settings: &Settings,
-    now: Timestamp,
-) -> Option<Plan> {
-    let (name, world) = (kafka.name(), inquiry.world);
+pub(crate) fn plan(pass: &Pass<'_>) -> Option<Plan> {
+    let Pass { kafka, pools, world, now, .. } = *pass;
+    let name = kafka.name();
     let waking = decide_start(name, world);
-    let is_wanted =
-        read(kafka, pools, world) == Ok(true) && (!waking.is_empty() || suspended::is_deployed(kafka, inquiry));
+    let is_wanted = read(kafka, pools, world) == Ok(true) && (!waking.is_empty() || suspended::is_deployed(pass));
     let (phase, actions, waits) = match is_wanted {
         true => {
             let actions = decide_stop(name, world);
@@ -88,7 +80,7 @@ pub(crate) fn plan(
         false => (WAKING, waking, Vec::new()),
     };
     let mut findings = Findings::default();
-    let renewal = suspended::decide_renewal(kafka, inquiry, settings, now, &mut findings);
+    let renewal = suspended::renewal::decide(pass, &mut findings);
     let mut conditions = conditions(phase, &waits);
     let of_pool =
         |pool: &&KafkaNodePool| (pool.name().to_owned(), condition::with_conditions(pool, conditions.clone(), now));
@@ -97,7 +89,7 @@ pub(crate) fn plan(
     let mut status = condition::with_conditions(kafka, conditions, now);
     status["phase"] = json!(phase);
     status["readyBrokers"] = json!(format!("{}/0", status::count_brokers(name, None, world).0));
-    let mut plan = Plan { status, pool_statuses, waits, ..suspended::plan(kafka, inquiry, settings) };
+    let mut plan = suspended::serve(pass, Plan { status, pool_statuses, waits, ..Plan::default() });
     if phase == WAKING {
         // A cluster can be ready before an edit made during hibernation is applied, and scripts must wait for that.
         for status in plan.pool_statuses.values_mut().chain([&mut plan.status]) {
@@ -106,9 +98,11 @@ pub(crate) fn plan(
     }
     // Certificates come first, so that no pod starts with one that has expired meanwhile.
     if let Some(renewal) = renewal {
-        renewal.add_to(&mut plan, inquiry);
+        renewal.add_to(&mut plan, pass);
     }
     plan.actions.extend(actions);
+    // The pods that wake will lack their labels. The status already says why they are down.
+    suspended::follow_budget(pass, &mut plan);
     Some(plan)
 }
 
@@ -129,8 +123,8 @@ fn await_nodes(kafka: &Kafka, world: &World, now: Timestamp) -> Option<Wait> {
 }
 
 /// Warns if the annotation cannot be obeyed.
-pub(crate) fn warn(kafka: &Kafka, pools: &[&KafkaNodePool], world: &World, findings: &mut Findings) {
-    if let Err(why) = read(kafka, pools, world) {
+pub(crate) fn inspect(pass: &Pass<'_>, findings: &mut Findings) {
+    if let Err(why) = read(pass.kafka, pass.pools, pass.world) {
         findings.warn(&Subject::Kafka, Reason::InvalidAnnotation, format!("annotation {HIBERNATE}: {why}"));
     }
 }

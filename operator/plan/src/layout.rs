@@ -8,10 +8,10 @@ use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, condition, names};
-use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 use crate::plan::Plan;
+use crate::rules::Pass;
 use crate::validate::{self, has_role, replicas_of};
 use crate::world::World;
 
@@ -42,7 +42,8 @@ impl Layout {
     }
 
     /// Adds the statuses of the unused pools to a plan. They are ready, so that no deployment tool waits for them.
-    pub(crate) fn report(&self, kafka: &Kafka, plan: &mut Plan, now: Timestamp) {
+    pub(crate) fn report(&self, pass: &Pass<'_>, mut plan: Plan) -> Plan {
+        let Pass { kafka, now, .. } = *pass;
         for pool in &self.unused {
             let message = format!(
                 "KafkaNodePool {} has no nodes, because the annotation {} of Kafka {} is not enabled; enable it to \
@@ -57,6 +58,7 @@ impl Layout {
             status["nodeIds"] = json!([]);
             plan.pool_statuses.insert(pool.name().to_owned(), status);
         }
+        plan
     }
 }
 

@@ -5,25 +5,16 @@
 //!
 //! Reading order:
 //!
-//! - [`kafka`] is the whole pipeline on one page.
-//! - [`validate`] and [`model`] read the resources. `layout`, `outdated` and [`image`] interpret those
-//!   that were written for ZooKeeper, Kafka 3 or Strimzi's images.
-//! - [`parts`], [`surroundings`], `render` and [`inspect`] build and check the objects.
-//! - `ownership`, `difference` and `roll` decide what to apply and restart now.
-//! - `evictions` holds drains to the checks of a roll, and `settling` spaces both.
-//! - `failure_domains` warns of nodes that fail together, and `resizing` follows claims that grow.
-//! - `founding`, `removal`, `add_volume` and `remove_volume` handle the changes whose order matters most.
-//! - `lost_disks` replaces volumes that are gone, and [`upkeep`] lists the facts for healing and automatic rebalances.
-//!   `absences` handles nodes that stay down, and `refused_healing` heals a cluster whose resource is refused.
-//! - [`hibernation`] stops and wakes a whole cluster, and [`recovery`] brings a deleted one back from its volumes.
-//! - [`cruise_control`] holds the settings for rebalances.
-//! - `console` prepares a cluster for the web console.
-//! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
-//! - `addresses` finds the addresses for clients, and `hosts` those of machines for node ports.
-//! - `guards` keeps a listener from opening wider before the brokers protect it.
-//! - `certificates` issues certificates, and `ottla_model::window` decides when they may be renewed.
-//! - `status` builds the statuses. [`plan`] is the output, [`question`] lists the facts that it may need first, and
+//! - [`kafka`] chooses the part that plans for a cluster: [`adoption`], [`hibernation`], `suspended` or `running`.
+//! - [`validate`] reads the resources into the [`model`]. `layout`, `outdated` and [`image`] interpret those that were
+//!   written for ZooKeeper, Kafka 3 or Strimzi's images.
+//! - `running` is the whole pipeline on one page. It calls the [`rules`].
+//! - `render`, [`parts`], [`surroundings`] and [`inspect`] build and check the objects, and [`difference`] compares
+//!   them with the [`world`].
+//! - [`status`] builds the statuses. [`plan`] is the output, [`question`] lists the facts that it may need first, and
 //!   [`progress`] tracks its execution.
+//! - [`upkeep`] and [`cruise_control`] hold the facts and the settings for the balancer.
+//! - [`recovery`] brings a deleted cluster back from its volumes.
 //! - [`topics`], [`users`] and [`binding`] plan for one KafkaTopic, KafkaUser and KafkaAccess.
 //!
 //! ```
@@ -61,6 +52,7 @@ pub mod quotas;
 pub mod recovery;
 mod render;
 pub mod rules;
+mod running;
 pub mod settings;
 pub mod status;
 pub mod surroundings;

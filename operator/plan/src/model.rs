@@ -1,7 +1,8 @@
-//! The validated description of the wanted cluster. `validate` builds it, and the later stages read it instead of the
-//! resources.
+//! A cluster as its resources ask for it (`Spec`), and as the rules decide that it should be now (`Cluster`).
+//! `validate` builds the former, and the later stages read these instead of the resources.
 
 mod authority;
+mod cluster;
 mod console;
 mod copied_file;
 mod exposure;
@@ -14,7 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use ottla_model::ObjectKey;
 use ottla_model::names::Keys;
 use ottla_model::window::Window;
 use ottla_pki::{Carried, Role, Term};
@@ -23,7 +23,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use authority::{Authority, CertManager, KeyAlgorithm};
-pub use console::Console;
+pub(crate) use cluster::{Cluster, Listeners, Nodes, Restore};
+pub(crate) use console::Console;
 pub use copied_file::{CopiedFile, FileKind};
 pub use exposure::{Address, Entrance, Exposure, ListenerType};
 pub use founding::Founding;
@@ -32,103 +33,103 @@ pub use listener::{Advertised, Authentication, Listener, OwnCertificate};
 use crate::platform::Platform;
 use crate::settings::KeyPattern;
 
-/// A cluster.
-#[derive(Clone, Debug)]
-pub struct Cluster {
+/// The cluster that the resources ask for. No rule changes it.
+#[derive(Debug)]
+pub(crate) struct Spec {
     /// The name of its Kafka resource.
-    pub name: String,
+    pub(crate) name: String,
     /// The namespace of all its objects.
-    pub namespace: String,
+    pub(crate) namespace: String,
     /// The Kafka resource, which owns all objects, including those of pools. If a pool owned its nodes, deleting it
     /// would remove them before their data had been moved.
-    pub owner: OwnerReference,
+    pub(crate) owner: OwnerReference,
     /// The labels of the Kafka resource that its objects inherit.
-    pub inherited_labels: Keys,
+    pub(crate) inherited_labels: Keys,
     /// The Kafka cluster id.
-    pub cluster_id: Uuid,
+    pub(crate) cluster_id: Uuid,
     /// Whether claims created by Strimzi are adopted.
-    pub adopts_claims: bool,
+    pub(crate) adopts_claims: bool,
     /// Where its nodes run.
-    pub platform: Platform,
+    pub(crate) platform: Platform,
     /// The DNS domain of Kubernetes Services.
-    pub service_domain: String,
-    /// The pools, sorted by name.
-    pub pools: Vec<Pool>,
-    /// The running nodes of deleted pools. They hold data and votes until other nodes have taken over.
-    pub departing: Vec<Departing>,
-    /// The open listeners.
-    pub listeners: Vec<Listener>,
-    /// The listeners that stay closed until something arrives, such as addresses. Their Services and routes are already
-    /// created.
-    pub awaited: Vec<Listener>,
-    /// The wanted routes, and earlier ones that still exist.
-    pub routes: BTreeSet<ObjectKey>,
-    /// The authorization settings. Without them, every request is allowed.
-    pub authorization: Option<Authorization>,
-    /// The configuration that all nodes share.
-    pub config: BTreeMap<String, String>,
-    /// The keys of `config` that the user does not set, and whose values are derived from the number of brokers.
-    pub derived: BTreeSet<String>,
-    /// The number of replicas that every partition of `__consumer_offsets` is known to have.
-    pub offsets_copies: usize,
-    /// The number of replicas that every partition of `__transaction_state` is known to have.
-    pub transactions_copies: usize,
-    /// The number of replicas that every partition of `__share_group_state` is known to have.
-    pub share_copies: usize,
+    pub(crate) service_domain: String,
+    /// The keys of the configuration that the user does not set, and whose values are derived from the number of
+    /// brokers.
+    pub(crate) derived: BTreeSet<String>,
     /// The quotas of users that have none of their own.
-    pub default_quotas: crate::quotas::Quotas,
-    /// Whether brokers may have default quotas that the operator has set.
-    pub may_have_default_quotas: bool,
+    pub(crate) default_quotas: crate::quotas::Quotas,
     /// The web console's part, if it is enabled.
-    pub console: Option<Console>,
-    /// True if brokers may have the console's user.
-    pub may_have_console_user: bool,
-    /// True until the restore of a new cluster has finished.
-    pub is_restoring: bool,
+    pub(crate) console: Option<Console>,
     /// The image of every pod.
-    pub image: String,
+    pub(crate) image: String,
     /// The user's templates for cluster-wide objects.
-    pub templates: Templates,
+    pub(crate) templates: Templates,
     /// The source of the brokers' racks, if they have any.
-    pub rack: Option<Rack>,
+    pub(crate) rack: Option<Rack>,
     /// How many nodes may be down at once for maintenance.
-    pub nodes_down_max: i32,
-    /// The evictions that the disruption budget allows now.
-    pub evictions: crate::rules::evictions::Evictions,
+    pub(crate) nodes_down_max: i32,
     /// The time for which a node must have been ready before another one stops.
-    pub settling_ms: i64,
+    pub(crate) settling_ms: i64,
     /// The probe settings from the Kafka resource.
-    pub probes: Probes,
+    pub(crate) probes: Probes,
     /// The CA for nodes and the operator.
-    pub cluster_ca: Authority,
+    pub(crate) cluster_ca: Authority,
     /// The CA for users.
-    pub clients_ca: Authority,
+    pub(crate) clients_ca: Authority,
     /// The algorithm of new keys, if the resource names one.
-    pub key_algorithm: Option<KeyAlgorithm>,
-    /// The CA certificates that clients must trust, in PEM format.
-    pub trusted: Vec<String>,
+    pub(crate) key_algorithm: Option<KeyAlgorithm>,
     /// The windows in which certificates may be renewed. Empty means any time.
-    pub maintenance: Vec<Window>,
+    pub(crate) maintenance: Vec<Window>,
     /// The topic controller, if enabled.
-    pub topics: Option<TopicController>,
+    pub(crate) topics: Option<TopicController>,
     /// The user controller, if enabled.
-    pub users: Option<UserController>,
+    pub(crate) users: Option<UserController>,
     /// The log levels that are asked for.
-    pub logging: logging::Sections,
+    pub(crate) logging: logging::Sections,
     /// How the nodes name their metrics.
-    pub metrics: metrics::Naming,
-    /// The facts for healing and automatic rebalances.
-    pub upkeep: crate::upkeep::Upkeep,
-    /// The settings for rebalances.
-    pub balancing: crate::cruise_control::Balancing,
+    pub(crate) metrics: metrics::Naming,
     /// The fingerprint of the specs and labels of the resources.
-    pub asked_for: String,
+    pub(crate) asked_for: String,
     /// The serialized resources, kept in case a later version is refused.
-    pub record: Option<String>,
-    /// The record that nodes keep on their volumes. `None` leaves the stored one as it is.
-    pub recovery: Option<String>,
+    pub(crate) record: Option<String>,
+    /// True if leaving nodes are removed without moving their replicas.
+    pub(crate) skips_scale_down_check: bool,
     /// Whether and how the cluster is founded.
-    pub founding: Founding,
+    pub(crate) founding: Founding,
+    /// The parts that rules complete. Later rules read the results instead.
+    pub(crate) draft: Draft,
+}
+
+/// The parts of a [`Spec`] that depend on the state of the cluster.
+#[derive(Debug)]
+pub(crate) struct Draft {
+    /// The pools, sorted by name, with the nodes and volumes that have yet to leave.
+    pub(crate) pools: Vec<Pool>,
+    /// The listeners, without their addresses and certificates.
+    pub(crate) listeners: Vec<Listener>,
+    /// The authorization settings, without the contents of their files.
+    pub(crate) authorization: Option<Authorization>,
+    /// The configuration that all nodes share, without the settings for logs and metrics.
+    pub(crate) config: BTreeMap<String, String>,
+    /// The settings for healing and automatic rebalances, without the brokers.
+    pub(crate) upkeep: crate::upkeep::Upkeep,
+    /// The settings for rebalances, without the capacities and directories that follow from the pools.
+    pub(crate) balancing: crate::cruise_control::Balancing,
+}
+
+impl Spec {
+    /// Returns the settings of a CA.
+    pub(crate) fn authority(&self, role: Role) -> &Authority {
+        match role {
+            Role::Cluster => &self.cluster_ca,
+            Role::Clients => &self.clients_ca,
+        }
+    }
+
+    /// Returns whether nodes read the key for delegation tokens from the Secret of their pool.
+    pub(crate) fn has_token_key_file(&self) -> bool {
+        self.console.as_ref().is_some_and(|console| console.needs_token_key)
+    }
 }
 
 /// The source of a broker's rack.
@@ -382,55 +383,6 @@ pub struct UserController {
     pub has_external_ca: bool,
     /// The windows in which certificates may be renewed. Empty means any time.
     pub maintenance: Vec<Window>,
-}
-
-impl Cluster {
-    /// Returns the settings of a CA.
-    pub fn authority(&self, role: Role) -> &Authority {
-        match role {
-            Role::Cluster => &self.cluster_ca,
-            Role::Clients => &self.clients_ca,
-        }
-    }
-
-    /// Closes the listeners for which `is_open` returns false. Their Services and routes are kept, so that their
-    /// addresses survive.
-    pub(crate) fn keep_open(&mut self, mut is_open: impl FnMut(&mut Listener) -> bool) {
-        self.awaited.extend(self.listeners.extract_if(.., |listener| !is_open(listener)));
-    }
-
-    /// Returns the dynamic settings of all listeners, as broker configuration.
-    pub fn listener_settings(&self) -> BTreeMap<String, String> {
-        let of_listener = |listener: &Listener| {
-            let prefix = listener.prefix();
-            let settings = listener.settings.iter();
-            settings.map(|(key, value)| (format!("{prefix}{key}"), value.clone())).collect::<Vec<_>>()
-        };
-        self.listeners.iter().flat_map(of_listener).collect()
-    }
-
-    /// Returns whether any broker advertises an address that is not derived from its pod name.
-    pub fn has_own_addresses(&self) -> bool {
-        let has_own = |listener: &Listener| listener.kind != ListenerType::Internal || !listener.advertised.is_empty();
-        self.platform.machine().is_none() && self.listeners.iter().any(has_own)
-    }
-
-    /// Returns the number of brokers, including those that are leaving.
-    pub fn broker_count(&self) -> usize {
-        let departing = self.departing.iter().filter(|node| node.is_broker).count();
-        self.pools.iter().filter(|pool| pool.is_broker).map(|pool| pool.nodes.len()).sum::<usize>() + departing
-    }
-
-    /// Returns the number of controllers, including those that are leaving.
-    pub fn controller_count(&self) -> usize {
-        let departing = self.departing.iter().filter(|node| node.is_controller).count();
-        self.pools.iter().filter(|pool| pool.is_controller).map(|pool| pool.nodes.len()).sum::<usize>() + departing
-    }
-
-    /// Returns the number of nodes, including those that are leaving.
-    pub fn node_count(&self) -> usize {
-        self.pools.iter().map(|pool| pool.nodes.len()).sum::<usize>() + self.departing.len()
-    }
 }
 
 impl Storage {

@@ -330,8 +330,8 @@ impl Action {
         )
     }
 
-    /// Returns whether the action only [opens or closes the disruption budget](crate::rules::evictions), which changes nothing
-    /// for clients.
+    /// Returns whether the action only [opens or closes the disruption budget](crate::rules::evictions), which changes
+    /// nothing for clients.
     pub(crate) fn is_for_budget(&self) -> bool {
         match self {
             Action::Apply(object) => object.key.kind == ObjectKind::PodDisruptionBudget,

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use ottla_model::names;
 
-use crate::model::Cluster;
+use crate::model::Spec;
 
 /// The mount path of a pool's certificates. The whole Secret is mounted, because `subPath` mounts are never updated.
 pub(crate) const CERTIFICATES_PATH: &str = "/etc/ottla-certificates";
@@ -135,17 +135,17 @@ pub(crate) fn host_text(host: &str) -> String {
 }
 
 /// Returns the ports of a cluster's nodes that the machine has not assigned yet.
-pub(crate) fn missing_ports(cluster: &Cluster) -> BTreeSet<Socket> {
-    let Some(machine) = cluster.platform.machine() else { return BTreeSet::new() };
+pub(crate) fn missing_ports(spec: &Spec) -> BTreeSet<Socket> {
+    let Some(machine) = spec.platform.machine() else { return BTreeSet::new() };
     let mut sockets = BTreeSet::new();
-    for pool in &cluster.pools {
+    for pool in &spec.draft.pools {
         let mut ports = vec![names::METRICS_PORT];
         if pool.is_controller {
             ports.push(names::CONTROL_PLANE_PORT);
         }
         if pool.is_broker {
             ports.push(names::REPLICATION_PORT);
-            ports.extend(cluster.listeners.iter().map(|listener| listener.port));
+            ports.extend(spec.draft.listeners.iter().map(|listener| listener.port));
         }
         let of_node =
             |pod: &String| ports.iter().map(|port| Socket { pod: pod.clone(), port: *port }).collect::<Vec<_>>();

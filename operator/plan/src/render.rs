@@ -22,7 +22,6 @@ use k8s_openapi::api::core::v1::ServiceAccount;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_model::names::{self, Keys};
 use ottla_model::{Object, ObjectKind};
-use ottla_vocabulary::Timestamp;
 
 pub(crate) use certificate::render as certificate;
 pub(crate) use claim::templates as claim_templates;
@@ -36,38 +35,53 @@ pub(crate) use properties::{advertised_by, of_node as properties_of_node};
 pub(crate) use rack::awaited as awaited_rack;
 pub(crate) use secret::{authority, console_secret, operator_certificates, pool_certificates};
 
-use crate::model::{Cluster, Metadata};
+use crate::model::{Cluster, Metadata, Restore, Spec};
 use crate::parts::mark;
+use crate::rules::Pass;
 use crate::rules::certificates::Certificates;
-use crate::settings::Settings;
-use crate::world::World;
+use crate::rules::evictions::Budget;
+
+/// The results of rules that ConfigMaps and claims record for later plans.
+#[derive(Debug, Default)]
+pub(crate) struct Records {
+    /// The number of replicas that every partition of `__consumer_offsets`, `__transaction_state` and
+    /// `__share_group_state` is known to have.
+    pub(crate) copies: [usize; 3],
+    /// True if brokers may have default quotas that the operator has set.
+    pub(crate) may_have_default_quotas: bool,
+    /// The value of [`names::CONSOLE_USER`], if brokers may have the console's user.
+    pub(crate) console_user: Option<&'static str>,
+    pub(crate) restore: Restore,
+}
 
 /// Renders all wanted objects, in the order in which they are applied.
 pub(crate) fn objects(
+    pass: &Pass<'_>,
     cluster: &Cluster,
     certificates: &Certificates,
-    world: &World,
-    settings: &Settings,
-    now: Timestamp,
+    budget: &Budget,
+    records: &Records,
 ) -> Vec<Object> {
+    let Pass { world, settings, now, .. } = *pass;
     let carried = &certificates.carried;
-    let nodes = cluster.pools.iter().map(|pool| stateful_set::render(cluster, pool, carried, world, settings, now));
+    let nodes =
+        cluster.nodes.pools.iter().map(|pool| stateful_set::render(cluster, pool, carried, world, settings, now));
     let (sets, origins): (Vec<_>, Vec<_>) = nodes.unzip();
     let mut objects = vec![service_account(cluster)];
-    let pools = cluster.pools.iter().zip(&origins);
-    objects.extend(pools.map(|(pool, origin)| config_map::render(cluster, pool, origin, world)));
+    let pools = cluster.nodes.pools.iter().zip(&origins);
+    objects.extend(pools.map(|(pool, origin)| config_map::render(cluster, pool, origin, records, world)));
     objects.extend(certificates.secrets.iter().chain(&certificates.requests).cloned());
     objects.push(service::brokers(cluster));
     objects.push(service::bootstrap(cluster));
     objects.extend(exposure::objects(cluster));
     if settings.network_policies {
-        objects.push(network_policy::render(cluster, settings));
+        objects.push(network_policy::render(cluster, records.restore, settings));
     }
     if settings.disruption_budgets {
-        objects.push(disruption_budget::render(cluster));
+        objects.push(disruption_budget::render(cluster, &cluster.nodes, budget));
     }
-    for pool in &cluster.pools {
-        objects.extend(claim::existing(cluster, pool, world));
+    for pool in &cluster.nodes.pools {
+        objects.extend(claim::existing(cluster, pool, records.restore, world));
     }
     objects.extend(sets);
     objects.iter_mut().for_each(mark);
@@ -82,17 +96,17 @@ fn service_account(cluster: &Cluster) -> Object {
 
 /// Builds the metadata of an object. Template labels override inherited ones, and the operator's own labels override
 /// both.
-fn metadata(cluster: &Cluster, name: &str, labels: &Keys, template: &Metadata) -> ObjectMeta {
-    let mut all = cluster.inherited_labels.clone();
+fn metadata(spec: &Spec, name: &str, labels: &Keys, template: &Metadata) -> ObjectMeta {
+    let mut all = spec.inherited_labels.clone();
     all.extend(template.labels.clone());
-    all.extend(names::labels(&cluster.name));
+    all.extend(names::labels(&spec.name));
     all.extend(labels.clone());
     ObjectMeta {
         name: Some(name.to_owned()),
-        namespace: Some(cluster.namespace.clone()),
+        namespace: Some(spec.namespace.clone()),
         labels: Some(all),
         annotations: Some(template.annotations.clone()).filter(|annotations| !annotations.is_empty()),
-        owner_references: Some(vec![cluster.owner.clone()]),
+        owner_references: Some(vec![spec.owner.clone()]),
         ..ObjectMeta::default()
     }
 }

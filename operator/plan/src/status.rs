@@ -4,6 +4,7 @@
 //! is left to do.
 
 mod describe;
+mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,52 +20,83 @@ use serde_json::{Value, json};
 
 pub(crate) use self::describe::update_certificates;
 use self::describe::{describe, describe_pool};
+pub(crate) use self::upkeep::with_upkeep;
 use crate::hibernation;
 use crate::model::Cluster;
-use crate::plan::{Action, Wait};
+use crate::plan::{Action, Plan, Wait};
 use crate::progress::Failure;
+use crate::rules::evictions::Evictions;
+use crate::rules::{Pass, metadata_version};
+use crate::running::Decided;
 use crate::world::World;
 
 /// The reason for a write that the API server rejected. Strimzi uses the same name.
 pub const REFUSED: &str = "KubernetesClientException";
 
 /// The condition that announces a planned restart.
-pub(crate) const RESTARTING: &str = "Restarting";
+const RESTARTING: &str = "Restarting";
 /// The phase of a cluster that was ready until a node went down.
 const RECOVERING: &str = "Recovering";
 /// A restart that takes longer counts as an outage. Most take seconds; recovering large logs takes minutes.
 const RESTART_MS_MAX: i64 = 300_000;
 
 /// The inputs of a status.
-pub(crate) struct Report<'a> {
+struct Report<'a> {
     /// The resource, with its last status.
-    pub(crate) kafka: &'a Kafka,
+    kafka: &'a Kafka,
     /// The validated cluster, unless the resource is refused.
-    pub(crate) cluster: Option<&'a Cluster>,
+    cluster: Option<&'a Cluster>,
+    /// The evictions that it allows.
+    evictions: Option<&'a Evictions>,
     /// The refusals and warnings.
-    pub(crate) findings: &'a Findings,
+    findings: &'a Findings,
     /// The plan's actions, except for those that follow the state of the nodes in the disruption budget.
-    pub(crate) actions: Vec<&'a Action>,
+    actions: Vec<&'a Action>,
     /// The plan's waits.
-    pub(crate) waits: &'a [Wait],
+    waits: &'a [Wait],
     /// How many brokers are ready, and how many there should be.
-    pub(crate) brokers: (usize, usize),
+    brokers: (usize, usize),
     /// The nodes that are or were part of the cluster. The others have yet to join it.
-    pub(crate) joined: BTreeSet<NodeId>,
+    joined: BTreeSet<NodeId>,
     /// Whether each of those nodes that should run is ready.
-    pub(crate) are_nodes_up: bool,
+    are_nodes_up: bool,
     /// The time of deferred restarts.
-    pub(crate) restart_at: Option<Timestamp>,
+    restart_at: Option<Timestamp>,
     /// The cluster's `metadata.version`, if it is known.
-    pub(crate) metadata_version: Option<&'a str>,
+    metadata_version: Option<&'a str>,
     /// The operator's version.
-    pub(crate) operator_version: &'a str,
+    operator_version: &'a str,
     /// The timestamp for conditions that change.
-    pub(crate) now: Timestamp,
+    now: Timestamp,
+}
+
+/// Adds the statuses and the notes to a plan. `decided` is absent if the resource is refused.
+pub(crate) fn report(pass: &Pass<'_>, decided: Option<&Decided>, plan: Plan, mut findings: Findings) -> Plan {
+    let (Pass { kafka, world, .. }, cluster) = (*pass, decided.map(|decided| &decided.cluster));
+    let metadata_version = metadata_version::decide(pass, decided.is_some() && plan.is_at_rest(), &mut findings);
+    let joined = joined(kafka, cluster, world);
+    let report = Report {
+        kafka,
+        cluster,
+        evictions: decided.map(|decided| &decided.evictions),
+        findings: &findings,
+        actions: plan.actions.iter().filter(|action| !action.is_for_budget()).collect(),
+        waits: &plan.waits,
+        restart_at: plan.restart_at,
+        brokers: count_brokers(kafka.name(), cluster, world),
+        are_nodes_up: decided.is_none_or(|decided| are_nodes_up(decided, &joined, world)),
+        joined,
+        metadata_version,
+        operator_version: &pass.settings.operator_version,
+        now: pass.now,
+    };
+    let (status, pool_statuses) = (of_kafka(&report), of_pools(&report, pass.pools));
+    let notes = findings.notes.into_iter().map(|note| note.message).collect();
+    Plan { notes, refusals: findings.refusals, status, pool_statuses, ..plan }
 }
 
 /// Builds the status of the Kafka resource.
-pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
+fn of_kafka(report: &Report<'_>) -> Value {
     let old = &report.kafka.status;
     let mut status = old.as_object().cloned().unwrap_or_default();
     let trouble = trouble(report);
@@ -74,7 +106,7 @@ pub(crate) fn of_kafka(report: &Report<'_>) -> Value {
     conditions.extend(restarting(report));
     conditions.extend(postponed(report));
     conditions.extend(scaling(report));
-    conditions.extend(report.cluster.and_then(|cluster| cluster.evictions.condition(old, report.now)));
+    conditions.extend(report.evictions.and_then(|evictions| evictions.condition(old, report.now)));
     conditions.extend(updating_certificates(report).filter(|_| is_ready));
     let of_warnings = condition::warnings(&report.findings.warnings, &Subject::Kafka);
     let phase = phase(report, trouble);
@@ -126,30 +158,29 @@ fn phase(report: &Report<'_>, trouble: Option<&Trouble>) -> &'static str {
 pub(crate) fn count_brokers(name: &str, cluster: Option<&Cluster>, world: &World) -> (usize, usize) {
     let pods = Vec::from_iter(world.pods_of(name).map(|(_, pod)| pod).filter(|pod| pod.is_broker()));
     let ready = pods.iter().filter(|pod| pod.is_up()).count();
-    (ready, cluster.map_or(pods.len(), Cluster::broker_count))
+    (ready, cluster.map_or(pods.len(), |cluster| cluster.nodes.broker_count()))
 }
 
 /// Returns the current nodes that have been ready at least once since the resource was created.
-pub(crate) fn joined(kafka: &Kafka, cluster: Option<&Cluster>, world: &World) -> BTreeSet<NodeId> {
+fn joined(kafka: &Kafka, cluster: Option<&Cluster>, world: &World) -> BTreeSet<NodeId> {
     let known: Vec<i64> =
         kafka.status["registeredNodeIds"].as_array().into_iter().flatten().filter_map(Value::as_i64).collect();
-    let nodes = cluster.into_iter().flat_map(|cluster| &cluster.pools).flat_map(|pool| &pool.nodes);
+    let nodes = cluster.into_iter().flat_map(|cluster| cluster.nodes.iter());
     let is_ready = |pod: &str| world.pod(pod).is_some_and(Pod::is_ready);
     nodes.filter(|node| known.contains(&node.id.0.into()) || is_ready(&node.pod)).map(|node| node.id).collect()
 }
 
 /// Returns whether every node that has joined the cluster and should run is ready, except for emptied brokers.
-pub(crate) fn are_nodes_up(cluster: Option<&Cluster>, joined: &BTreeSet<NodeId>, world: &World) -> bool {
-    let pools = cluster.into_iter().flat_map(|cluster| &cluster.pools);
+fn are_nodes_up(decided: &Decided, joined: &BTreeSet<NodeId>, world: &World) -> bool {
+    let pools = decided.cluster.nodes.pools.iter();
     let mut nodes =
         pools.flat_map(|pool| pool.nodes.iter().take(pool.started)).filter(|node| joined.contains(&node.id));
-    let is_emptied = |pod: &str| cluster.is_some_and(|cluster| cluster.upkeep.is_emptied(pod));
-    nodes.all(|node| world.pod(&node.pod).is_some_and(Pod::is_up) || is_emptied(&node.pod))
+    nodes.all(|node| world.pod(&node.pod).is_some_and(Pod::is_up) || decided.upkeep.is_emptied(&node.pod))
 }
 
 /// Returns whether a wait is for a node that has yet to join the cluster, and that no client relies on.
 fn is_of_joining(report: &Report<'_>, wait: &Wait) -> bool {
-    let nodes = report.cluster.into_iter().flat_map(|cluster| &cluster.pools).flat_map(|pool| &pool.nodes);
+    let nodes = report.cluster.into_iter().flat_map(|cluster| cluster.nodes.iter());
     let mut awaited = nodes.filter(|node| Some(node.pod.as_str()) == wait.pod()).map(|node| node.id);
     awaited.next().is_some_and(|node| !report.joined.contains(&node))
 }
@@ -221,12 +252,12 @@ pub(crate) fn restart_deadline(status: &Value) -> Option<Timestamp> {
 }
 
 /// Returns the pod that the message of a [`RESTARTING`] condition names.
-pub(crate) fn restarted_pod(message: &str) -> Option<&str> {
+fn restarted_pod(message: &str) -> Option<&str> {
     message.split(':').next()
 }
 
 /// Builds the statuses of the pools, by name.
-pub(crate) fn of_pools(report: &Report<'_>, pools: &[&KafkaNodePool]) -> BTreeMap<String, Value> {
+fn of_pools(report: &Report<'_>, pools: &[&KafkaNodePool]) -> BTreeMap<String, Value> {
     let of_pool = |pool: &&KafkaNodePool| {
         let subject = Subject::Pool(pool.name().to_owned());
         let mut status = pool.status.as_object().cloned().unwrap_or_default();
@@ -241,7 +272,7 @@ pub(crate) fn of_pools(report: &Report<'_>, pools: &[&KafkaNodePool]) -> BTreeMa
             *observed = json!(pool.metadata.generation.unwrap_or(0));
         }
         let checked = report.cluster.and_then(|cluster| {
-            cluster.pools.iter().find(|checked| checked.name == pool.name()).map(|checked| (cluster, checked))
+            cluster.nodes.pools.iter().find(|checked| checked.name == pool.name()).map(|checked| (cluster, checked))
         });
         if let Some((cluster, checked)) = checked {
             describe_pool(cluster, checked, &mut status);
@@ -297,14 +328,14 @@ pub fn with_failures(planned: &Value, old: &Value, failures: &[Failure], now: Ti
     status
 }
 
-/// Returns why the cluster is not ready. Strimzi's health checks know `NotReady=True` on a Kafka that only needs time, so
-/// it is never [underway](condition::underway).
+/// Returns why the cluster is not ready. Strimzi's health checks know `NotReady=True` on a Kafka that only needs time,
+/// so it is never [underway](condition::underway).
 fn trouble(report: &Report<'_>) -> Option<Trouble> {
     if let Some(refused) = Trouble::of_refusals(&report.findings.refusals) {
         return Some(refused);
     }
     let is_awaited = report.waits.iter().any(|wait| matches!(wait, Wait::Address(..)));
-    let has_listener = is_awaited || report.cluster.is_some_and(|cluster| !cluster.listeners.is_empty());
+    let has_listener = is_awaited || report.cluster.is_some_and(|cluster| !cluster.listeners.open.is_empty());
     if !has_listener {
         let closed = report.findings.warnings.iter().filter(|finding| finding.reason == Reason::ListenerNotOpened);
         let message = closed.map(|finding| finding.message.as_str()).collect::<Vec<_>>().join("; ");

@@ -1,138 +1,102 @@
-//! Clusters whose resource is paused or refused. Their brokers keep running, and their topics and users are still served. The
-//! certificates of a refused or hibernating cluster are renewed by its [last accepted](crate::accepted) spec.
+//! Plans for clusters whose resource is paused or refused. Their brokers keep running, and their topics and users are
+//! still served. The rules that cannot wait follow the [last accepted](crate::accepted) spec.
 
-pub(crate) mod healing;
+mod healing;
+pub(crate) mod renewal;
 
 use ottla_crds::Kafka;
 use ottla_model::document::Document;
-use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::time::text_of;
+use ottla_model::finding::Findings;
 use ottla_model::view::Meta;
-use ottla_model::{ObjectKind, names};
-use ottla_pki::Certificate;
-use ottla_vocabulary::Timestamp;
-use serde_json::Value;
+use ottla_model::{ObjectKind, condition, names};
 
-use crate::accepted;
-use crate::access;
-use crate::difference;
-use crate::model::{Cluster, UserController};
-use crate::parts;
+use crate::model::UserController;
 use crate::plan::{Action, Plan};
-use crate::question::Inquiry;
-use crate::rules::certificates::{self, Certificates};
-use crate::rules::{addresses, console, hosts, ownership, racks, removal};
+use crate::rules::evictions::{self, Evictions};
+use crate::rules::{Pass, Steps, absences, controllers, hosts, racks, removal};
 use crate::settings::{KeyPattern, Settings};
-use crate::status;
-use crate::validate;
+use crate::{accepted, access, parts, render, status, validate};
 
-/// How long before expiry a refused cluster reports its certificates: the default of `renewalDays`.
-const NOTICE_MS: i64 = 30 * 24 * 60 * 60 * 1000;
-
-/// The certificates of a refused cluster, as its last accepted spec asks for them.
-pub(crate) struct Renewal {
-    cluster: Cluster,
-    certificates: Certificates,
+/// Plans for a cluster whose reconciliation is paused.
+pub(crate) fn plan_paused(pass: &Pass<'_>) -> Plan {
+    let plan = serve(pass, Plan { status: status::paused(pass.kafka, pass.now), ..Plan::default() });
+    report_budget(pass, plan)
 }
 
-/// Plans the certificates of a refused cluster. Returns `None` if no accepted spec is known, or if that is refused too.
-pub(crate) fn decide_renewal(
-    kafka: &Kafka,
-    inquiry: &Inquiry<'_>,
-    settings: &Settings,
-    now: Timestamp,
-    findings: &mut Findings,
-) -> Option<Renewal> {
-    if !is_deployed(kafka, inquiry) {
-        return None;
+/// Plans for a cluster whose resources are refused. The running cluster is left as it is, apart from its repairs.
+pub(crate) fn plan_refused(pass: &Pass<'_>, mut findings: Findings) -> Plan {
+    pass.inquiry.withdraw_key_requests();
+    let renewal = renewal::decide(pass, &mut findings);
+    if renewal.is_none() {
+        renewal::report_expiry(pass, &mut findings);
     }
-    let (accepted, pools) = accepted::recall(kafka, inquiry)?;
-    let (cluster, mut found) = validate::validate(&accepted, &Vec::from_iter(&pools), inquiry.world, settings);
-    let mut cluster = cluster?;
-    for (authority, field) in [(&mut cluster.cluster_ca, "clusterCa"), (&mut cluster.clients_ca, "clientsCa")] {
-        // The user may have stored a CA of their own already, which must not be overwritten.
-        authority.is_kept &= kafka.spec[field]["generateCertificateAuthority"] != false;
-        if authority.cert_manager.is_some() && kafka.spec[field]["type"] != accepted.spec[field]["type"] {
-            return None;
-        }
+    let healing = healing::decide(pass, &mut findings);
+    let mut plan = serve(pass, status::report(pass, None, Plan::default(), findings));
+    if let Some(renewal) = renewal {
+        renewal.add_to(&mut plan, pass);
     }
-    // Certificates list the addresses of listeners.
-    addresses::decide(&mut cluster, inquiry, now, &mut found);
-    let mut certificates = certificates::decide(&mut cluster, inquiry, now, &mut found);
-    if !found.refusals.is_empty() || !ownership::foreign(&cluster, &certificates.secrets, inquiry).is_empty() {
-        inquiry.withdraw_key_requests();
-        return None;
+    if let Some(healing) = healing {
+        healing.add_to(&mut plan, pass);
     }
-    findings
-        .warnings
-        .extend(found.warnings.into_iter().filter(|warning| warning.reason == Reason::CertificateAuthority));
-    cluster.trusted.clone_from(&certificates.authorities);
-    certificates.secrets.iter_mut().for_each(parts::mark);
-    Some(Renewal { cluster, certificates })
+    report_budget(pass, plan)
 }
 
-impl Renewal {
-    /// Adds the steps that write Secrets, record what pods have loaded, and tell the console. No pod is restarted.
-    pub(crate) fn add_to(self, plan: &mut Plan, inquiry: &Inquiry<'_>) {
-        let Renewal { mut cluster, certificates } = self;
-        let writes = difference::changes(&certificates.secrets, inquiry.world).actions;
-        let pending = writes.iter().map(Action::target).collect();
-        let loaded = certificates::loaded::decide(&cluster, &certificates, &pending, inquiry);
-        if !writes.is_empty() {
-            // `Progress` needs them to hold a certificate back when its key could not be written.
-            plan.objects = certificates.secrets;
-        }
-        plan.actions.extend(writes.into_iter().chain(loaded.actions));
-        plan.waits.extend(loaded.waits);
-        plan.issued = certificates.issued;
-        plan.again_at = certificates.due_at;
-        status::update_certificates(&mut plan.status, &cluster);
-        cluster.departing = removal::find_departing(&cluster, inquiry.world);
-        console::confirm_guard(&mut cluster, inquiry.world);
-        plan.console = console::republish(&cluster, inquiry);
+/// Adds the parts that an existing cluster needs in any state: the labels and annotations without which pods do not
+/// start, the access to its brokers, and its topic and user controllers.
+pub(crate) fn serve(pass: &Pass<'_>, mut plan: Plan) -> Plan {
+    if !is_deployed(pass) {
+        return plan;
     }
-}
-
-/// Adds a refusal if the cluster's certificates expire soon. It is for a cluster that has no [`Renewal`].
-pub(crate) fn report_expiry(kafka: &Kafka, inquiry: &Inquiry<'_>, now: Timestamp, findings: &mut Findings) {
-    if inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name())).is_none() {
-        return;
-    }
-    let [_, name] = names::authority(kafka.name(), ottla_pki::Role::Cluster);
-    let secret = certificates::stored(inquiry, &name).and_then(Result::ok);
-    let chain = secret.and_then(|secret| Certificate::read_all(secret.data.get(names::TRUSTSTORE)?).ok());
-    if let Some(first) = chain.unwrap_or_default().first().filter(|first| first.expires.0 - NOTICE_MS <= now.0) {
-        let message = format!(
-            "no certificate is renewed until the resource is corrected, and the one in Secret {name} expires at {}",
-            text_of(first.expires)
-        );
-        findings.refuse_as(&Subject::Kafka, Reason::CertificateAuthority, message);
-    }
-}
-
-/// Returns a plan that sets only the labels and annotations that pods need to start. If the cluster exists, the plan
-/// includes the access to its brokers and its topic and user controllers.
-pub(crate) fn plan(kafka: &Kafka, inquiry: &Inquiry<'_>, settings: &Settings) -> Plan {
-    if !is_deployed(kafka, inquiry) {
-        return Plan::default();
-    }
+    let Pass { kafka, inquiry, settings, .. } = *pass;
     let accepted = accepted::recall(kafka, inquiry).map(|(accepted, _)| accepted);
     let in_force = accepted.as_ref().unwrap_or(kafka);
     let document = Document::new("spec", &in_force.spec);
-    let mut actions = racks::decide(kafka.name(), inquiry, &mut Findings::default());
-    actions.extend(hosts::decide(kafka.name(), inquiry, &mut Findings::default()));
-    Plan {
-        actions,
-        access: Some(access::to_cluster(kafka.name(), kafka.namespace(), inquiry)),
-        topics: validate::topics(in_force, &document.place(), settings, &mut Findings::default()),
-        users: users(kafka, accepted.as_ref(), settings),
-        ..Plan::default()
-    }
+    let topics = validate::topics(in_force, &document.place(), settings, &mut Findings::default());
+    let (topics, users) = controllers::decide(pass, topics, users(kafka, accepted.as_ref(), settings));
+    plan.append(tell_pods(pass));
+    Plan { access: Some(access::to_cluster(kafka.name(), kafka.namespace(), inquiry)), topics, users, ..plan }
+}
+
+/// Tells pods their racks and the addresses of their machines, which an evicted pod needs to start.
+pub(crate) fn tell_pods(pass: &Pass<'_>) -> Steps {
+    let unreported = &mut Findings::default();
+    Steps::from_iter([racks::decide(pass, unreported), hosts::decide(pass, unreported)])
+}
+
+/// Keeps the disruption budget current, by the last accepted spec. It would otherwise stay closed after the first
+/// eviction, and cover no new pod. Only the nodes of that spec matter, so it may be refused too, for example for a
+/// Secret that has gone missing.
+pub(crate) fn follow_budget(pass: &Pass<'_>, plan: &mut Plan) -> Option<Evictions> {
+    let name = pass.kafka.name();
+    let present = pass.world.named(ObjectKind::PodDisruptionBudget, &names::component(name)).map(Meta::of);
+    let present = present.filter(|budget| budget.has_our_labels(name) && is_deployed(pass))?;
+    let (_, spec, mut unreported) = accepted::revalidate(pass)?;
+    let nodes = removal::present(&spec, pass.world);
+    let (upkeep, _) = absences::decide(pass, &spec, &nodes, &mut unreported);
+    let (budget, labelling) = evictions::decide(pass, &spec, &nodes, &upkeep, &mut unreported);
+    let mut steps = labelling.unless_restarting(&plan.actions);
+    steps.actions.append(&mut plan.actions);
+    let mut wanted = render::disruption_budget(&spec, &nodes, &budget);
+    parts::mark(&mut wanted);
+    // Users pause a cluster to edit its objects, so their changes stay until another budget is needed.
+    let is_other = Meta::of(&wanted.body).annotation(names::APPLIED) != present.annotation(names::APPLIED);
+    steps.actions.extend((is_other && budget.evictions != Evictions::Fixed).then_some(Action::Apply(wanted)));
+    plan.append(steps);
+    Some(budget.evictions)
+}
+
+/// Follows the budget, and adds the condition that says why drains wait.
+fn report_budget(pass: &Pass<'_>, mut plan: Plan) -> Plan {
+    let old = &pass.kafka.status;
+    let blocked = follow_budget(pass, &mut plan).and_then(|evictions| evictions.condition(old, pass.now));
+    condition::append(&mut plan.status, blocked, old, pass.now);
+    plan
 }
 
 /// Returns whether this operator has created the bootstrap Service for this very resource.
-pub(crate) fn is_deployed(kafka: &Kafka, inquiry: &Inquiry<'_>) -> bool {
-    let service = inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name()));
+pub(crate) fn is_deployed(pass: &Pass<'_>) -> bool {
+    let kafka = pass.kafka;
+    let service = pass.world.named(ObjectKind::Service, &names::bootstrap_service(kafka.name()));
     let uid = kafka.metadata.uid.as_deref().unwrap_or_default();
     // Strimzi's Service has the same name and the same owner.
     service
@@ -158,9 +122,9 @@ fn users(kafka: &Kafka, accepted: Option<&Kafka>, settings: &Settings) -> Option
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Action, Answer, World, plan_kafka};
+    use crate::{Answer, World, plan_kafka};
     use ottla_pki::PrivateKey;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     fn kafka(replicas: &Value) -> Kafka {
         let listener = json!({"name": "plain", "port": 9092, "type": "internal", "tls": false});

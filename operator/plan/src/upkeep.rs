@@ -6,17 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::time::text_of;
-use ottla_model::view::{Condition, Pod, Status};
 use ottla_model::window::{self, Window};
 use ottla_vocabulary::{NodeId, Timestamp};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::model::Cluster;
-use crate::plan::Wait;
-use crate::rules::roll::RestartReason;
-use crate::status;
 use crate::world::World;
 
 /// Annotation that users set on a cluster: `automatic`, `propose` or `off`.
@@ -197,52 +190,6 @@ pub fn outage<'a>(brokers: impl Iterator<Item = (Option<&'a str>, bool)>) -> Opt
     }
     let whole = racks.iter().find_map(|(rack, (absent, all))| rack.filter(|_| 1 < *absent && absent == all))?;
     Some(format!("all brokers of rack {whole} are down"))
-}
-
-/// Lists the brokers of a cluster, and repeats the warnings of healing.
-pub(crate) fn observe(cluster: &mut Cluster, world: &World, findings: &mut Findings) {
-    let pools = cluster.pools.iter().filter(|pool| pool.is_broker);
-    let of_pools = pools.flat_map(|pool| {
-        pool.nodes.iter().enumerate().map(move |(place, node)| (node.id, &node.pod, pool.wanted <= place))
-    });
-    let departing = cluster.departing.iter().filter(|node| node.is_broker).map(|node| (node.id, &node.pod, true));
-    let broker = |(id, pod, is_leaving): (NodeId, &String, bool)| {
-        let found = world.pod(pod);
-        let is_ready = found.is_some_and(Pod::is_up);
-        (id, Broker { pod: pod.clone(), is_ready, is_leaving, ..Broker::default() })
-    };
-    cluster.upkeep.brokers = of_pools.chain(departing).map(broker).collect();
-    cluster.upkeep.maintenance.clone_from(&cluster.maintenance);
-    cluster.upkeep.shares_disk = cluster.platform.machine().is_some();
-    let warnings = entry(&cluster.upkeep, WARNINGS_KEY, world).unwrap_or_default();
-    for message in warnings.as_array().into_iter().flatten().filter_map(Value::as_str) {
-        findings.warn(&Subject::Kafka, Reason::Healing, message.to_owned());
-    }
-}
-
-/// Adds `autoRebalance` to a cluster's new status, and the restart that is running or waiting to `upkeep`.
-pub(crate) fn conclude(
-    mut upkeep: Upkeep,
-    status: &mut Value,
-    waits: &[Wait],
-    world: &World,
-    now: Timestamp,
-) -> Upkeep {
-    upkeep.awaited_partition = waits
-        .iter()
-        .find_map(|wait| if let Wait::InSync(_, partition) = wait { Some(partition.clone()) } else { None });
-    let restart = Status::of(status).condition(status::RESTARTING);
-    let restart = restart.filter(|condition| condition.reason() != RestartReason::VolumeLost.name());
-    let pod = restart.and_then(Condition::message).and_then(status::restarted_pod);
-    upkeep.is_rolling = restart.is_some() || waits.iter().any(|wait| matches!(wait, Wait::Settling(..)));
-    upkeep.restarting = upkeep.brokers.iter().find(|(_, broker)| Some(broker.pod.as_str()) == pod).map(|(id, _)| *id);
-    upkeep.has_been_ready = Status::of(status).has_been_ready();
-    let before = status.as_object_mut().and_then(|status| status.remove("autoRebalance"));
-    if !upkeep.modes.is_empty() {
-        let idle = || json!({"state": "Idle", "lastTransitionTime": text_of(now)});
-        status["autoRebalance"] = entry(&upkeep, STATUS_KEY, world).or(before).unwrap_or_else(idle);
-    }
-    upkeep
 }
 
 /// Returns an entry of the healing ConfigMap, unless that is left over from an earlier cluster of the same name.

@@ -1,4 +1,4 @@
-//! Turns the user's resources into a validated [`Cluster`] and a list of findings.
+//! Turns the user's resources into a validated `Spec` and a list of findings.
 //!
 //! The schema is checked first, so the later rules find each field absent or of the right type. After a refusal nothing
 //! is written, and a running cluster is left as it is. Fields that no rule has read become warnings with their paths,
@@ -28,7 +28,7 @@ pub mod unread;
 mod upkeep;
 mod users;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use ottla_crds::{CustomResource, Fault, Kafka, KafkaNodePool, Kind, Path, Problem};
@@ -50,7 +50,7 @@ pub(crate) use users::read as users;
 
 use crate::accepted;
 use crate::image::Image;
-use crate::model::{Cluster, Listener, TopicController};
+use crate::model::{Draft, Listener, Spec, TopicController};
 use crate::rules::{founding, metadata_version, ownership};
 use crate::settings::{Settings, WATCHED_NAMESPACES};
 use crate::world::World;
@@ -64,14 +64,14 @@ pub(crate) const METADATA_VERSION: &str = "4.4";
 
 /// Validates a Kafka resource and its pools against each other and against the world.
 ///
-/// A cluster may be returned despite refusals, so that later checks can report further errors. It must not be acted on
+/// A spec may be returned despite refusals, so that later checks can report further errors. It must not be acted on
 /// then.
 pub(crate) fn validate(
     kafka: &Kafka,
     pools: &[&KafkaNodePool],
     world: &World,
     settings: &Settings,
-) -> (Option<Cluster>, Findings) {
+) -> (Option<Spec>, Findings) {
     let mut findings = Findings::default();
     check_schema(kafka, Kind::Kafka, &Subject::Kafka, &mut findings);
     for pool in pools {
@@ -81,22 +81,22 @@ pub(crate) fn validate(
         return (None, findings);
     }
     let document = Document::new("spec", &kafka.spec);
-    let mut cluster = read(kafka, pools, &document.place(), world, settings, &mut findings);
+    let mut spec = read(kafka, pools, &document.place(), world, settings, &mut findings);
     // If reading ended early, unread fields mean nothing.
-    if let Some(cluster) = &mut cluster {
-        crate::adoption::keep_user(cluster, world, settings);
-        providers::declare(cluster, &mut findings);
-        cluster.console = crate::rules::console::read(kafka, cluster, settings, &mut findings);
+    if let Some(spec) = &mut spec {
+        crate::adoption::keep_user(&mut spec.draft.pools, world, settings);
+        providers::declare(&mut spec.draft, &mut findings);
+        spec.console = crate::rules::console::read(kafka, spec, settings, &mut findings);
         annotations::warn(kafka, pools, world, &mut findings);
         unread::report(&document, &Subject::Kafka, &mut findings);
         if !settings.network_policies {
-            listeners::warn_of_ignored_peers(&cluster.listeners, &mut findings);
+            listeners::warn_of_ignored_peers(&spec.draft.listeners, &mut findings);
         }
         if world.platform.machine().is_some() {
             machine::warn(kafka, pools, &mut findings);
         }
     }
-    (cluster, findings)
+    (spec, findings)
 }
 
 /// Returns the number of listeners that a resource declares, whether or not they can be opened.
@@ -168,7 +168,7 @@ fn read(
     world: &World,
     settings: &Settings,
     findings: &mut Findings,
-) -> Option<Cluster> {
+) -> Option<Spec> {
     let (name, part) = (kafka.name().to_owned(), kafka_part(spec, findings)?);
     let template = part.field("template").enter();
     nodes::check(kafka, pools, &part, findings).then_some(())?;
@@ -181,7 +181,7 @@ fn read(
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let config = shared_config(&name, spec, broker_count, &mut listeners, world, findings);
     check_versions(kafka, &part, world, findings);
-    Some(Cluster {
+    Some(Spec {
         namespace: kafka.namespace().to_owned(),
         owner: owner(&kafka.metadata, Kind::Kafka),
         inherited_labels: inherited(&kafka.metadata, settings),
@@ -189,44 +189,35 @@ fn read(
         adopts_claims: kafka.annotation(names::ADOPT_CLAIMS).is_some(),
         platform: world.platform.clone(),
         service_domain: settings.service_domain.clone(),
-        listeners,
-        awaited: Vec::new(),
-        routes: BTreeSet::new(),
-        authorization,
-        config,
         derived: config::derived(&part.field("config")),
-        offsets_copies: 0,
-        transactions_copies: 0,
-        share_copies: 0,
         default_quotas: crate::quotas::read_defaults(&part.field("quotas"), findings),
-        may_have_default_quotas: false,
         console: None,
-        may_have_console_user: false,
-        is_restoring: false,
         image: image(&part, settings, findings),
         templates: template::of_cluster(&template, &listeners::types(&part), findings),
         rack: rack::read(&part.field("rack"), &Subject::Kafka, findings),
         nodes_down_max: template::nodes_down_max(&template),
-        evictions: crate::rules::evictions::Evictions::Fixed,
         settling_ms: crate::rules::settling::read_ms(kafka, world, settings, findings),
         probes: template::probes(&part, &Subject::Kafka, findings),
         cluster_ca: authority::read(&spec.field("clusterCa"), findings),
         clients_ca: authority::read(&spec.field("clientsCa"), findings),
         key_algorithm: authority::key_algorithm(kafka, findings),
-        trusted: Vec::new(),
         maintenance: authority::maintenance(&spec.field("maintenanceTimeWindows"), findings),
         topics: topics(kafka, spec, settings, findings),
         users: users(kafka, spec, settings, findings),
-        upkeep: upkeep::read(kafka, spec, findings),
         logging: crate::rules::logging::read(spec),
         metrics: crate::rules::metrics::read(&part),
-        balancing: cruise_control::read(&spec.field("cruiseControl"), findings),
+        draft: Draft {
+            pools,
+            listeners,
+            authorization,
+            config,
+            upkeep: upkeep::read(kafka, spec, findings),
+            balancing: cruise_control::read(&spec.field("cruiseControl"), findings),
+        },
         asked_for,
         record,
-        recovery: None,
+        skips_scale_down_check: kafka.annotation(names::SKIP_SCALE_DOWN_CHECK) == Some("true"),
         founding,
-        pools,
-        departing: Vec::new(),
         name,
     })
 }

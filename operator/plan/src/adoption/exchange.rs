@@ -77,9 +77,11 @@ impl Adoption<'_> {
         if let Some(wait) = self.members.iter().find_map(outage).filter(|_| !is_failing) {
             return Err(wait.to_string());
         }
-        let (pod, access) =
-            (member.name.to_owned(), access::to_cluster(self.kafka.name(), self.kafka.namespace(), self.inquiry));
-        let answers = self.inquiry.members(access.clone()).zip(self.inquiry.partitions(access));
+        let (pod, access) = (
+            member.name.to_owned(),
+            access::to_cluster(self.pass.kafka.name(), self.pass.kafka.namespace(), self.pass.inquiry),
+        );
+        let answers = self.pass.inquiry.members(access.clone()).zip(self.pass.inquiry.partitions(access));
         let (quorum, partitions) = match answers.ok_or("asking the brokers")? {
             (Ok(quorum), Ok(partitions)) => (quorum, partitions),
             _ if is_failing => return Ok(()),
@@ -99,10 +101,11 @@ impl Adoption<'_> {
         if let Some(partition) = partitions.iter().find(|partition| !is_safe(partition)) {
             return Err(Wait::InSync(pod, partition.name.clone()).to_string());
         }
-        let settling_ms = settling::read_ms(self.kafka, self.inquiry.world, self.settings, &mut Findings::default());
+        let settling_ms =
+            settling::read_ms(self.pass.kafka, self.pass.world, self.pass.settings, &mut Findings::default());
         let others = self.members.iter().filter(|other| other.id != member.id && !is_failing);
-        let ends = others.filter_map(|other| Some((settling::ends_at(other.pod?, settling_ms, self.now)?, other.name)));
-        ends.max().map_or(Ok(()), |(end, other)| Err(Wait::Settling(pod, other.to_owned(), end).to_string()))
+        let last = settling::last_to_settle(others.map(|other| other.name), settling_ms, &self.pass);
+        last.map_or(Ok(()), |(end, other)| Err(Wait::Settling(pod, other.to_owned(), end).to_string()))
     }
 }
 

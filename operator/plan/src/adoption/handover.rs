@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 
 use super::{Adoption, POLL_MS, PROGRESS, Report, STAGE, VOTERS, members, nodes, obstacles};
 use crate::plan::{Action, Plan};
+use crate::rules::Pass;
 
 /// Strimzi's Deployments whose work Ottla's operator and brokers do.
 const COMPONENTS: [&str; 3] = ["entity-operator", "kafka-exporter", "cruise-control"];
@@ -16,7 +17,7 @@ const COMPONENTS: [&str; 3] = ["entity-operator", "kafka-exporter", "cruise-cont
 impl<'a> Adoption<'a> {
     /// Plans the next step of a confirmed adoption.
     pub(super) fn hand_over(&self) -> Plan {
-        let sets = self.inquiry.world.pod_sets(self.kafka.name());
+        let sets = self.pass.world.pod_sets(self.pass.kafka.name());
         if self.members.iter().any(|member| !members::is_ottla(member.entry)) {
             return self.blocked(obstacles::STRIMZI_IS_BACK);
         }
@@ -33,7 +34,7 @@ impl<'a> Adoption<'a> {
             return self.moving("Confirming: removing what only Strimzi needed", actions);
         }
         // Two user operators could give a new user two passwords.
-        if let Some((pod, _)) = self.inquiry.world.pods().find(|(_, pod)| self.is_of_component(**pod)) {
+        if let Some((pod, _)) = self.pass.world.pods().find(|(_, pod)| self.is_of_component(**pod)) {
             return self.moving(&format!("Confirming: waiting for pod {pod} to stop"), Vec::new());
         }
         if sets.is_empty() {
@@ -51,14 +52,14 @@ impl<'a> Adoption<'a> {
     /// Removes the Kafka version from the pods. Without it Strimzi refuses to restart them, even if its pause is lost.
     fn lock_out(&self) -> Vec<Action> {
         let annotation = obstacles::VERSION;
-        let pods = self.inquiry.world.pods();
+        let pods = self.pass.world.pods();
         let pods = pods.filter(|(_, pod)| members::is_ottla(*pod) && pod.annotation(annotation).is_some());
         pods.map(|(name, _)| Action::Annotate { key: ObjectKind::Pod.named(name), annotation, value: None }).collect()
     }
 
     /// Returns Strimzi's objects that are deleted: its other components, and the configurations and keys of its nodes.
     pub(super) fn superseded(&self) -> Vec<(ObjectKey, &'a Value)> {
-        let cluster = self.kafka.name();
+        let cluster = self.pass.kafka.name();
         let mut keys = COMPONENTS.map(|name| ObjectKind::Deployment.named(format!("{cluster}-{name}"))).to_vec();
         keys.extend(nodes::CLIENTS.map(|name| ObjectKind::Secret.named(format!("{cluster}-{name}-certs"))));
         keys.push(ObjectKind::Secret.named(format!("{cluster}-trustbundle")));
@@ -66,27 +67,27 @@ impl<'a> Adoption<'a> {
         for member in &self.members {
             keys.extend([ObjectKind::ConfigMap, ObjectKind::Secret].map(|kind| kind.named(member.name)));
         }
-        let others = self.inquiry.world.iter().filter(|(key, body)| {
+        let others = self.pass.world.iter().filter(|(key, body)| {
             !matches!(key.kind, ObjectKind::Pod | ObjectKind::PersistentVolumeClaim)
                 && self.is_of_component(Meta::of(body))
         });
         keys.extend(others.map(|(key, _)| key.clone()));
         keys.sort();
         keys.dedup();
-        let found = keys.into_iter().filter_map(|key| self.inquiry.object(&key).map(|body| (key, body)));
+        let found = keys.into_iter().filter_map(|key| self.pass.inquiry.object(&key).map(|body| (key, body)));
         found.filter(|(_, body)| self.is_of_cluster(Meta::of(body)) && !Meta::of(body).is_terminating()).collect()
     }
 
     /// Removes Strimzi's owner references from the objects that may have to outlive their owner. A deleted pool needs its
     /// claims and Services until it is drained. The ordinary plan adds the references that are wanted.
     fn release(&self) -> Vec<Action> {
-        let cluster = self.kafka.name();
+        let cluster = self.pass.kafka.name();
         names::authority_secrets(cluster)
             .iter()
-            .for_each(|name| _ = self.inquiry.object(&ObjectKind::Secret.named(name)));
+            .for_each(|name| _ = self.pass.inquiry.object(&ObjectKind::Secret.named(name)));
         let kinds = [ObjectKind::PersistentVolumeClaim, ObjectKind::Service, ObjectKind::Secret];
         let objects = self
-            .inquiry
+            .pass
             .world
             .iter()
             .filter(|(key, body)| kinds.contains(&key.kind) && self.is_of_cluster(Meta::of(body)));
@@ -106,14 +107,14 @@ impl<'a> Adoption<'a> {
 
     /// Labels the claims of nodes that Strimzi has removed as Ottla's, so that a pool can grow onto them again.
     fn take_spare_claims(&self) -> Vec<Action> {
-        let pods = self.inquiry.world.pods().map(|(_, pod)| pod);
+        let pods = self.pass.world.pods().map(|(_, pod)| pod);
         let used = Vec::from_iter(pods.chain(self.members.iter().map(|it| it.entry)).flat_map(Pod::claims));
-        let claims = self.inquiry.world.claims();
+        let claims = self.pass.world.claims();
         let take = |(name, _)| Action::Patch {
             key: ObjectKind::PersistentVolumeClaim.named(name),
             patch: json!({"metadata": {
                 "labels": {names::MANAGED_BY: names::OPERATOR},
-                "annotations": {names::CLUSTER_ID: self.kafka.status["clusterId"], nodes::FROM_STRIMZI: "true"},
+                "annotations": {names::CLUSTER_ID: self.pass.kafka.status["clusterId"], nodes::FROM_STRIMZI: "true"},
             }}),
             because: "a later node may use it".to_owned(),
         };
@@ -122,17 +123,17 @@ impl<'a> Adoption<'a> {
 
     /// Returns the ordinary plan, with the progress of the adoption.
     fn run(&self) -> Plan {
-        let mut plan = crate::kafka::plan(&self.as_adopted(), self.pools, self.inquiry, self.settings, self.now);
+        let mut plan = crate::kafka::plan_own(&Pass { kafka: &self.as_adopted(), ..self.pass });
         let is_ready = plan.is_settled() && Status::of(&plan.status).condition("Ready").is_some();
         let mut report = Report { leaves_status: self.has_paused(), ..Report::default() };
         let progress = if !is_ready {
             let why = Status::of(&plan.status).conditions().next().and_then(Condition::message);
             let why = why.unwrap_or("taking over Strimzi's objects");
             Some(format!("Confirming: {}", plan.waits.first().map_or(why.to_owned(), ToString::to_string)))
-        } else if self.kafka.annotation(VOTERS).is_some() {
-            let quorum = plan.access.clone().and_then(|access| self.inquiry.members(access)?.ok());
+        } else if self.pass.kafka.annotation(VOTERS).is_some() {
+            let quorum = plan.access.clone().and_then(|access| self.pass.inquiry.members(access)?.ok());
             report.annotations.extend(quorum.filter(|quorum| quorum.is_dynamic).map(|_| (VOTERS, None)));
-            plan.again_at = Some(Timestamp(self.now.0 + POLL_MS));
+            plan.again_at = Some(Timestamp(self.pass.now.0 + POLL_MS));
             Some("Confirming: waiting for the controllers to raise kraft.version".to_owned())
         } else if self.has_paused() {
             Some(format!("Confirmed; stop Strimzi from watching this resource, and only then remove {}", names::PAUSE))
@@ -146,11 +147,14 @@ impl<'a> Adoption<'a> {
 
     /// Returns whether Strimzi created an object for this cluster.
     fn is_of_cluster(&self, object: Meta<'_>) -> bool {
-        object.is_strimzis() && object.label(names::CLUSTER) == Some(self.kafka.name()) && !object.is_of_other_kind()
+        object.is_strimzis()
+            && object.label(names::CLUSTER) == Some(self.pass.kafka.name())
+            && !object.is_of_other_kind()
     }
 
     fn is_of_component(&self, object: Meta<'_>) -> bool {
-        let name = object.label(names::NAME).and_then(|name| name.strip_prefix(self.kafka.name())?.strip_prefix('-'));
+        let name =
+            object.label(names::NAME).and_then(|name| name.strip_prefix(self.pass.kafka.name())?.strip_prefix('-'));
         self.is_of_cluster(object) && name.is_some_and(|name| COMPONENTS.contains(&name))
     }
 }

@@ -11,12 +11,13 @@ use serde_json::{Value, json};
 use super::Adoption;
 use super::members::{Member, ORIGINAL};
 use super::obstacles::VERSION;
-use crate::model::{Cluster, ListenerType, Pool};
+use crate::model::{ListenerType, Nodes, Pool, Spec};
 use crate::plan::Action;
-use crate::rules::{addresses, certificates, logging, metrics};
+use crate::rules::evictions::Budget;
+use crate::rules::{Pass, addresses, certificates, founding};
 use crate::settings::Settings;
 use crate::world::World;
-use crate::{parts, recovery, render, validate};
+use crate::{parts, render, running, validate};
 
 /// Strimzi's clients of the replication listener, which keep running until the confirmation.
 pub(super) const CLIENTS: [&str; 4] =
@@ -38,39 +39,37 @@ pub(super) struct Rendered {
 impl Adoption<'_> {
     /// Validates the resources and renders the nodes. Returns none only together with a refusal.
     pub(super) fn render(&self) -> (Option<Rendered>, Findings) {
-        let Adoption { pools, inquiry, now, .. } = *self;
         // The console needs a listener on every broker.
-        let settings = &Settings { console: None, network_policies: true, ..self.settings.clone() };
-        let kafka = self.as_adopted();
-        let (cluster, mut findings) = validate::validate(&kafka, pools, inquiry.world, settings);
-        let Some(mut cluster) = cluster else { return (None, findings) };
-        self.fit_in(&mut cluster);
-        addresses::decide(&mut cluster, inquiry, now, &mut findings);
-        cluster.recovery = Some(recovery::record::render(&kafka, pools, &cluster));
-        let certificates = certificates::decide(&mut cluster, inquiry, now, &mut findings);
-        logging::decide(&mut cluster, inquiry, &mut findings);
-        metrics::decide(&mut cluster, inquiry, &mut findings);
-        let all = render::objects(&cluster, &certificates, inquiry.world, settings, now);
+        let settings = &Settings { console: None, network_policies: true, ..self.pass.settings.clone() };
+        let pass = &Pass { kafka: &self.as_adopted(), settings, ..self.pass };
+        let (spec, mut findings) = validate::validate(pass.kafka, pass.pools, pass.world, settings);
+        let Some(mut spec) = spec else { return (None, findings) };
+        self.fit_in(&mut spec);
+        let nodes = Nodes { pools: spec.draft.pools.clone(), ..Nodes::default() };
+        let (listeners, exposing) = addresses::decide(pass, &spec, &nodes, &mut findings);
+        let nodes = founding::hold_back(pass, nodes, &exposing);
+        let (cluster, certificates, ..) = running::assemble(pass, spec, nodes, listeners, &mut findings);
+        let all = render::objects(pass, &cluster, &certificates, &Budget::default(), &render::Records::default());
         let objects: Vec<Object> = all.iter().filter_map(|object| self.beside_strimzi(object)).collect();
         self.check(&cluster, &all, &mut findings);
         let pods: Option<Vec<Value>> = self.members.iter().map(|member| render_pod(member, &all)).collect();
         (pods.map(|pods| Rendered { objects, pods }), findings)
     }
 
-    /// Changes the model so that its nodes get along with Strimzi's.
-    fn fit_in(&self, cluster: &mut Cluster) {
-        (cluster.cluster_ca.is_kept, cluster.clients_ca.is_kept) = (false, false);
-        if let Some(authorization) = &mut cluster.authorization {
-            let subject = |client| format!("CN={}-{client},O={}", self.kafka.name(), ottla_pki::ORGANIZATION);
+    /// Changes the spec so that its nodes get along with Strimzi's.
+    fn fit_in(&self, spec: &mut Spec) {
+        (spec.cluster_ca.is_kept, spec.clients_ca.is_kept) = (false, false);
+        if let Some(authorization) = &mut spec.draft.authorization {
+            let subject = |client| format!("CN={}-{client},O={}", self.pass.kafka.name(), ottla_pki::ORGANIZATION);
             authorization.super_users.extend(CLIENTS.map(subject));
         }
-        if self.kafka.spec["kafka"]["config"][SESSION_TIMEOUT].is_null() {
+        if self.pass.kafka.spec["kafka"]["config"][SESSION_TIMEOUT].is_null() {
             // Apache's brokers send heartbeats too rarely for the operator's short default.
-            cluster.config.remove(SESSION_TIMEOUT);
+            spec.draft.config.remove(SESSION_TIMEOUT);
         }
         // A node learns its machine's address only after it has started, and clients must trust it from the start.
-        let inner = format!("{}-kafka-", cluster.name);
-        for listener in cluster.listeners.iter_mut().filter(|listener| listener.kind == ListenerType::NodePort) {
+        let inner = format!("{}-kafka-", spec.name);
+        for listener in spec.draft.listeners.iter_mut().filter(|listener| listener.kind == ListenerType::NodePort) {
             let certificates = self.members.iter().filter_map(|member| self.certificate(member.name, member.name));
             let names = certificates.flat_map(|certificate| certificate.names).map(|name| name.to_string());
             listener.alternative_names.extend(names.filter(|name| !name.contains(&inner)));
@@ -84,7 +83,7 @@ impl Adoption<'_> {
                 Some(object.clone())
             }
             // Policies add up, so this one lets the operator in. Without Strimzi's, it would lock Strimzi out.
-            ObjectKind::NetworkPolicy if self.inquiry.world.get(&object.key).is_some() => {
+            ObjectKind::NetworkPolicy if self.pass.world.get(&object.key).is_some() => {
                 let mut body = object.body.clone();
                 body["metadata"]["name"] = self.policy().name.into();
                 Some(Object { key: self.policy(), body })
@@ -94,28 +93,28 @@ impl Adoption<'_> {
     }
 
     fn policy(&self) -> ObjectKey {
-        ObjectKind::NetworkPolicy.named(format!("{}-network-policy-adoption", self.kafka.name()))
+        ObjectKind::NetworkPolicy.named(format!("{}-network-policy-adoption", self.pass.kafka.name()))
     }
 
     /// Deletes the objects of a mixed cluster. Secrets cannot be listed, so they go before the ConfigMaps that lead to them.
     pub(super) fn delete_rendered(&self) -> Vec<Action> {
-        let cluster = self.kafka.name();
+        let cluster = self.pass.kafka.name();
         let delete = |key: ObjectKey, found: Option<&Value>| {
             let found = found.filter(|body| Meta::of(body).has_our_labels(cluster))?;
             Some(Action::Delete { key, uid: Meta::of(found).uid().to_owned() })
         };
-        let configs = self.inquiry.world.config_maps_of(cluster);
+        let configs = self.pass.world.config_maps_of(cluster);
         let of_pools = configs.filter_map(|(name, config)| {
             let secret = ObjectKind::Secret.named(names::pool_certificates(cluster, config.label(names::POOL_NAME)?));
-            let found = self.inquiry.object(&secret);
+            let found = self.pass.inquiry.object(&secret);
             delete(secret, found).or_else(|| delete(ObjectKind::ConfigMap.named(name), Some(config.body())))
         });
-        of_pools.chain(delete(self.policy(), self.inquiry.world.get(&self.policy()))).collect()
+        of_pools.chain(delete(self.policy(), self.pass.world.get(&self.policy()))).collect()
     }
 
     /// Returns when the first of the certificates expires that nobody renews during the pause.
     pub(super) fn expiry(&self) -> Option<Timestamp> {
-        let cluster = self.kafka.name();
+        let cluster = self.pass.kafka.name();
         let authorities = [Role::Cluster, Role::Clients].map(|role| (names::authority(cluster, role)[1].clone(), "ca"));
         let nodes = self.members.iter().map(|member| (member.name.to_owned(), member.name));
         let all = nodes.chain(authorities).chain([(names::operator_certificates(cluster), names::OPERATOR_IDENTITY)]);
@@ -124,7 +123,7 @@ impl Adoption<'_> {
 
     /// Returns a certificate from one of Strimzi's Secrets.
     fn certificate(&self, secret: &str, holder: &str) -> Option<Certificate> {
-        let secret = certificates::stored(self.inquiry, secret)?.ok()?;
+        let secret = certificates::stored(self.pass.inquiry, secret)?.ok()?;
         Certificate::read_all(secret.data.get(&format!("{holder}.crt"))?).ok()?.into_iter().next()
     }
 }
@@ -169,13 +168,13 @@ fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
 
 /// Marks Strimzi's volumes, and runs their pools as Strimzi's user for good. Kubernetes cannot change the owner of files
 /// on every kind of volume, and takes long where it can.
-pub(crate) fn keep_user(cluster: &mut Cluster, world: &World, settings: &Settings) {
+pub(crate) fn keep_user(pools: &mut [Pool], world: &World, settings: &Settings) {
     let is_inherited = |pool: &&mut Pool| {
         world.claims().any(|(name, claim)| {
             is_from_strimzi(claim) && pool.nodes.iter().any(|node| names::is_claim_of(name, &node.pod))
         })
     };
-    for pool in cluster.pools.iter_mut().filter(is_inherited) {
+    for pool in pools.iter_mut().filter(is_inherited) {
         pool.templates.claim.annotations.insert(FROM_STRIMZI.to_owned(), "true".to_owned());
         if settings.assigned_users {
             continue;

@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::Adoption;
 use super::members::{Member, ORIGINAL};
 use crate::model::{Cluster, VolumeSource};
-use crate::rules::{hosts, ownership, pool_size, racks};
+use crate::rules::{checks, hosts, ownership, pool_size, racks};
 use crate::settings::WATCHED_NAMESPACES;
 use crate::{inspect, render, validate};
 
@@ -34,10 +34,10 @@ pub(super) const STRIMZI_IS_BACK: &str = "Strimzi has created StrimziPodSets for
 impl Adoption<'_> {
     /// Checks that Strimzi has finished its work, so that the cluster matches its spec and a later report of a pause is new.
     pub(super) fn check_rest(&self, findings: &mut Findings) {
-        let status = &self.kafka.status;
+        let status = &self.pass.kafka.status;
         let is_ready = Status::of(status).holds("Ready");
-        let is_current = status["observedGeneration"].as_i64() == self.kafka.metadata.generation;
-        let why = if names::is_true(self.kafka.annotation(names::PAUSE)) {
+        let is_current = status["observedGeneration"].as_i64() == self.pass.kafka.metadata.generation;
+        let why = if names::is_true(self.pass.kafka.annotation(names::PAUSE)) {
             format!("annotation {} is set; remove it, so that Strimzi can finish its work first", names::PAUSE)
         } else if !is_ready || !is_current || Status::of(status).condition(PAUSED).is_some() {
             "Strimzi does not report the cluster as Ready; the adoption begins once it does".to_owned()
@@ -54,9 +54,9 @@ impl Adoption<'_> {
             let Some(old) = member.pod else { continue };
             let Some(machine) = old.machine() else { continue };
             let rack = render::awaited_rack(Pod::of(&new)).filter(|key| old.label(key).is_none());
-            let no_rack = rack.and_then(|key| racks::of_machine(machine, key, self.inquiry)?.err());
+            let no_rack = rack.and_then(|key| racks::of_machine(machine, key, self.pass.inquiry)?.err());
             let keys = Vec::from_iter(render::awaited_hosts(Pod::of(&new)));
-            if let Some(why) = no_rack.or_else(|| hosts::of_machine(machine, &keys, self.inquiry)?.err()) {
+            if let Some(why) = no_rack.or_else(|| hosts::of_machine(machine, &keys, self.pass.inquiry)?.err()) {
                 let message = format!(
                     "pod {} would not learn its rack or address: {why}; check that node, and the chart's rbac.readNodes",
                     member.name
@@ -70,11 +70,13 @@ impl Adoption<'_> {
     pub(super) fn check(&self, cluster: &Cluster, objects: &[Object], findings: &mut Findings) {
         let closed = findings.warnings.extract_if(.., |warning| warning.reason == Reason::ListenerNotOpened);
         findings.refusals.extend(closed);
-        crate::kafka::judge_configuration(self.kafka, cluster, findings);
+        checks::judge_configuration(self.pass.kafka, cluster, findings);
         // Whatever the ordinary plan would refuse must show now, while the cluster can still return.
-        pool_size::check(cluster, self.pools, objects, findings);
+        pool_size::inspect(&self.pass, cluster, objects, findings);
         let is_replaced = |key: &ObjectKey| matches!(key.kind, ObjectKind::Pod | ObjectKind::StrimziPodSet);
-        let foreign = ownership::foreign(cluster, objects, self.inquiry).into_iter().filter(|key| !is_replaced(key));
+        let foreign = ownership::foreign(cluster, &cluster.nodes, objects, self.pass.inquiry)
+            .into_iter()
+            .filter(|key| !is_replaced(key));
         let foreign = foreign.map(|key| format!("{key} is not Strimzi's, and Ottla needs its name; rename it"));
         let of_nodes = || self.members.iter().try_for_each(|member| self.check_node(cluster, member));
         for why in
@@ -85,12 +87,12 @@ impl Adoption<'_> {
     }
 
     fn check_cluster(&self, cluster: &Cluster) -> Result<(), String> {
-        let mut volumes = cluster.pools.iter().flat_map(|pool| &pool.storage.volumes);
-        let wanted: BTreeSet<&str> = cluster.pools.iter().flat_map(|pool| &pool.nodes).map(|node| &*node.pod).collect();
+        let mut volumes = cluster.nodes.pools.iter().flat_map(|pool| &pool.storage.volumes);
+        let wanted: BTreeSet<&str> = cluster.nodes.iter().map(|node| &*node.pod).collect();
         let present: BTreeSet<&str> = self.members.iter().map(|member| member.name).collect();
         Err(if !self.members.iter().any(Member::is_controller) {
             format!("the cluster uses ZooKeeper; migrate it to KRaft with Strimzi, or {MIRROR}")
-        } else if !self.kafka.spec["kafka"]["tieredStorage"].is_null() {
+        } else if !self.pass.kafka.spec["kafka"]["tieredStorage"].is_null() {
             format!("spec.kafka.tieredStorage is set, and Kafka and Ottla cannot share a tiered topic; {MIRROR}")
         } else if volumes.any(|volume| matches!(volume.source, VolumeSource::Ephemeral { .. })) {
             format!("a pool has ephemeral storage, which a new pod cannot take over; {MIRROR}")
@@ -113,10 +115,10 @@ impl Adoption<'_> {
 
     /// Returns another namespace whose topics or users Strimzi serves, and Ottla would not.
     fn unserved_namespace(&self) -> Option<&str> {
-        let watched = |part| self.kafka.spec["entityOperator"][part]["watchedNamespace"].as_str();
-        let is_served = |other: &str| self.settings.watched_namespaces && self.settings.serves(other);
+        let watched = |part| self.pass.kafka.spec["entityOperator"][part]["watchedNamespace"].as_str();
+        let is_served = |other: &str| self.pass.settings.watched_namespaces && self.pass.settings.serves(other);
         let mut all = ["topicOperator", "userOperator"].into_iter().filter_map(watched);
-        all.find(|other| *other != self.kafka.namespace() && !is_served(other))
+        all.find(|other| *other != self.pass.kafka.namespace() && !is_served(other))
     }
 
     fn check_node(&self, cluster: &Cluster, member: &Member<'_>) -> Result<(), String> {
@@ -136,7 +138,7 @@ impl Adoption<'_> {
                 cluster.image
             ));
         }
-        let mut nodes = cluster.pools.iter().flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node)));
+        let mut nodes = cluster.nodes.with_pools();
         let (pool, node) = nodes
             .find(|(_, node)| node.pod == pod && node.id == member.id)
             .ok_or_else(|| format!("pod {pod} would get another node id; delete the claims of removed nodes"))?;
@@ -144,7 +146,7 @@ impl Adoption<'_> {
         if let Some(claim) = claims.find(|claim| !Pod::of(&original).claims().any(|used| used == claim)) {
             return Err(format!("pod {pod} does not use claim {claim}; volumes cannot be added during an adoption"));
         }
-        let theirs = member.properties(self.inquiry.world);
+        let theirs = member.properties(self.pass.world);
         let theirs =
             theirs.ok_or_else(|| format!("ConfigMap {pod} lacks server.config; let Strimzi write it again"))?;
         let ours = Properties::parse(&render::properties_of_node(cluster, pool, node)).expect("the text is escaped");

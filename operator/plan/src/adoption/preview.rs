@@ -9,6 +9,7 @@ use ottla_vocabulary::Timestamp;
 use super::{Adoption, members};
 use crate::layout::Layout;
 use crate::question::{Inquiry, Question};
+use crate::rules::Pass;
 use crate::settings::Settings;
 use crate::world::World;
 
@@ -45,7 +46,7 @@ pub fn preview(
     let layout = Layout::decide(kafka, pools, world);
     let (inquiry, pools) = (Inquiry::new(world), layout.pools());
     let members = Some(members::of(kafka.name(), world)).filter(|members| !members.is_empty())?;
-    let adoption = Adoption { kafka, pools: &pools, members, inquiry: &inquiry, settings, now };
+    let adoption = Adoption { pass: Pass { kafka, pools: &pools, world, inquiry: &inquiry, settings, now }, members };
     let (rendered, mut findings) = adoption.render();
     if !adoption.has_paused() {
         adoption.check_rest(&mut findings);

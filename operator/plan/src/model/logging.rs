@@ -4,7 +4,7 @@ use ottla_model::names;
 
 /// The `logging` sections of a Kafka.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Sections {
+pub(crate) struct Sections {
     pub(crate) nodes: Option<Section>,
     pub(crate) topics: Option<Section>,
     pub(crate) users: Option<Section>,

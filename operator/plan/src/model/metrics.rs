@@ -2,11 +2,9 @@
 
 /// How a cluster's metrics are named.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Naming {
+pub(crate) struct Naming {
     /// What the resource asks for, with the path of that field.
     pub(crate) source: Option<(String, Source)>,
-    /// The rules that nodes get.
-    pub(crate) rules: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -13,7 +13,7 @@ use ottla_model::names::{self, Keys};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::model::{Cluster, Pool, Storage};
+use crate::model::{Nodes, Pool, Spec, Storage};
 use crate::render;
 use crate::rules::founding;
 
@@ -70,24 +70,24 @@ impl Record {
 }
 
 /// Returns whether the nodes of a pool keep a record.
-pub(crate) fn is_kept(cluster: &Cluster, pool: &Pool) -> bool {
-    cluster.platform.machine().is_none() && founding::has_disk(pool)
+pub(crate) fn is_kept(spec: &Spec, pool: &Pool) -> bool {
+    spec.platform.machine().is_none() && founding::has_disk(pool)
 }
 
 /// Serializes the record of a cluster.
-pub(crate) fn render(kafka: &Kafka, resources: &[&KafkaNodePool], cluster: &Cluster) -> String {
+pub(crate) fn render(kafka: &Kafka, resources: &[&KafkaNodePool], spec: &Spec, nodes: &Nodes) -> String {
     let of_pool = |pool: &Pool| {
         let resource = resources.iter().find(|resource| resource.name() == pool.name);
         let mut manifest = match resource {
             Some(resource) => manifest(resource),
-            None => KafkaNodePool::new(&cluster.namespace, &pool.name, json!({})),
+            None => KafkaNodePool::new(&spec.namespace, &pool.name, json!({})),
         };
-        manifest.metadata.labels.get_or_insert_default().insert(names::CLUSTER.to_owned(), cluster.name.clone());
+        manifest.metadata.labels.get_or_insert_default().insert(names::CLUSTER.to_owned(), spec.name.clone());
         let roles = [pool.is_controller.then_some("controller"), pool.is_broker.then_some("broker")];
         manifest.spec["roles"] = roles.into_iter().flatten().collect();
         manifest.spec["replicas"] = json!(pool.nodes.len());
         manifest.spec["storage"] = storage(&pool.storage);
-        let mut claims = render::claim_templates(cluster, pool);
+        let mut claims = render::claim_templates(spec, pool);
         if let Some((key, value)) = pool.templates.claim.annotations.get_key_value(crate::adoption::FROM_STRIMZI) {
             for claim in &mut claims {
                 claim.metadata.annotations.get_or_insert_default().insert(key.clone(), value.clone());
@@ -100,12 +100,12 @@ pub(crate) fn render(kafka: &Kafka, resources: &[&KafkaNodePool], cluster: &Clus
         }
     };
     let mut record = Record {
-        cluster: cluster.name.clone(),
-        namespace: cluster.namespace.clone(),
+        cluster: spec.name.clone(),
+        namespace: spec.namespace.clone(),
         manifest: Some(manifest(kafka)),
         has_pools: !resources.is_empty(),
-        pools: cluster.pools.iter().map(|pool| (pool.name.clone(), of_pool(pool))).collect(),
-        departing: cluster.departing.iter().map(|node| node.pod.clone()).collect(),
+        pools: nodes.pools.iter().map(|pool| (pool.name.clone(), of_pool(pool))).collect(),
+        departing: nodes.departing.iter().map(|node| node.pod.clone()).collect(),
     };
     let text = json!(record).to_string();
     if text.len() <= BYTES_MAX {

@@ -6,10 +6,10 @@ use ottla_pki::{Name, ORGANIZATION, Wanted};
 use serde_json::json;
 
 use super::metadata;
-use crate::model::{CertManager, Cluster, KeyAlgorithm, Metadata};
+use crate::model::{CertManager, KeyAlgorithm, Metadata, Spec};
 
 /// Renders the Certificate of one holder, after which it is named.
-pub(crate) fn render(cluster: &Cluster, manager: &CertManager, holder: &str, wanted: &Wanted) -> Object {
+pub(crate) fn render(cluster: &Spec, manager: &CertManager, holder: &str, wanted: &Wanted) -> Object {
     let (hosts, addresses): (Vec<&Name>, Vec<&Name>) =
         wanted.names.iter().partition(|name| matches!(name, Name::Dns(_)));
     let texts = |names: Vec<&Name>| names.iter().map(ToString::to_string).collect::<Vec<_>>();

@@ -13,18 +13,18 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 use ottla_model::names::{self, Keys};
 use ottla_model::{Object, ObjectKind};
 
-use crate::model::{Cluster, Node, Pool, Volume, VolumeSource};
-use crate::rules::{founding, reconfigure, resizing};
+use crate::model::{Cluster, Node, Pool, Restore, Spec, Volume, VolumeSource};
+use crate::rules::{backup, founding, reconfigure, resizing};
 use crate::world::World;
 
 /// Renders the claim templates of a pool.
-pub(crate) fn templates(cluster: &Cluster, pool: &Pool) -> Vec<PersistentVolumeClaim> {
+pub(crate) fn templates(spec: &Spec, pool: &Pool) -> Vec<PersistentVolumeClaim> {
     let of_volume = |volume: &Volume| {
         let name = names::volume(volume.id);
         let VolumeSource::Claim { size, class, attributes_class, selector, .. } = &volume.source else {
             return None;
         };
-        let spec = PersistentVolumeClaimSpec {
+        let wanted = PersistentVolumeClaimSpec {
             access_modes: Some(vec!["ReadWriteOnce".to_owned()]),
             volume_mode: Some("Filesystem".to_owned()),
             storage_class_name: class.clone(),
@@ -35,15 +35,15 @@ pub(crate) fn templates(cluster: &Cluster, pool: &Pool) -> Vec<PersistentVolumeC
             resources: Some(requests(size)),
             ..PersistentVolumeClaimSpec::default()
         };
-        let annotations = names::keys([(names::CLUSTER_ID, &cluster.cluster_id.to_string())]);
-        let metadata = metadata(name, own_labels(cluster, pool), annotations);
-        Some(PersistentVolumeClaim { metadata, spec: Some(spec), status: None })
+        let annotations = names::keys([(names::CLUSTER_ID, &spec.cluster_id.to_string())]);
+        let metadata = metadata(name, own_labels(spec, pool), annotations);
+        Some(PersistentVolumeClaim { metadata, spec: Some(wanted), status: None })
     };
     pool.storage.volumes.iter().filter_map(of_volume).collect()
 }
 
 /// Renders the patches for existing claims: labels, annotations, size, and attributes class.
-pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Object> {
+pub(super) fn existing(cluster: &Cluster, pool: &Pool, restore: Restore, world: &World) -> Vec<Object> {
     let mut objects = Vec::new();
     let keys_set = reconfigure::keys_set(cluster, pool, world);
     for node in &pool.nodes {
@@ -56,6 +56,9 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Obj
                 (all_labels(cluster, pool), all_annotations(cluster, pool, node, *delete_claim));
             if pool.is_controller && volume.id == pool.storage.metadata_volume() {
                 annotations.insert(names::FOUNDED.to_owned(), founding::mark(&cluster.founding).to_owned());
+            }
+            if restore == Restore::Ended {
+                annotations.insert(backup::RESTORE_ENDED.to_owned(), "true".to_owned());
             }
             if !keys_set.is_empty() {
                 annotations.insert(names::SET_AT_RUN_TIME.to_owned(), serde_json::json!(keys_set).to_string());
@@ -84,8 +87,8 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, world: &World) -> Vec<Obj
 }
 
 /// Returns the labels that identify a claim as ours.
-fn own_labels(cluster: &Cluster, pool: &Pool) -> Keys {
-    let mut labels = names::labels(&cluster.name);
+fn own_labels(spec: &Spec, pool: &Pool) -> Keys {
+    let mut labels = names::labels(&spec.name);
     labels.insert(names::POOL_NAME.to_owned(), pool.name.clone());
     untracked(labels)
 }

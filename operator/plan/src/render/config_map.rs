@@ -9,7 +9,7 @@ use ottla_model::view::{Meta, StatefulSet};
 use ottla_model::{Object, ObjectKind};
 use serde_json::{Value, json};
 
-use super::{mark, metadata, pod, properties};
+use super::{Records, mark, metadata, pod, properties};
 use crate::model::{Cluster, Metadata, Node, Pool};
 use crate::rules::upgrade::Origin;
 use crate::rules::{add_volume, reconfigure};
@@ -17,7 +17,7 @@ use crate::validate::METADATA_VERSION;
 use crate::world::World;
 
 /// Renders the ConfigMap of a pool.
-pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &World) -> Object {
+pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, records: &Records, world: &World) -> Object {
     let ids: serde_json::Map<String, Value> =
         pool.nodes.iter().map(|node| (node.pod.clone(), node.id.0.into())).collect();
     let bound = Value::Object(ids).to_string();
@@ -33,18 +33,18 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         annotations.insert(names::OUTDATED_FOUNDER.to_owned(), pod.clone());
     }
     if pool.is_broker {
-        annotations.insert(names::OFFSETS_COPIES.to_owned(), cluster.offsets_copies.to_string());
-        let others =
-            [(names::TRANSACTIONS_COPIES, cluster.transactions_copies), (names::SHARE_COPIES, cluster.share_copies)];
-        for (name, copies) in others.into_iter().filter(|(_, copies)| *copies != cluster.offsets_copies) {
+        let [offsets, transactions, share] = records.copies;
+        annotations.insert(names::OFFSETS_COPIES.to_owned(), offsets.to_string());
+        let others = [(names::TRANSACTIONS_COPIES, transactions), (names::SHARE_COPIES, share)];
+        for (name, copies) in others.into_iter().filter(|(_, copies)| *copies != offsets) {
             annotations.insert(name.to_owned(), copies.to_string());
         }
     }
-    if cluster.may_have_default_quotas {
+    if records.may_have_default_quotas {
         annotations.insert(names::DEFAULT_QUOTAS.to_owned(), "true".to_owned());
     }
-    if cluster.may_have_console_user {
-        annotations.insert(names::CONSOLE_USER.to_owned(), cluster.console_record().to_owned());
+    if let Some(record) = records.console_user {
+        annotations.insert(names::CONSOLE_USER.to_owned(), record.to_owned());
     }
     if !pool.removed.is_empty() {
         annotations.insert(names::REMOVED_VOLUMES.to_owned(), json!(pool.removed).to_string());
@@ -67,7 +67,7 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         _ => names::NO_INITIAL_CONTROLLERS.to_owned(),
     };
     data.insert(names::QUORUM_KEY.to_owned(), quorum);
-    data.extend(cluster.metrics.rules.clone().map(|rules| (crate::rules::metrics::RULES_FILE.to_owned(), rules)));
+    data.extend(cluster.metrics_rules.clone().map(|rules| (crate::rules::metrics::RULES_FILE.to_owned(), rules)));
     let map = ConfigMap {
         metadata: metadata(cluster, &names::pool_config(&cluster.name, &pool.name), &labels, &template),
         data: Some(data),

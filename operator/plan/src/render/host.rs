@@ -20,7 +20,7 @@ fn listeners<'a>(cluster: &'a Cluster, pool: &'a Pool) -> impl Iterator<Item = &
             |node: &Node| listener.advertised.get(&node.id).is_some_and(|announced| announced.host.is_some());
         listener.kind == ListenerType::NodePort && pool.is_broker && !pool.nodes.iter().all(is_advertised)
     };
-    cluster.listeners.iter().filter(needs_host)
+    cluster.listeners.open.iter().filter(needs_host)
 }
 
 /// Returns the options from which a broker learns its machine's address. Without the annotation it falls back to the

@@ -6,12 +6,12 @@ use ottla_model::names::{self, Keys};
 use ottla_model::{Object, ObjectKind};
 
 use super::metadata;
-use crate::model::{Cluster, Metadata};
+use crate::model::{Cluster, Metadata, Restore};
 use crate::parts::{ingress_rule, operator_peer, peer, selector};
 use crate::settings::Settings;
 
 /// Renders the NetworkPolicy of a cluster.
-pub(super) fn render(cluster: &Cluster, settings: &Settings) -> Object {
+pub(super) fn render(cluster: &Cluster, restore: Restore, settings: &Settings) -> Object {
     let nodes = peer(names::selector(&cluster.name), None);
     let operator = operator_peer(settings);
     let mut ingress = vec![
@@ -19,7 +19,7 @@ pub(super) fn render(cluster: &Cluster, settings: &Settings) -> Object {
         ingress_rule(names::REPLICATION_PORT, Some(vec![nodes, operator])),
     ];
     // A single record would spoil a restore.
-    if !cluster.is_restoring {
+    if restore != Restore::Running {
         ingress.extend(cluster.served_listeners().map(|listener| ingress_rule(listener.port, listener.peers.clone())));
     }
     ingress.push(ingress_rule(names::METRICS_PORT, None));

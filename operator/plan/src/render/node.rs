@@ -92,7 +92,7 @@ pub(crate) fn nodes(cluster: &Cluster, objects: &[Object], world: &World) -> Vec
         let nodes = pool.nodes.iter().take(pool.started);
         nodes.filter_map(|node| wanted(cluster, pool, node, objects, world)).collect::<Vec<_>>()
     };
-    cluster.pools.iter().flat_map(of_pool).collect()
+    cluster.nodes.pools.iter().flat_map(of_pool).collect()
 }
 
 fn wanted(cluster: &Cluster, pool: &Pool, node: &Node, objects: &[Object], world: &World) -> Option<WantedNode> {
@@ -133,7 +133,7 @@ fn wanted(cluster: &Cluster, pool: &Pool, node: &Node, objects: &[Object], world
         cluster: cluster.name.clone(),
         stateful_set: names::pool(&cluster.name, &pool.name),
         configuration: config[&file].as_str()?.to_owned(),
-        metrics_rules: cluster.metrics.rules.clone(),
+        metrics_rules: cluster.metrics_rules.clone(),
         certificates,
         certificates_folder: cluster.platform.certificates(&node.pod),
         format: format.into(),

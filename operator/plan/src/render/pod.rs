@@ -152,7 +152,7 @@ fn container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Container {
         ports.push(container_port("tcp-replication", names::REPLICATION_PORT));
         let of_listener =
             |listener: &Listener| container_port(&names::listener_port(&listener.name, listener.port), listener.port);
-        ports.extend(cluster.listeners.iter().map(of_listener));
+        ports.extend(cluster.listeners.open.iter().map(of_listener));
     }
     let mut common = common(cluster, pool, &pool.templates.container, settings);
     // Formatting needs no certificates.

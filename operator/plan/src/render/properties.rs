@@ -87,6 +87,7 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
     let for_clients = for_clients.flat_map(|listener| security::for_clients(&cluster.platform, listener, pod));
     among_nodes.chain(for_clients).chain(cluster.listener_settings()).for_each(|(key, value)| set(&key, value));
     let authorization = cluster
+        .listeners
         .authorization
         .iter()
         .flat_map(|rules| security::authorization(&cluster.platform, &cluster.name, rules, pod));
@@ -111,7 +112,7 @@ fn quorum(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> Vec<(&'static 
         return entries;
     }
     // Controllers of a deleted pool may be the only voters that a starting node can find.
-    let departing = cluster.departing.iter().filter(|node| node.is_controller);
+    let departing = cluster.nodes.departing.iter().filter(|node| node.is_controller);
     let departing = departing.map(|node| control_plane(cluster, &node.pod));
     entries.push((BOOTSTRAP, controllers(cluster).chain(departing).collect::<Vec<_>>().join(",")));
     if pool.is_controller {
@@ -180,7 +181,7 @@ pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running
     let announced = sockets(cluster, pool, &node.id.to_string(), &node.pod).into_iter().map(|socket| {
         let Socket { name, mut advertised, .. } = socket;
         if advertised.starts_with(':') {
-            let listener = cluster.listeners.iter().find(|listener| listener.identifier() == name)?;
+            let listener = cluster.listeners.open.iter().find(|listener| listener.identifier() == name)?;
             advertised.insert_str(0, &platform::host_text(hosts::of_pod(listener, running)?));
         }
         Some(format!("{name}://{advertised}"))
@@ -190,7 +191,7 @@ pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running
 
 /// Returns the addresses of all controllers.
 fn controllers(cluster: &Cluster) -> impl Iterator<Item = String> {
-    let pools = cluster.pools.iter().filter(|pool| pool.is_controller);
+    let pools = cluster.nodes.pools.iter().filter(|pool| pool.is_controller);
     pools.flat_map(|pool| &pool.nodes).map(|node| control_plane(cluster, &node.pod))
 }
 

@@ -7,10 +7,10 @@ use ottla_model::{Object, ObjectKind};
 use ottla_pki::{Role, Secret};
 
 use super::metadata;
-use crate::model::{Cluster, Metadata, Pool};
+use crate::model::{Metadata, Pool, Spec};
 
 /// Renders a Secret of a CA, with the labels that Strimzi uses.
-pub(crate) fn authority(cluster: &Cluster, role: Role, secret: Secret) -> Object {
+pub(crate) fn authority(cluster: &Spec, role: Role, secret: Secret) -> Object {
     let [_, certificates] = names::authority(&cluster.name, role);
     let is_templated = role == Role::Cluster && secret.name == certificates;
     let template = if is_templated { cluster.templates.cluster_ca_cert.clone() } else { Metadata::default() };
@@ -20,17 +20,17 @@ pub(crate) fn authority(cluster: &Cluster, role: Role, secret: Secret) -> Object
 
 /// Renders the Secret with a pool's node certificates. It is mounted whole, so renewed certificates reach running
 /// nodes.
-pub(crate) fn pool_certificates(cluster: &Cluster, pool: &Pool, secret: Secret) -> Object {
+pub(crate) fn pool_certificates(cluster: &Spec, pool: &Pool, secret: Secret) -> Object {
     render(cluster, secret, &names::keys([(names::POOL_NAME, &pool.name)]), Metadata::default(), true)
 }
 
 /// Renders the Secret with the operator's certificate.
-pub(crate) fn operator_certificates(cluster: &Cluster, secret: Secret) -> Object {
+pub(crate) fn operator_certificates(cluster: &Spec, secret: Secret) -> Object {
     render(cluster, secret, &of_operator("strimzi"), Metadata::default(), true)
 }
 
 /// Renders the Secret with the password of the console's user.
-pub(crate) fn console_secret(cluster: &Cluster, secret: Secret) -> Object {
+pub(crate) fn console_secret(cluster: &Spec, secret: Secret) -> Object {
     let mut object = render(cluster, secret, &of_operator("console"), Metadata::default(), true);
     crate::parts::mark(&mut object);
     object
@@ -45,7 +45,7 @@ fn of_operator(component_type: &str) -> Keys {
     ])
 }
 
-fn render(cluster: &Cluster, secret: Secret, labels: &Keys, mut template: Metadata, is_owned: bool) -> Object {
+fn render(cluster: &Spec, secret: Secret, labels: &Keys, mut template: Metadata, is_owned: bool) -> Object {
     template.annotations.extend(secret.annotations);
     let data = secret.data.into_iter().map(|(entry, value)| (entry, ByteString(value))).collect();
     let mut metadata = metadata(cluster, &secret.name, labels, &template);

@@ -46,8 +46,8 @@ pub(super) fn bootstrap(cluster: &Cluster) -> Object {
         })
         .collect();
     template.metadata.annotations.insert(names::DISCOVERY.to_owned(), json!(found).to_string());
-    if !cluster.routes.is_empty() {
-        let routes: Vec<String> = cluster.routes.iter().map(ToString::to_string).collect();
+    if !cluster.listeners.routes.is_empty() {
+        let routes: Vec<String> = cluster.listeners.routes.iter().map(ToString::to_string).collect();
         template.metadata.annotations.insert(names::ROUTES.to_owned(), json!(routes).to_string());
     }
     let labels = names::keys([(names::DISCOVERY, "true")]);
@@ -58,7 +58,7 @@ pub(super) fn bootstrap(cluster: &Cluster) -> Object {
 
 /// Returns the internal listeners. The others have their own Services.
 fn for_pods(cluster: &Cluster) -> impl Iterator<Item = &Listener> {
-    cluster.listeners.iter().filter(|listener| listener.kind == ListenerType::Internal)
+    cluster.listeners.open.iter().filter(|listener| listener.kind == ListenerType::Internal)
 }
 
 fn of_listener(listener: &Listener) -> ServicePort {

@@ -17,11 +17,11 @@ use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use self::admission::admitted_host;
-use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
+use crate::model::{Address, Listener, ListenerType, Listeners, Node, Nodes, Pool, Spec};
 use crate::plan::Wait;
 use crate::platform;
 use crate::question::Inquiry;
-use crate::rules::{founding, hosts};
+use crate::rules::{Pass, Steps, founding, hosts};
 use crate::world::World;
 
 /// The time that a new broker waits for its address, from the creation of the Service or route.
@@ -33,17 +33,6 @@ const ROUTE_MS: i64 = 10_000;
 /// The port at which routers accept TLS.
 const ROUTER_PORT: u16 = 443;
 
-/// The effects of the addresses on the rest of the plan.
-#[derive(Debug, Default)]
-pub(crate) struct Outcome {
-    /// The waits for addresses.
-    pub(crate) waits: Vec<Wait>,
-    /// When to plan again.
-    pub(crate) again_at: Option<Timestamp>,
-    /// The Services and routes of a deleted pool. They are kept until its nodes have left.
-    pub(crate) held: BTreeSet<ObjectKey>,
-}
-
 /// A broker without an address, and the object that will provide it.
 #[derive(Clone, Debug, PartialEq)]
 struct Missing {
@@ -54,19 +43,21 @@ struct Missing {
 }
 
 /// Finds the addresses of all listeners. A listener with missing addresses stays closed, but its Services and routes
-/// are created.
-pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, now: Timestamp, findings: &mut Findings) -> Outcome {
-    let mut outcome = Outcome { held: held(cluster, inquiry.world), ..Outcome::default() };
+/// are created. The Services and routes of a deleted pool are held until its nodes have left.
+pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, nodes: &Nodes, findings: &mut Findings) -> (Listeners, Steps) {
+    let Pass { inquiry, world, now, .. } = *pass;
+    let mut listeners = Listeners { authorization: spec.draft.authorization.clone(), ..Listeners::default() };
+    let mut steps = Steps { held: held(nodes, world), ..Steps::default() };
     let mut missing = Vec::new();
-    for mut listener in std::mem::take(&mut cluster.listeners) {
+    for mut listener in spec.draft.listeners.iter().cloned() {
         if listener.kind != ListenerType::Internal {
-            if let Err(why) = find_routes(cluster, &mut listener, inquiry) {
+            if let Err(why) = find_routes(spec, nodes, &mut listener, inquiry) {
                 findings.warn(&Subject::Kafka, Reason::ListenerNotOpened, why);
                 continue;
             }
-            keep_hosts(cluster, &mut listener, inquiry.world);
-            admission::check(cluster, &listener, inquiry.world, findings);
-            let (is_open, lacking) = find_brokers(cluster, &mut listener, inquiry.world);
+            keep_hosts(spec, nodes, &mut listener, world);
+            admission::check(spec, nodes, &listener, world, findings);
+            let (is_open, lacking) = find_brokers(spec, nodes, &mut listener, world);
             let is_in_grace = |missing: &Missing| missing.deadline.is_none_or(|deadline| now < deadline);
             if let Some(first) = lacking.iter().find(|missing| !is_in_grace(missing)) {
                 let reason = if is_open { Reason::ListenerIncomplete } else { Reason::ListenerNotOpened };
@@ -74,26 +65,20 @@ pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, now: Timestam
             }
             let awaits_router =
                 lacking.iter().any(|missing| missing.source.kind.is_route() && missing.deadline.is_some());
-            outcome.look_at(awaits_router.then_some(Timestamp(now.0 + ROUTE_MS)));
+            steps.look_at(awaits_router.then_some(Timestamp(now.0 + ROUTE_MS)));
             missing.extend(lacking.into_iter().filter(is_in_grace));
             if !is_open {
-                cluster.awaited.push(listener);
+                listeners.awaited.push(listener);
                 continue;
             }
         }
-        listener.bootstrap = find_bootstrap(cluster, &listener, inquiry.world);
-        check_shared(cluster, &listener, inquiry.world, findings);
-        cluster.listeners.push(listener);
+        listener.bootstrap = find_bootstrap(spec, nodes, &listener, world);
+        check_shared(spec, nodes, &listener, world, findings);
+        listeners.open.push(listener);
     }
-    hold_new_nodes(cluster, &missing, inquiry.world, &mut outcome);
-    cluster.routes = remember_routes(cluster, inquiry);
-    outcome
-}
-
-impl Outcome {
-    fn look_at(&mut self, time: Option<Timestamp>) {
-        self.again_at = self.again_at.into_iter().chain(time).min();
-    }
+    await_addresses(spec, nodes, &missing, world, &mut steps);
+    listeners.routes = remember_routes(spec, nodes, &listeners, inquiry);
+    (listeners, steps)
 }
 
 /// Returns the warning about a broker without an address.
@@ -119,13 +104,13 @@ fn complaint(listener: &Listener, missing: &Missing, is_open: bool) -> String {
 }
 
 /// Warns if services that should share an address got different ones. The listener works, but each address may cost money.
-fn check_shared(cluster: &Cluster, listener: &Listener, world: &World, findings: &mut Findings) {
+fn check_shared(spec: &Spec, nodes: &Nodes, listener: &Listener, world: &World, findings: &mut Findings) {
     if !listener.exposure.is_shared() {
         return;
     }
-    let services = brokers(cluster)
-        .map(|(pool, node)| names::broker_service(&cluster.name, &pool.name, &listener.name, listener.port, node.id));
-    let services = services.chain([names::listener_bootstrap(&cluster.name, &listener.name)]);
+    let services = brokers(nodes)
+        .map(|(pool, node)| names::broker_service(&spec.name, &pool.name, &listener.name, listener.port, node.id));
+    let services = services.chain([names::listener_bootstrap(&spec.name, &listener.name)]);
     let found: BTreeSet<String> =
         services.filter_map(|name| balancer(world.named(ObjectKind::Service, &name)?)).collect();
     if 1 < found.len() {
@@ -140,15 +125,15 @@ fn check_shared(cluster: &Cluster, listener: &Listener, world: &World, findings:
 }
 
 /// Looks up the routes of a listener, which are neither listed nor watched. Fails if they cannot be read.
-fn find_routes(cluster: &Cluster, listener: &mut Listener, inquiry: &Inquiry<'_>) -> Result<(), String> {
-    let fault = routes(cluster, listener).into_iter().find_map(|key| {
+fn find_routes(spec: &Spec, nodes: &Nodes, listener: &mut Listener, inquiry: &Inquiry<'_>) -> Result<(), String> {
+    let fault = routes(spec, nodes, listener).into_iter().find_map(|key| {
         inquiry.object(&key);
         inquiry.world.why_unreadable(&key).map(str::to_owned)
     });
     let Some(why) = fault else { return Ok(()) };
     // An open listener stays open, and its routes are left untouched.
     listener.has_routes = false;
-    match is_configured(cluster, listener, inquiry.world) {
+    match is_configured(spec, nodes, listener, inquiry.world) {
         true => Ok(()),
         false => Err(format!(
             "listener {} is not opened: {}.type is {}, and {why}; choose another type",
@@ -160,24 +145,24 @@ fn find_routes(cluster: &Cluster, listener: &mut Listener, inquiry: &Inquiry<'_>
 }
 
 /// Takes a broker's missing host from its existing route. Only a leaving broker can lack a host that the listener needs.
-fn keep_hosts(cluster: &Cluster, listener: &mut Listener, world: &World) {
+fn keep_hosts(spec: &Spec, nodes: &Nodes, listener: &mut Listener, world: &World) {
     let Some(kind) = listener.kind.route().filter(|kind| *kind != ObjectKind::Route) else { return };
-    for (pool, node) in brokers(cluster) {
-        let name = names::broker_service(&cluster.name, &pool.name, &listener.name, listener.port, node.id);
-        let Some(spec) = world.named(kind, &name).map(|route| &route["spec"]) else { continue };
-        let present = spec["rules"][0]["host"].as_str().or(spec["hostnames"][0].as_str());
+    for (pool, node) in brokers(nodes) {
+        let name = names::broker_service(&spec.name, &pool.name, &listener.name, listener.port, node.id);
+        let Some(route) = world.named(kind, &name).map(|route| &route["spec"]) else { continue };
+        let present = route["rules"][0]["host"].as_str().or(route["hostnames"][0].as_str());
         let entrance = listener.exposure.brokers.entry(node.id).or_default();
         entrance.host = entrance.host.take().or(present.map(str::to_owned));
     }
 }
 
 /// Finds where each broker is reached. Returns whether the listener can be open, and which brokers lack an address.
-fn find_brokers(cluster: &Cluster, listener: &mut Listener, world: &World) -> (bool, Vec<Missing>) {
+fn find_brokers(spec: &Spec, nodes: &Nodes, listener: &mut Listener, world: &World) -> (bool, Vec<Missing>) {
     let (mut addresses, mut missing, mut is_open) = (BTreeMap::new(), Vec::new(), false);
-    for (pool, node) in brokers(cluster) {
-        let before = last(cluster, pool, node, listener, world);
+    for (pool, node) in brokers(nodes) {
+        let before = last(spec, pool, node, listener, world);
         is_open |= before.is_some();
-        let (entrance, found) = of_broker(cluster, pool, node, listener, world);
+        let (entrance, found) = of_broker(spec, pool, node, listener, world);
         listener.entrance_hosts.extend(entrance.map(|host| (node.pod.clone(), host)));
         if let Err(source) = &found
             && before.is_none()
@@ -195,21 +180,20 @@ fn find_brokers(cluster: &Cluster, listener: &mut Listener, world: &World) -> (b
     (is_open || missing.is_empty(), missing)
 }
 
-fn brokers(cluster: &Cluster) -> impl Iterator<Item = (&Pool, &Node)> {
-    let pools = cluster.pools.iter().filter(|pool| pool.is_broker);
-    pools.flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node)))
+fn brokers(nodes: &Nodes) -> impl Iterator<Item = (&Pool, &Node)> {
+    nodes.with_pools().filter(|(pool, _)| pool.is_broker)
 }
 
 /// Returns the host of a broker's Service or route, and the address that it advertises or the key of the object that has
 /// yet to provide that.
 fn of_broker(
-    cluster: &Cluster,
+    spec: &Spec,
     pool: &Pool,
     node: &Node,
     listener: &Listener,
     world: &World,
 ) -> (Option<String>, Result<Address, ObjectKey>) {
-    let name = names::broker_service(&cluster.name, &pool.name, &listener.name, listener.port, node.id);
+    let name = names::broker_service(&spec.name, &pool.name, &listener.name, listener.port, node.id);
     let source = listener.kind.route().unwrap_or(ObjectKind::Service).named(name);
     let present = world.get(&source);
     let announced = listener.advertised.get(&node.id).cloned().unwrap_or_default();
@@ -217,7 +201,7 @@ fn of_broker(
     let host_of_user = || entrance.and_then(|entrance| entrance.host.clone());
     let (host, port) = match listener.kind {
         ListenerType::Internal | ListenerType::ClusterIp => {
-            (Some(service_host(cluster, listener, &source.name)), Some(listener.port))
+            (Some(service_host(spec, listener, &source.name)), Some(listener.port))
         }
         ListenerType::NodePort => (Some(String::new()), present.and_then(node_port)),
         ListenerType::LoadBalancer => {
@@ -232,13 +216,13 @@ fn of_broker(
 }
 
 /// Returns whether the stored configuration of any broker has this listener.
-pub(crate) fn is_configured(cluster: &Cluster, listener: &Listener, world: &World) -> bool {
-    brokers(cluster).any(|(pool, node)| last(cluster, pool, node, listener, world).is_some())
+pub(crate) fn is_configured(spec: &Spec, nodes: &Nodes, listener: &Listener, world: &World) -> bool {
+    brokers(nodes).any(|(pool, node)| last(spec, pool, node, listener, world).is_some())
 }
 
 /// Returns the address that a broker was last configured with.
-fn last(cluster: &Cluster, pool: &Pool, node: &Node, listener: &Listener, world: &World) -> Option<Address> {
-    let config = world.pool_config(&cluster.name, &pool.name)?;
+fn last(spec: &Spec, pool: &Pool, node: &Node, listener: &Listener, world: &World) -> Option<Address> {
+    let config = world.pool_config(&spec.name, &pool.name)?;
     let mut texts = config.entries().filter(|(file, _)| file.starts_with(&format!("{}.", node.pod)));
     texts.find_map(|(_, text)| {
         let properties = Properties::parse(text).ok()?;
@@ -250,23 +234,23 @@ fn last(cluster: &Cluster, pool: &Pool, node: &Node, listener: &Listener, world:
 }
 
 /// Returns the bootstrap addresses of a listener.
-fn find_bootstrap(cluster: &Cluster, listener: &Listener, world: &World) -> Vec<Address> {
-    if let Some(machine) = cluster.platform.machine() {
+fn find_bootstrap(spec: &Spec, nodes: &Nodes, listener: &Listener, world: &World) -> Vec<Address> {
+    if let Some(machine) = spec.platform.machine() {
         let of_node = |(_, node): (&Pool, &Node)| Address {
             host: machine.host.to_string(),
-            port: cluster.platform.port(&node.pod, listener.port),
+            port: spec.platform.port(&node.pod, listener.port),
         };
-        return brokers(cluster).map(of_node).collect();
+        return brokers(nodes).map(of_node).collect();
     }
     let name = match listener.kind {
-        ListenerType::Internal => names::bootstrap_service(&cluster.name),
-        _ => names::listener_bootstrap(&cluster.name, &listener.name),
+        ListenerType::Internal => names::bootstrap_service(&spec.name),
+        _ => names::listener_bootstrap(&spec.name, &listener.name),
     };
     let service = world.named(ObjectKind::Service, &name);
     let one = |host: Option<String>, port: u16| host.map(|host| Address { host, port }).into_iter().collect();
     match listener.kind {
         ListenerType::Internal | ListenerType::ClusterIp => {
-            one(Some(service_host(cluster, listener, &name)), listener.port)
+            one(Some(service_host(spec, listener, &name)), listener.port)
         }
         ListenerType::LoadBalancer if !listener.exposure.has_bootstrap => {
             listener.addresses.values().cloned().collect::<BTreeSet<_>>().into_iter().collect()
@@ -275,11 +259,11 @@ fn find_bootstrap(cluster: &Cluster, listener: &Listener, world: &World) -> Vec<
         ListenerType::NodePort => {
             let Some(port) = service.and_then(node_port) else { return Vec::new() };
             let advertised = listener.addresses.values().map(|address| address.host.clone());
-            let hosts = advertised.chain(hosts::known(&cluster.name, listener, world)).filter(|host| !host.is_empty());
+            let hosts = advertised.chain(hosts::known(&spec.name, listener, world)).filter(|host| !host.is_empty());
             hosts.collect::<BTreeSet<_>>().into_iter().map(|host| Address { host, port }).collect()
         }
         ListenerType::Ingress | ListenerType::Route | ListenerType::TlsRoute => {
-            let route = names::bootstrap_route(&cluster.name, &listener.name, listener.port);
+            let route = names::bootstrap_route(&spec.name, &listener.name, listener.port);
             let route = listener.kind.route().and_then(|kind| world.named(kind, &route));
             let host = listener.exposure.bootstrap.host.clone();
             one(host.or_else(|| route.and_then(admitted_host)), ROUTER_PORT)
@@ -288,18 +272,18 @@ fn find_bootstrap(cluster: &Cluster, listener: &Listener, world: &World) -> Vec<
 }
 
 /// Returns the in-cluster DNS name of a Service.
-fn service_host(cluster: &Cluster, listener: &Listener, service: &str) -> String {
-    qualified(cluster, listener, format!("{service}.{}.svc", cluster.namespace))
+fn service_host(spec: &Spec, listener: &Listener, service: &str) -> String {
+    qualified(spec, listener, format!("{service}.{}.svc", spec.namespace))
 }
 
 /// Returns the name by which clients of an internal listener reach a pod.
-pub(crate) fn pod_host(cluster: &Cluster, listener: &Listener, pod: &str) -> String {
-    qualified(cluster, listener, cluster.platform.host(&cluster.name, &cluster.namespace, pod))
+pub(crate) fn pod_host(spec: &Spec, listener: &Listener, pod: &str) -> String {
+    qualified(spec, listener, spec.platform.host(&spec.name, &spec.namespace, pod))
 }
 
 /// Appends the service domain if the listener asks for it.
-fn qualified(cluster: &Cluster, listener: &Listener, host: String) -> String {
-    if listener.with_service_domain { format!("{host}.{}", cluster.service_domain) } else { host }
+fn qualified(spec: &Spec, listener: &Listener, host: String) -> String {
+    if listener.with_service_domain { format!("{host}.{}", spec.service_domain) } else { host }
 }
 
 /// Returns the node port of a Service.
@@ -314,35 +298,33 @@ fn balancer(service: &Value) -> Option<String> {
     text("hostname").or_else(|| text("ip"))
 }
 
-/// Delays the start of new brokers whose addresses are likely to be assigned soon.
-fn hold_new_nodes(cluster: &mut Cluster, missing: &[Missing], world: &World, outcome: &mut Outcome) {
-    let name = cluster.name.clone();
-    for pool in &mut cluster.pools {
-        let running = founding::running(&name, pool, world);
-        let lacks = |node: &Node| missing.iter().find(|missing| missing.pod == node.pod);
-        let first = pool.nodes.iter().enumerate().skip(running).find_map(|(place, node)| Some((place, lacks(node)?)));
-        let Some((place, missing)) = first.filter(|(place, _)| *place < pool.started) else { continue };
-        pool.started = place;
-        outcome.waits.push(Wait::Address(missing.pod.clone(), missing.source.clone()));
-        outcome.look_at(missing.deadline);
+/// Waits for the first new broker of each pool whose address is likely to be assigned soon.
+fn await_addresses(spec: &Spec, nodes: &Nodes, missing: &[Missing], world: &World, steps: &mut Steps) {
+    for pool in &nodes.pools {
+        let mut new = pool.nodes.iter().take(pool.started).skip(founding::running(&spec.name, pool, world));
+        let Some(missing) = new.find_map(|node| missing.iter().find(|missing| missing.pod == node.pod)) else {
+            continue;
+        };
+        steps.waits.push(Wait::Address(missing.pod.clone(), missing.source.clone()));
+        steps.look_at(missing.deadline);
     }
 }
 
 /// Returns the routes that a listener needs: one for bootstrapping and one per broker.
-pub(crate) fn routes(cluster: &Cluster, listener: &Listener) -> Vec<ObjectKey> {
+pub(crate) fn routes(spec: &Spec, nodes: &Nodes, listener: &Listener) -> Vec<ObjectKey> {
     let Some(kind) = listener.kind.route() else { return Vec::new() };
-    let bootstrap = names::bootstrap_route(&cluster.name, &listener.name, listener.port);
+    let bootstrap = names::bootstrap_route(&spec.name, &listener.name, listener.port);
     let of_broker = |(pool, node): (&Pool, &Node)| {
-        names::broker_service(&cluster.name, &pool.name, &listener.name, listener.port, node.id)
+        names::broker_service(&spec.name, &pool.name, &listener.name, listener.port, node.id)
     };
-    std::iter::once(bootstrap).chain(brokers(cluster).map(of_broker)).map(|name| kind.named(name)).collect()
+    std::iter::once(bootstrap).chain(brokers(nodes).map(of_broker)).map(|name| kind.named(name)).collect()
 }
 
 /// Returns the routes to record: the wanted ones, and earlier ones that still exist.
-fn remember_routes(cluster: &Cluster, inquiry: &Inquiry<'_>) -> BTreeSet<ObjectKey> {
-    let listeners = cluster.listeners.iter().chain(&cluster.awaited);
-    let mut all: BTreeSet<ObjectKey> = listeners.flat_map(|listener| routes(cluster, listener)).collect();
-    let service = inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(&cluster.name));
+fn remember_routes(spec: &Spec, nodes: &Nodes, listeners: &Listeners, inquiry: &Inquiry<'_>) -> BTreeSet<ObjectKey> {
+    let wanted = listeners.open.iter().chain(&listeners.awaited);
+    let mut all: BTreeSet<ObjectKey> = wanted.flat_map(|listener| routes(spec, nodes, listener)).collect();
+    let service = inquiry.world.named(ObjectKind::Service, &names::bootstrap_service(&spec.name));
     let recorded = service.and_then(|service| Meta::of(service).annotation(names::ROUTES));
     let recorded: Vec<String> = recorded.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
     for key in recorded.iter().filter_map(|text| ObjectKey::from_text(text)) {
@@ -355,10 +337,10 @@ fn remember_routes(cluster: &Cluster, inquiry: &Inquiry<'_>) -> BTreeSet<ObjectK
 }
 
 /// Returns the Services and routes of nodes that are still draining after their pool was deleted.
-fn held(cluster: &Cluster, world: &World) -> BTreeSet<ObjectKey> {
+fn held(nodes: &Nodes, world: &World) -> BTreeSet<ObjectKey> {
     let is_of_departing = |service: &Value| {
         let pod = service["spec"]["selector"][names::POD_NAME].as_str();
-        cluster.departing.iter().any(|node| Some(node.pod.as_str()) == pod)
+        nodes.departing.iter().any(|node| Some(node.pod.as_str()) == pod)
     };
     let services = world.of_kind(ObjectKind::Service).filter(|(_, service)| is_of_departing(service));
     let kinds = [ObjectKind::Service, ObjectKind::Ingress, ObjectKind::Route, ObjectKind::TlsRoute];
@@ -367,19 +349,19 @@ fn held(cluster: &Cluster, world: &World) -> BTreeSet<ObjectKey> {
 
 /// Returns the broker's own host and the bootstrap hosts of a listener. Clients verify them against the broker's
 /// certificate.
-pub(crate) fn hosts(cluster: &Cluster, listener: &Listener, node: &Node) -> BTreeSet<String> {
+pub(crate) fn hosts(spec: &Spec, listener: &Listener, node: &Node) -> BTreeSet<String> {
     let announced = listener.advertised.get(&node.id).and_then(|announced| announced.host.clone());
     let own = listener.addresses.get(&node.pod).map(|address| address.host.clone());
-    let own = announced.or(own).unwrap_or_else(|| pod_host(cluster, listener, &node.pod));
+    let own = announced.or(own).unwrap_or_else(|| pod_host(spec, listener, &node.pod));
     let bootstrap = listener.bootstrap.iter().map(|address| address.host.clone());
     bootstrap.chain([own]).filter(|host| !host.is_empty()).collect()
 }
 
 /// Returns all in-cluster DNS names of a Service.
-pub(crate) fn service_names(cluster: &Cluster, service: &str) -> [String; 4] {
-    let near = format!("{service}.{}", cluster.namespace);
+pub(crate) fn service_names(spec: &Spec, service: &str) -> [String; 4] {
+    let near = format!("{service}.{}", spec.namespace);
     let full = format!("{near}.svc");
-    [format!("{full}.{}", cluster.service_domain), full, near, service.to_owned()]
+    [format!("{full}.{}", spec.service_domain), full, near, service.to_owned()]
 }
 
 /// Formats an address as `host:port`.

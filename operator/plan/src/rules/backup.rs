@@ -9,28 +9,29 @@ mod job;
 use std::collections::BTreeSet;
 
 use ottla_crds::Kafka;
+use ottla_model::names::{self, Keys};
 use ottla_model::time::{text_of, time_of};
 use ottla_model::view::{Claim, Condition, Meta, Pod, Status};
-use ottla_model::{ObjectKey, ObjectKind, condition, names};
+use ottla_model::{ObjectKey, ObjectKind, condition};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
 pub use self::annotations::BACKUP_TO;
 use self::annotations::{RESTORE_FROM, Request};
-pub(crate) use self::annotations::{RESTORE_PREFIX, check};
+pub(crate) use self::annotations::{RESTORE_PREFIX, inspect};
 use crate::difference;
 use crate::model::Cluster;
-use crate::plan::{Action, Plan};
-use crate::question::Inquiry;
+use crate::model::{Nodes, Restore};
+use crate::plan::Action;
 use crate::rules::reconfigure;
-use crate::settings::Settings;
+use crate::rules::{Pass, Steps};
 use crate::world::World;
 
 /// The condition with the outcome of the last backup.
 pub const BACKED_UP: &str = "BackedUp";
 const RESTORED: &str = "Restored";
 /// Marks the claims of a cluster that needs no restore. Unlike the status, they outlive the Kafka resource.
-const RESTORE_ENDED: &str = "ottla.io/restored";
+pub(crate) const RESTORE_ENDED: &str = "ottla.io/restored";
 /// The field of the status that tells a cluster that has served from a new one.
 const HAS_SERVED: &str = "operatorLastSuccessfulVersion";
 /// How long a failed Job stays, with its logs.
@@ -40,13 +41,12 @@ const OVERDUE_INTERVALS: i64 = 3;
 /// Jobs are not watched.
 const POLL_MS: i64 = 10_000;
 
-/// The inputs for the Jobs of one cluster.
-pub(crate) struct Jobs<'a> {
-    pub(crate) kafka: &'a Kafka,
-    pub(crate) cluster: &'a Cluster,
-    pub(crate) inquiry: &'a Inquiry<'a>,
-    pub(crate) settings: &'a Settings,
-    pub(crate) now: Timestamp,
+/// The Jobs of one cluster, with the planned status and the steps so far.
+struct Jobs<'a> {
+    pass: Pass<'a>,
+    cluster: &'a Cluster,
+    status: Value,
+    steps: Steps,
 }
 
 /// The state of a Job, with a message.
@@ -66,33 +66,36 @@ pub(crate) fn is_restoring(kafka: &Kafka, status: &Value, world: &World) -> bool
         && !Status::of(status).holds(RESTORED)
 }
 
-/// Keeps clients away during a restore, and records its end on the claims.
-pub(crate) fn observe(kafka: &Kafka, cluster: &mut Cluster, world: &World) {
+/// Decides whether the cluster waits for its restore.
+pub(crate) fn decide_restore(pass: &Pass<'_>, nodes: &Nodes) -> Restore {
+    let Pass { kafka, world, .. } = *pass;
     // The claim of a node that was removed long ago says nothing about the disks of this cluster.
     let is_marked = |(name, claim): (&str, Claim<'_>)| {
         claim.annotation(RESTORE_ENDED).is_some()
             && !claim.is_terminating()
-            && cluster.pools.iter().flat_map(|pool| &pool.nodes).any(|node| names::is_claim_of(name, &node.pod))
+            && nodes.iter().any(|node| names::is_claim_of(name, &node.pod))
     };
-    cluster.is_restoring = is_restoring(kafka, &kafka.status, world) && !world.claims().any(is_marked);
-    if kafka.annotation(RESTORE_FROM).is_some() && !cluster.is_restoring {
-        for pool in &mut cluster.pools {
-            pool.templates.claim.annotations.insert(RESTORE_ENDED.to_owned(), "true".to_owned());
-        }
+    match kafka.annotation(RESTORE_FROM) {
+        None => Restore::Unwanted,
+        Some(_) if is_restoring(kafka, &kafka.status, world) && !world.claims().any(is_marked) => Restore::Running,
+        Some(_) => Restore::Ended,
     }
 }
 
-/// Tells the topic and user controllers about the settings and passwords that a restore has written.
-pub(crate) fn inform_controllers(kafka: &Kafka, world: &World, plan: &mut Plan) {
-    if world.platform.machine().is_some() {
-        return;
+/// Returns the settings that a restore has given all topics, and the uid of the Kafka if it has written passwords.
+pub(crate) fn restored(pass: &Pass<'_>) -> (Keys, Option<String>) {
+    let kafka = pass.kafka;
+    match pass.world.platform.machine() {
+        Some(_) => (Keys::new(), None),
+        None => (annotations::topic_config(kafka), kafka.annotation(RESTORE_FROM).and(kafka.metadata.uid.clone())),
     }
-    if let Some(topics) = &mut plan.topics {
-        topics.restored = annotations::topic_config(kafka);
-    }
-    if let Some(users) = &mut plan.users {
-        users.restored = kafka.annotation(RESTORE_FROM).and(kafka.metadata.uid.clone());
-    }
+}
+
+/// Decides the steps for the Jobs, and adds their conditions to the planned status.
+pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, restore: Restore, status: Value) -> (Value, Steps) {
+    let mut jobs = Jobs { pass: *pass, cluster, status, steps: Steps::default() };
+    jobs.decide(restore);
+    (jobs.status, jobs.steps)
 }
 
 /// Returns the dynamic settings that would override the spec if they were restored.
@@ -109,44 +112,42 @@ pub(crate) fn is_for_backups(key: &ObjectKey) -> bool {
 }
 
 impl Jobs<'_> {
-    /// Adds the steps and the conditions to a complete plan.
-    pub(crate) fn add_to(&self, mut plan: Plan) -> Plan {
-        let (old, world) = (&self.kafka.status, self.inquiry.world);
-        let backup = annotations::backup(self.kafka).transpose();
-        let restore = annotations::restore(self.kafka).ok().flatten();
+    fn decide(&mut self, progress: Restore) {
+        let (old, world) = (&self.pass.kafka.status, self.pass.world);
+        let backup = annotations::backup(self.pass.kafka).transpose();
+        let restore = annotations::restore(self.pass.kafka).ok().flatten();
         let policy = job::policy(self.cluster);
         let is_wanted = backup.is_some() || restore.is_some();
         let present = world.get(&policy.key).map(Meta::of);
         let was_wanted =
             present.is_some() || [BACKED_UP, RESTORED].iter().any(|kind| Status::of(old).condition(kind).is_some());
         if world.platform.machine().is_some() || !(is_wanted || was_wanted) {
-            return plan;
+            return;
         }
-        if !(is_wanted && self.settings.network_policies) {
-            self.delete(&mut plan, &policy.key, present);
+        if !(is_wanted && self.pass.settings.network_policies) {
+            self.delete(&policy.key, present);
         } else if present.is_none_or(|body| self.owns(body)) {
-            plan.actions.extend(difference::changes(&[policy], world).actions);
+            self.steps.actions.extend(difference::changes(&[policy], world).actions);
         }
         let restored = match restore {
-            Some(request) if self.cluster.is_restoring => Some(self.restore(&mut plan, request)),
+            Some(request) if progress == Restore::Running => Some(self.restore(request)),
             Some(_) => Status::of(old).condition(RESTORED).map(Condition::to_value),
-            None => self.withdraw(&mut plan, "restore", RESTORED),
+            None => self.withdraw("restore", RESTORED),
         };
         let backed_up = match backup {
-            Some(Ok(request)) => Some(self.back_up(&mut plan, &request)),
+            Some(Ok(request)) => Some(self.back_up(&request)),
             Some(Err(why)) => Some(State::Failed(why).condition(BACKED_UP)),
-            None => self.withdraw(&mut plan, "backup", BACKED_UP),
+            None => self.withdraw("backup", BACKED_UP),
         };
-        condition::append(&mut plan.status, restored.into_iter().chain(backed_up), old, self.now);
-        plan
+        condition::append(&mut self.status, restored.into_iter().chain(backed_up), old, self.pass.now);
     }
 
-    fn back_up(&self, plan: &mut Plan, request: &Request) -> Value {
-        let last = Status::of(&self.kafka.status).condition(BACKED_UP).filter(|last| last.status() != "Unknown");
+    fn back_up(&mut self, request: &Request) -> Value {
+        let last = Status::of(&self.pass.kafka.status).condition(BACKED_UP).filter(|last| last.status() != "Unknown");
         let succeeded = last.filter(|last| last.is_true()).and_then(Condition::since);
         let overdue = succeeded
-            .filter(|time| request.every_ms.is_some_and(|every| time.0 + OVERDUE_INTERVALS * every <= self.now.0));
-        match (self.advance(plan, request), last, overdue) {
+            .filter(|time| request.every_ms.is_some_and(|every| time.0 + OVERDUE_INTERVALS * every <= self.pass.now.0));
+        match (self.advance(request), last, overdue) {
             (State::Pending(why), _, Some(time)) => {
                 let since = text_of(time);
                 let message = format!("no backup has succeeded since {since}: {why}; delete the Job if it hangs");
@@ -157,49 +158,48 @@ impl Jobs<'_> {
         }
     }
 
-    fn restore(&self, plan: &mut Plan, mut request: Request) -> Value {
+    fn restore(&mut self, mut request: Request) -> Value {
         request.arguments.push(format!("--own-keys={}", own_keys(self.cluster)));
-        let state = self.advance(plan, &request);
+        let state = self.advance(&request);
         let (is_stalled, reason, message) = match &state {
             State::Completed(_) => {
-                plan.again_at = Some(self.now);
+                self.steps.look_at(Some(self.pass.now));
                 (false, "Restoring", "opening the listeners")
             }
             State::Pending(message) => (false, "Restoring", message.as_str()),
             State::Stuck(message) | State::Failed(message) => (true, "RestoreFailed", message.as_str()),
         };
-        if Status::of(&plan.status).condition("Ready").is_some() {
-            let others = Status::of(&plan.status).conditions().filter(|one| one.kind() != "Ready");
-            plan.status["conditions"] = condition::unready(is_stalled, reason, message)
+        if Status::of(&self.status).condition("Ready").is_some() {
+            let others = Status::of(&self.status).conditions().filter(|one| one.kind() != "Ready");
+            self.status["conditions"] = condition::unready(is_stalled, reason, message)
                 .into_iter()
                 .chain(others.map(Condition::to_value))
                 .collect();
-            plan.status["phase"] = json!("Restoring");
+            self.status["phase"] = json!("Restoring");
         }
-        plan.status.as_object_mut().map(|fields| fields.remove(HAS_SERVED));
+        self.status.as_object_mut().map(|fields| fields.remove(HAS_SERVED));
         // Registries and KafkaAccess resources wait for the addresses. A single record would spoil the restore.
-        plan.status.as_object_mut().map(|fields| fields.remove("listeners"));
-        plan.upkeep.iter_mut().for_each(|upkeep| upkeep.has_been_ready = false);
+        self.status.as_object_mut().map(|fields| fields.remove("listeners"));
         state.condition(RESTORED)
     }
 
     /// Creates a missing Job, and deletes one that is outdated or due again.
-    fn advance(&self, plan: &mut Plan, request: &Request) -> State {
-        let wanted = job::render(self.cluster, request, self.settings);
+    fn advance(&mut self, request: &Request) -> State {
+        let wanted = job::render(self.cluster, request, self.pass.settings);
         let key = wanted.key.clone();
         let running = State::Pending(format!("waiting for {key}"));
-        let Some(job) = self.inquiry.object(&key).map(Meta::of) else {
-            if plan.status[HAS_SERVED].is_null() {
+        let Some(job) = self.pass.inquiry.object(&key).map(Meta::of) else {
+            if self.status[HAS_SERVED].is_null() {
                 return State::Pending("waiting for the cluster".to_owned());
             }
-            plan.actions.push(Action::Apply(wanted));
+            self.steps.actions.push(Action::Apply(wanted));
             return running;
         };
-        let soon = Some(self.now.0 + POLL_MS);
+        let soon = Some(self.pass.now.0 + POLL_MS);
         let is_current = job.annotation(names::APPLIED) == Meta::of(&wanted.body).annotation(names::APPLIED);
         let ended = |kind| job.status().condition(kind).filter(|condition| condition.is_true());
-        let created = job.created().unwrap_or(self.now).0;
-        let pods = self.inquiry.world.pods().map(|(_, pod)| pod).filter(|pod| pod.is_owned_by(job.uid()));
+        let created = job.created().unwrap_or(self.pass.now).0;
+        let pods = self.pass.world.pods().map(|(_, pod)| pod).filter(|pod| pod.is_owned_by(job.uid()));
         let pod = pods.max_by_key(|pod| pod.created());
         let containers = Vec::from_iter(pod.into_iter().flat_map(Pod::containers));
         let own = containers.iter().copied().find(|container| container["name"] == request.task);
@@ -211,7 +211,7 @@ impl Jobs<'_> {
         let (state, due) = if !self.owns(job) {
             (State::Failed(format!("{key} exists and does not belong to this resource; delete it")), soon)
         } else if !is_current || job.is_terminating() {
-            (running, Some(self.now.0))
+            (running, Some(self.pass.now.0))
         } else if ended("Complete").is_some() || code == Some(0) {
             let message = message.map_or_else(|| format!("{key} has completed"), str::to_owned);
             (State::Completed(message), request.every_ms.map(|every| (created / every + 1) * every))
@@ -220,7 +220,8 @@ impl Jobs<'_> {
             let failed_at =
                 failure.and_then(Condition::since).or(time_of(&exit["finishedAt"])).map_or(created, |at| at.0);
             (State::Failed(format!("{key} has failed and will be repeated: {why}")), Some(failed_at + RETRY_MS))
-        } else if created + RETRY_MS <= self.now.0 && pod.is_none_or(|pod| pod.status().phase() == Some("Pending")) {
+        } else if created + RETRY_MS <= self.pass.now.0 && pod.is_none_or(|pod| pod.status().phase() == Some("Pending"))
+        {
             let advice =
                 format!("check its events, and that the Secret {} has the key {}", request.secret, job::STORE_KEY);
             let why = pod.map(Pod::why_not_ready).unwrap_or_default();
@@ -228,24 +229,24 @@ impl Jobs<'_> {
         } else {
             (running, soon)
         };
-        if due.is_some_and(|due| due <= self.now.0) {
-            self.delete(plan, &key, Some(job));
+        if due.is_some_and(|due| due <= self.pass.now.0) {
+            self.delete(&key, Some(job));
         }
-        plan.again_at = plan.again_at.into_iter().chain(due.map(Timestamp)).min();
+        self.steps.look_at(due.map(Timestamp));
         state
     }
 
     /// Deletes a Job that is no longer wanted. Its condition stays meanwhile, because Jobs are not listed.
-    fn withdraw(&self, plan: &mut Plan, task: &str, kind: &str) -> Option<Value> {
+    fn withdraw(&mut self, task: &str, kind: &str) -> Option<Value> {
         let key = ObjectKind::Job.named(job::name(self.cluster, task));
-        let job = self.inquiry.object(&key).map(Meta::of).filter(|job| self.owns(*job))?;
-        self.delete(plan, &key, Some(job));
-        Status::of(&self.kafka.status).condition(kind).map(Condition::to_value)
+        let job = self.pass.inquiry.object(&key).map(Meta::of).filter(|job| self.owns(*job))?;
+        self.delete(&key, Some(job));
+        Status::of(&self.pass.kafka.status).condition(kind).map(Condition::to_value)
     }
 
-    fn delete(&self, plan: &mut Plan, key: &ObjectKey, body: Option<Meta<'_>>) {
+    fn delete(&mut self, key: &ObjectKey, body: Option<Meta<'_>>) {
         let body = body.filter(|body| self.owns(*body) && !body.is_terminating());
-        plan.actions.extend(body.map(|body| Action::Delete { key: key.clone(), uid: body.uid().to_owned() }));
+        self.steps.actions.extend(body.map(|body| Action::Delete { key: key.clone(), uid: body.uid().to_owned() }));
     }
 
     fn owns(&self, body: Meta<'_>) -> bool {

@@ -30,11 +30,11 @@ use ottla_pki::{
 };
 use ottla_vocabulary::Timestamp;
 
-use crate::model::{Authentication, Cluster};
+use crate::model::{Authentication, Listeners, Nodes, Spec};
 use crate::plan::Wait;
 use crate::question::Inquiry;
 use crate::render;
-use crate::rules::addresses;
+use crate::rules::{Pass, Steps, addresses, console};
 use crate::world::World;
 
 /// The wanted certificates of a cluster.
@@ -45,17 +45,15 @@ pub(crate) struct Certificates {
     /// The Certificate resources for cert-manager.
     pub(crate) requests: Vec<Object>,
     /// The waits for Certificates that a node or the operator still needs.
-    pub(crate) waits: Vec<Wait>,
+    waits: Vec<Wait>,
     /// The annotations of a pod that has loaded these Secrets: the CA generations that it trusts and uses.
     pub(crate) carried: Keys,
     /// The CAs that currently have more than one trusted key.
     replacing: Vec<Role>,
-    /// The CA certificates that clients must trust, in PEM format.
-    pub(crate) authorities: Vec<String>,
     /// A description of each certificate that is issued, with the reason.
     pub(crate) issued: Vec<String>,
     /// When the next certificate is due.
-    pub(crate) due_at: Option<Timestamp>,
+    due_at: Option<Timestamp>,
 }
 
 /// The result of reading a CA.
@@ -68,26 +66,30 @@ enum CaState {
     Whole(Box<Authority>),
 }
 
-/// Plans all certificates of a cluster. Closes listeners that need an unavailable certificate.
+/// Plans all certificates of a cluster, and closes the listeners that need an unavailable one. `record` is the one that
+/// nodes keep on their volumes; `None` leaves the stored one as it is.
 pub(crate) fn decide(
-    cluster: &mut Cluster,
-    inquiry: &Inquiry<'_>,
-    now: Timestamp,
+    pass: &Pass<'_>,
+    spec: &Spec,
+    nodes: &Nodes,
+    mut listeners: Listeners,
+    record: Option<&str>,
     findings: &mut Findings,
-) -> Certificates {
+) -> (Listeners, Certificates, Steps) {
+    let Pass { inquiry, now, .. } = *pass;
     let mut certificates = Certificates::default();
     let [cluster_ca, clients_ca] = [Role::Cluster, Role::Clients].map(|role| {
-        let pods = carried_by_pods(&cluster.name, role, inquiry.world);
+        let pods = carried_by_pods(&spec.name, role, inquiry.world);
         let carried = pods.values().copied().collect();
-        let known = match &cluster.authority(role).cert_manager {
+        let known = match &spec.authority(role).cert_manager {
             Some(manager) => {
-                cert_manager::check(cluster, role, manager, findings);
-                cert_manager::copy_authority(cluster, role, manager, carried, inquiry, now, &mut certificates)
+                cert_manager::check(spec, role, manager, findings);
+                cert_manager::copy_authority(spec, role, manager, carried, inquiry, now, &mut certificates)
             }
-            None => keep(cluster, role, carried, inquiry, now, findings, &mut certificates),
+            None => keep(pass, spec, nodes, role, carried, findings, &mut certificates),
         };
         if let CaState::Whole(authority) = &known {
-            warn_of_trust_expiry(cluster, role, authority, &pods, now, findings);
+            warn_of_trust_expiry(spec, role, authority, &pods, now, findings);
             certificates.replacing.extend(authority.trusts_other_keys().then_some(role));
         }
         known
@@ -95,44 +97,49 @@ pub(crate) fn decide(
     let fault = match &clients_ca {
         CaState::Nothing => None,
         CaState::Broken(fault) => Some(fault.clone()),
-        CaState::Whole(_) if cluster.clients_ca.cert_manager.is_some() => None,
+        CaState::Whole(_) if spec.clients_ca.cert_manager.is_some() => None,
         CaState::Whole(authority) => authority.signer(now).err().map(|fault| fault.to_string()),
     };
     certificates.carried = match &clients_ca {
         CaState::Whole(authority) if fault.is_none() => {
             Carried { trusts: authority.key_generation(), uses: None }.annotations(Role::Clients)
         }
-        _ => remembered(cluster, Role::Clients, inquiry.world),
+        _ => remembered(spec, nodes, Role::Clients, inquiry.world),
     };
     if let Some(fault) = fault {
-        let complaint = complaint(cluster, Role::Clients, &fault);
-        close_without_authority(cluster, &clients_ca, &complaint, inquiry, findings);
+        let complaint = complaint(spec, Role::Clients, &fault);
+        close_without_authority(spec, nodes, &mut listeners, &clients_ca, &complaint, inquiry, findings);
         findings.warn(&Subject::Kafka, Reason::CertificateAuthority, complaint);
     }
-    read_named_secrets(cluster, inquiry, now, findings, &mut certificates);
-    crate::rules::console::find_token_key(cluster, inquiry);
-    issue::to_all(cluster, &cluster_ca, &clients_ca, inquiry, now, findings, &mut certificates);
-    algorithm::check_cipher_suites(cluster, findings);
-    cert_manager::hold_new_nodes(cluster, &certificates.waits, inquiry.world);
-    certificates.due_at = certificates.due_at.filter(|due| now < *due);
-    certificates
+    read_named_secrets(spec, nodes, &mut listeners, inquiry, now, findings, &mut certificates);
+    let token_key = console::find_token_key(spec, nodes, inquiry);
+    let holders = issue::Holders { spec, nodes, listeners: &listeners, record, token_key };
+    listeners.trusted = issue::to_all(pass, &holders, &cluster_ca, &clients_ca, findings, &mut certificates);
+    algorithm::check_cipher_suites(spec, &listeners, findings);
+    let again_at = certificates.due_at.filter(|due| now < *due);
+    let steps = Steps { waits: std::mem::take(&mut certificates.waits), again_at, ..Steps::default() };
+    (listeners, certificates, steps)
 }
 
 /// Reads the Secrets that listeners and the authorizer refer to. A new listener stays closed without them. If an open
 /// listener would have to close, the resource is refused instead, so that a wrong name or a late Secret does not
 /// disconnect clients.
 fn read_named_secrets(
-    cluster: &mut Cluster,
+    spec: &Spec,
+    nodes: &Nodes,
+    listeners: &mut Listeners,
     inquiry: &Inquiry<'_>,
     now: Timestamp,
     findings: &mut Findings,
     certificates: &mut Certificates,
 ) {
-    let (closed_before, warned_before) = (cluster.awaited.len(), findings.warnings.len());
-    copied::find(cluster, inquiry, findings);
-    own::find(cluster, inquiry, now, findings, certificates);
-    let mut closed = cluster.awaited.iter().skip(closed_before);
-    let Some(open) = closed.find(|listener| addresses::is_configured(cluster, listener, inquiry.world)) else { return };
+    let (closed_before, warned_before) = (listeners.awaited.len(), findings.warnings.len());
+    copied::find(spec, nodes, listeners, inquiry, findings);
+    own::find(spec, nodes, listeners, inquiry, now, findings, certificates);
+    let mut closed = listeners.awaited.iter().skip(closed_before);
+    let Some(open) = closed.find(|listener| addresses::is_configured(spec, nodes, listener, inquiry.world)) else {
+        return;
+    };
     let warnings = findings.warnings.extract_if(warned_before.., |warning| warning.reason == Reason::ListenerNotOpened);
     let faults: Vec<String> = warnings.map(|warning| warning.message).collect();
     // Each warning begins with an outcome that no longer applies.
@@ -150,7 +157,9 @@ pub(crate) fn carried_by_pods<'a>(cluster: &str, role: Role, world: &'a World) -
 
 /// Closes listeners with TLS client authentication if no clients CA is available to verify users.
 fn close_without_authority(
-    cluster: &mut Cluster,
+    spec: &Spec,
+    nodes: &Nodes,
+    listeners: &mut Listeners,
     clients_ca: &CaState,
     problem: &str,
     inquiry: &Inquiry<'_>,
@@ -160,12 +169,12 @@ fn close_without_authority(
         stored(inquiry, &secret)
             .is_none_or(|found| found.is_ok_and(|found| found.data.contains_key(names::CLIENTS_TRUSTSTORE)))
     };
-    let mut brokers = cluster.pools.iter().filter(|pool| pool.is_broker);
+    let mut brokers = nodes.pools.iter().filter(|pool| pool.is_broker);
     let is_trusted = match clients_ca {
         CaState::Whole(authority) if authority.trusted().next().is_some() => true,
-        _ => brokers.all(|pool| is_known(names::pool_certificates(&cluster.name, &pool.name))),
+        _ => brokers.all(|pool| is_known(names::pool_certificates(&spec.name, &pool.name))),
     };
-    cluster.keep_open(|listener| {
+    listeners.keep_open(|listener| {
         let is_open = is_trusted || listener.authentication != Authentication::Tls;
         if !is_open {
             let path = listener.path.field("authentication").field("type");
@@ -181,14 +190,14 @@ fn close_without_authority(
 
 /// Warns before the previous certificate of an authority expires while some pods have not loaded the new one.
 fn warn_of_trust_expiry(
-    cluster: &Cluster,
+    spec: &Spec,
     role: Role,
     authority: &Authority,
     pods: &BTreeMap<&str, Carried>,
     now: Timestamp,
     findings: &mut Findings,
 ) {
-    let Some(at) = authority.trust_ends_at(cluster.authority(role).term, now) else { return };
+    let Some(at) = authority.trust_ends_at(spec.authority(role).term, now) else { return };
     let behind = pods.iter().filter(|(_, carried)| !authority.is_trusted_by(carried)).map(|(name, _)| *name);
     let behind = behind.collect::<Vec<_>>().join(", ");
     let message = format!(
@@ -202,19 +211,19 @@ fn warn_of_trust_expiry(
 
 /// Reads a CA. If the operator manages it, also renews it when due and plans its Secrets.
 fn keep(
-    cluster: &Cluster,
+    pass: &Pass<'_>,
+    spec: &Spec,
+    nodes: &Nodes,
     role: Role,
     pods: Vec<Carried>,
-    inquiry: &Inquiry<'_>,
-    now: Timestamp,
     findings: &mut Findings,
     certificates: &mut Certificates,
 ) -> CaState {
-    let wanted = cluster.authority(role);
-    let names = names::authority(&cluster.name, role);
+    let Pass { inquiry, now, .. } = *pass;
+    let (wanted, names) = (spec.authority(role), names::authority(&spec.name, role));
     let plan = |secrets: [Secret; 2], certificates: &mut Certificates| {
         if wanted.is_kept {
-            certificates.secrets.extend(secrets.map(|secret| render::authority(cluster, role, secret)));
+            certificates.secrets.extend(secrets.map(|secret| render::authority(spec, role, secret)));
         }
     };
     let [Some(key), Some(certificate)] = names.each_ref().map(|name| stored(inquiry, name)) else {
@@ -232,14 +241,14 @@ fn keep(
     if !wanted.is_kept {
         return CaState::Whole(Box::new(authority));
     }
-    let Some(authority) = recover(authority, role, cluster, inquiry) else {
+    let Some(authority) = recover(authority, role, spec, nodes, inquiry) else {
         plan(names.map(Secret::named), certificates);
         return CaState::Nothing;
     };
-    let renewal = authority.decide_renewal(&renewal_settings(cluster, role, now), now);
+    let renewal = authority.decide_renewal(&renewal_settings(spec, role, now), now);
     let needs_key = matches!(renewal, Renewal::Create | Renewal::ReplaceKey(_));
     let new_key =
-        if needs_key { inquiry.private_key(&names[0], algorithm::size(cluster, KeySize::Authority)) } else { None };
+        if needs_key { inquiry.private_key(&names[0], algorithm::size(spec, KeySize::Authority)) } else { None };
     if needs_key && new_key.is_none() {
         plan(names.map(Secret::named), certificates);
         return CaState::Nothing;
@@ -274,14 +283,14 @@ fn keep(
 
 /// Recovers lost CA certificates from the Secrets of the nodes, which still trust them. A new cluster CA without them
 /// would disconnect the nodes from each other. Returns `None` until those Secrets have been read.
-fn recover(authority: Authority, role: Role, cluster: &Cluster, inquiry: &Inquiry<'_>) -> Option<Authority> {
+fn recover(authority: Authority, role: Role, spec: &Spec, nodes: &Nodes, inquiry: &Inquiry<'_>) -> Option<Authority> {
     if authority.trusted().next().is_some() {
         return Some(authority);
     }
     let entry = if role == Role::Cluster { names::TRUSTSTORE } else { names::CLIENTS_TRUSTSTORE };
     let mut trusted: Vec<Certificate> = Vec::new();
-    for pool in &cluster.pools {
-        let secret = stored(inquiry, &names::pool_certificates(&cluster.name, &pool.name))?;
+    for pool in &nodes.pools {
+        let secret = stored(inquiry, &names::pool_certificates(&spec.name, &pool.name))?;
         let text = secret.ok().and_then(|mut secret| secret.data.remove(entry));
         let certificates = text.and_then(|text| Certificate::read_all(&text).ok()).unwrap_or_default();
         for certificate in certificates {
@@ -307,8 +316,8 @@ pub(crate) fn without_request(mut secret: Secret, stored: &Secret, request: &str
 }
 
 /// Returns the CA annotations of the current pod template. They stay unchanged while a CA cannot be read.
-fn remembered(cluster: &Cluster, role: Role, world: &World) -> Keys {
-    let set = cluster.pools.iter().find_map(|pool| world.stateful_set(&names::pool(&cluster.name, &pool.name)));
+fn remembered(spec: &Spec, nodes: &Nodes, role: Role, world: &World) -> Keys {
+    let set = nodes.pools.iter().find_map(|pool| world.stateful_set(&names::pool(&spec.name, &pool.name)));
     set.map(|set| Carried::read(role, &set.template().annotations()).annotations(role)).unwrap_or_default()
 }
 
@@ -319,15 +328,15 @@ impl Certificates {
 }
 
 /// Returns the renewal settings that apply now.
-fn renewal_settings(cluster: &Cluster, role: Role, now: Timestamp) -> RenewalSettings {
-    let authority = cluster.authority(role);
-    let window_open = window::allows_maintenance(&cluster.maintenance, now);
+fn renewal_settings(spec: &Spec, role: Role, now: Timestamp) -> RenewalSettings {
+    let authority = spec.authority(role);
+    let window_open = window::allows_maintenance(&spec.maintenance, now);
     RenewalSettings { term: authority.term, policy: authority.policy, window_open }
 }
 
 /// Returns the message for a CA that cannot be used.
-fn complaint(cluster: &Cluster, role: Role, fault: &str) -> String {
-    let (field, wanted) = (field(role), cluster.authority(role));
+fn complaint(spec: &Spec, role: Role, fault: &str) -> String {
+    let (field, wanted) = (field(role), spec.authority(role));
     match wanted.is_kept {
         _ if wanted.cert_manager.is_some() => format!("{field}.certManager.caCert cannot be used: {fault}"),
         true => fault.to_owned(),

@@ -17,11 +17,12 @@ use ottla_model::{Object, ObjectKind};
 use ottla_vocabulary::{Secret, Timestamp};
 
 use crate::access;
-use crate::model::{Authentication, Cluster, Console, Listener, Pool};
+use crate::model::{Authentication, Cluster, Console, Listener, Nodes, Pool, Spec};
 use crate::parts;
 use crate::plan::Action;
 use crate::question::{Inquiry, ObservedLogin};
 use crate::rules::certificates::stored;
+use crate::rules::{Pass, Steps};
 use crate::settings::Settings;
 use crate::users::{PasswordChange, UserChange};
 use crate::world::World;
@@ -38,46 +39,22 @@ const GUARDED: &str = "guarded";
 /// The retry interval for brokers that did not answer.
 const RETRY_MS: i64 = 10_000;
 
-/// The next step for the console's user.
+/// The state of the console's user.
 #[derive(Debug, Default)]
-pub(crate) struct UserStep {
-    /// True if brokers may have the user. The pools' ConfigMaps record this, so that no other cluster is asked.
-    pub(crate) may_exist: bool,
+pub(crate) struct User {
+    /// The value of [`names::CONSOLE_USER`], if brokers may have the user. The pools' ConfigMaps record this, so that
+    /// no other cluster is asked.
+    pub(crate) record: Option<&'static str>,
     /// The Secret with its password.
     pub(crate) secret: Option<Object>,
-    /// The change that brokers need, and the deletion of an unwanted Secret.
-    pub(crate) actions: Vec<Action>,
     /// The removal of the ACLs that protect delegation tokens, which must wait until no node has their key.
     pub(crate) after_restarts: Option<Action>,
     pub(crate) publishing: Publishing,
-    pub(crate) again_at: Option<Timestamp>,
-}
-
-impl Cluster {
-    /// Returns the console's listener. It is closed while all others are, which may be for lack of an authorizer.
-    pub(crate) fn console_listener(&self) -> Option<&Listener> {
-        self.console.as_ref().filter(|_| !self.listeners.is_empty()).map(|console| &console.listener)
-    }
-
-    /// Returns the listeners for clients, followed by the console's.
-    pub(crate) fn served_listeners(&self) -> impl Iterator<Item = &Listener> {
-        self.listeners.iter().chain(self.console_listener())
-    }
-
-    /// Returns the value of [`names::CONSOLE_USER`].
-    pub(crate) fn console_record(&self) -> &'static str {
-        if self.console.as_ref().is_some_and(|console| console.is_guarded) { GUARDED } else { "true" }
-    }
-
-    /// Returns whether nodes read the key for delegation tokens from the Secret of their pool.
-    pub(crate) fn has_token_key_file(&self) -> bool {
-        self.console.as_ref().is_some_and(|console| console.needs_token_key)
-    }
 }
 
 /// Returns the console's part of a cluster, unless the console is not enabled or the resource opts out.
-pub(crate) fn read(kafka: &Kafka, cluster: &Cluster, settings: &Settings, findings: &mut Findings) -> Option<Console> {
-    let wanted = settings.console.as_ref().filter(|_| cluster.platform.machine().is_none())?;
+pub(crate) fn read(kafka: &Kafka, spec: &Spec, settings: &Settings, findings: &mut Findings) -> Option<Console> {
+    let wanted = settings.console.as_ref().filter(|_| spec.platform.machine().is_none())?;
     match kafka.annotation(names::CONSOLE) {
         None | Some("true") => {}
         Some("false") => return None,
@@ -90,10 +67,12 @@ pub(crate) fn read(kafka: &Kafka, cluster: &Cluster, settings: &Settings, findin
             return None;
         }
     }
-    let class = cluster.authorization.as_ref().map(|rules| rules.settings.get(CLASS).map_or(STANDARD, String::as_str));
+    let class =
+        spec.draft.authorization.as_ref().map(|rules| rules.settings.get(CLASS).map_or(STANDARD, String::as_str));
     let takes_acls = class == Some(STANDARD) || manages_acls(&kafka.spec["kafka"]["authorization"]);
     // The first ACL on all topics would close them to everybody else. A placeholder may stand for `true`.
-    let is_open = cluster
+    let is_open = spec
+        .draft
         .config
         .get("allow.everyone.if.no.acl.found")
         .is_some_and(|text| !text.trim().eq_ignore_ascii_case("false"));
@@ -112,11 +91,10 @@ pub(crate) fn read(kafka: &Kafka, cluster: &Cluster, settings: &Settings, findin
         peers: parts::console_peer(settings).map(|peer| vec![peer]),
         ..Listener::default()
     };
-    let needs_token_key = !cluster.config.contains_key(TOKEN_KEY);
+    let needs_token_key = !spec.draft.config.contains_key(TOKEN_KEY);
     Some(Console {
         listener,
         needs_token_key,
-        token_key: None,
         rules: takes_acls.then(|| match (is_open, needs_token_key) {
             (false, _) => rules(wanted.impersonates),
             (true, true) => rules_that_close_tokens(wanted.impersonates),
@@ -178,28 +156,28 @@ pub(crate) fn token_settings(cluster: &Cluster, pod: &str) -> Vec<(String, Strin
 }
 
 /// Returns whether the stored configuration of a pool names the file with the key, so that no node starts without it.
-pub(crate) fn reads_token_key(cluster: &Cluster, pool: &Pool, world: &World) -> bool {
-    let config = world.pool_config(&cluster.name, &pool.name);
+pub(crate) fn reads_token_key(spec: &Spec, pool: &Pool, world: &World) -> bool {
+    let config = world.pool_config(&spec.name, &pool.name);
     config.into_iter().flat_map(ConfigMap::entries).any(|(_, text)| text.contains(TOKEN_KEY_FILE))
 }
 
 /// Takes the key for delegation tokens from the Secret of any pool, or else asks for a new one.
-pub(crate) fn find_token_key(cluster: &mut Cluster, inquiry: &Inquiry<'_>) {
-    let Some(console) = cluster.console.as_mut().filter(|console| console.needs_token_key) else { return };
+pub(crate) fn find_token_key(spec: &Spec, nodes: &Nodes, inquiry: &Inquiry<'_>) -> Option<Secret> {
+    spec.has_token_key_file().then_some(())?;
     // A pool that replaces all others needs their key too.
-    let pools = inquiry.world.stateful_sets_of(&cluster.name);
+    let pools = inquiry.world.stateful_sets_of(&spec.name);
     let pools = pools.filter_map(|(_, set)| set.label(names::POOL_NAME));
-    let pools: BTreeSet<&str> = pools.chain(cluster.pools.iter().map(|pool| pool.name.as_str())).collect();
+    let pools: BTreeSet<&str> = pools.chain(nodes.pools.iter().map(|pool| pool.name.as_str())).collect();
     let secrets: Vec<_> =
-        pools.iter().map(|pool| stored(inquiry, &names::pool_certificates(&cluster.name, pool))).collect();
-    let Some(secrets) = secrets.into_iter().collect::<Option<Vec<_>>>() else { return };
+        pools.iter().map(|pool| stored(inquiry, &names::pool_certificates(&spec.name, pool))).collect();
+    let secrets = secrets.into_iter().collect::<Option<Vec<_>>>()?;
     let known = secrets.into_iter().flatten().find_map(|secret| text_of(&secret, TOKEN_KEY_FILE));
-    console.token_key = known.or_else(|| inquiry.password(TOKEN_KEY_FILE));
+    known.or_else(|| inquiry.password(TOKEN_KEY_FILE))
 }
 
-/// Treats a cluster as unguarded until all of its nodes have started with the authorization that its spec asks for. The
-/// pools' ConfigMaps record that, so that later restarts do not make the console read-only.
-pub(crate) fn confirm_guard(cluster: &mut Cluster, world: &World) {
+/// Returns whether brokers refuse whatever nobody has allowed: the spec asks for that, and all nodes have started with
+/// it. The pools' ConfigMaps record this, so that later restarts do not make the console read-only.
+fn is_guarded(cluster: &Cluster, world: &World) -> bool {
     let is_confirmed = |pool: &Pool| {
         let config = world.pool_config(&cluster.name, &pool.name);
         if config.is_none_or(|config| config.annotation(names::CONSOLE_USER) == Some(GUARDED)) {
@@ -211,27 +189,19 @@ pub(crate) fn confirm_guard(cluster: &mut Cluster, world: &World) {
         pods.all(|pod| pod.and_then(|pod| pod.annotation(names::CONFIGURATION_HASH)) == Some(&wanted))
     };
     let is_wanted = cluster.console.as_ref().is_some_and(|console| console.is_guarded);
-    let is_guarded = is_wanted && cluster.pools.iter().all(is_confirmed);
-    if let Some(console) = &mut cluster.console {
-        console.is_guarded = is_guarded;
-    }
+    is_wanted && cluster.nodes.pools.iter().all(is_confirmed)
 }
 
 /// Decides the next step for the console's user. A new password, whether a user has written it or the Secret was lost, is
 /// [accepted](ACCEPTED) only after the brokers have forgotten the old one.
-pub(crate) fn decide(
-    cluster: &Cluster,
-    settings: &Settings,
-    inquiry: &Inquiry<'_>,
-    now: Timestamp,
-    findings: &mut Findings,
-) -> UserStep {
-    let (world, console) = (inquiry.world, cluster.console.as_ref());
+pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings) -> (User, Steps) {
+    let Pass { inquiry, world, settings, now, .. } = *pass;
+    let (console, is_guarded) = (cluster.console.as_ref(), is_guarded(cluster, world));
     let is_recorded = world.config_maps_of(&cluster.name).any(|(_, one)| one.annotation(names::CONSOLE_USER).is_some());
     let name = names::console_secret(&cluster.name);
     let (mut password, given) = console.map(|_| passwords(cluster, inquiry)).unwrap_or_default();
-    let mut step = UserStep { may_exist: is_recorded || console.is_some(), ..UserStep::default() };
-    let mut is_in_force = true;
+    let (mut user, mut steps) = (User::default(), Steps::default());
+    let (mut may_exist, mut is_in_force) = (is_recorded || console.is_some(), true);
     // The record is written first, so that the user never exists without it.
     if let Some(pod) = ready_broker(cluster, world).filter(|_| is_recorded) {
         let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
@@ -245,44 +215,47 @@ pub(crate) fn decide(
                 let late = UserChange { delete: &change.delete & &guards, ..UserChange::default() };
                 change.delete = &change.delete - &guards;
                 password = password.or(given.or(new).filter(|_| console.is_some() && !present.has_password));
-                step.may_exist = console.is_some() || !is_done;
+                may_exist = console.is_some() || !is_done;
                 is_in_force = present.has_password;
                 let action = |change: UserChange| {
                     let (pod, access) = (pod.to_owned(), access.clone());
                     (change != UserChange::default()).then_some(Action::ChangeUser { pod, access, name: USER, change })
                 };
-                step.actions.extend(action(change));
-                step.after_restarts = action(late);
+                steps.actions.extend(action(change));
+                user.after_restarts = action(late);
             }
             (Some(Err(why)), _) => {
                 let message =
                     format!("the console's user may be out of date, because the brokers do not report it: {why}");
                 findings.warn(&Subject::Kafka, Reason::Configuration, message);
-                step.again_at = Some(Timestamp(now.0 + RETRY_MS));
+                steps.again_at = Some(Timestamp(now.0 + RETRY_MS));
             }
             (None | Some(Ok(_)), _) => {}
         }
     }
     if let Some(deletion) = (is_recorded && console.is_none()).then(|| deletion(cluster, inquiry)).flatten() {
-        step.actions.push(deletion);
-        step.may_exist = true;
+        steps.actions.push(deletion);
+        may_exist = true;
     }
-    step.secret = password.as_ref().map(|password| crate::render::console_secret(cluster, secret(name, password)));
-    step.publishing = match (console.filter(|_| cluster.console_listener().is_some()), &password) {
+    user.record = may_exist.then_some(if is_guarded { GUARDED } else { "true" });
+    user.secret = password.as_ref().map(|password| crate::render::console_secret(cluster, secret(name, password)));
+    user.publishing = match (console.filter(|_| cluster.console_listener().is_some()), &password) {
         (Some(console), Some(password)) if is_in_force => {
-            Publishing::Set(Box::new(publication(cluster, console, password)))
+            Publishing::Set(Box::new(publication(cluster, console, password, is_guarded)))
         }
         (Some(_), _) => Publishing::Keep,
         (None, _) if settings.console.is_some() => Publishing::Remove,
         (None, _) => Publishing::Keep,
     };
-    step
+    (user, steps)
 }
 
 /// Returns the step for a refused or hibernating cluster. Its user stays as it is, but its CA may get a new key.
 pub(crate) fn republish(cluster: &Cluster, inquiry: &Inquiry<'_>) -> Publishing {
     let console = cluster.console.as_ref().filter(|_| cluster.console_listener().is_some());
-    let publication = console.and_then(|console| Some(publication(cluster, console, &passwords(cluster, inquiry).0?)));
+    let is_guarded = is_guarded(cluster, inquiry.world);
+    let publication =
+        console.and_then(|console| Some(publication(cluster, console, &passwords(cluster, inquiry).0?, is_guarded)));
     publication.map_or(Publishing::Keep, |publication| Publishing::Set(Box::new(publication)))
 }
 
@@ -301,8 +274,7 @@ fn deletion(cluster: &Cluster, inquiry: &Inquiry<'_>) -> Option<Action> {
 }
 
 fn ready_broker<'a>(cluster: &'a Cluster, world: &World) -> Option<&'a str> {
-    let brokers = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes[..pool.wanted]);
-    brokers.map(|node| node.pod.as_str()).find(|pod| world.pod(pod).is_some_and(Pod::is_ready))
+    cluster.nodes.staying_brokers().map(|node| node.pod.as_str()).find(|pod| world.pod(pod).is_some_and(Pod::is_ready))
 }
 
 /// Returns the change that gives the user its rights and the stored password, or removes it if there is no console.
@@ -344,7 +316,7 @@ fn text_of(secret: &ottla_pki::Secret, entry: &str) -> Option<Secret> {
     (!text.is_empty() && text.bytes().all(is_plain)).then(|| Secret::new(text))
 }
 
-fn publication(cluster: &Cluster, console: &Console, password: &Secret) -> Publication {
+fn publication(cluster: &Cluster, console: &Console, password: &Secret, is_guarded: bool) -> Publication {
     let bootstrap =
         format!("{}.{}.svc:{}", names::bootstrap_service(&cluster.name), cluster.namespace, names::CONSOLE_PORT);
     let login = format!(
@@ -359,15 +331,15 @@ fn publication(cluster: &Cluster, console: &Console, password: &Secret) -> Publi
         // Whoever runs a cluster must not be sent the access tokens of visitors.
         ("visitor.identity", "token"),
         ("kafka.ssl.truststore.type", "PEM"),
-        ("kafka.ssl.truststore.certificates", &cluster.trusted.concat()),
+        ("kafka.ssl.truststore.certificates", &cluster.listeners.trusted.concat()),
     ]);
-    let nodes = cluster.pools.iter().flat_map(|pool| &pool.nodes).map(|node| (node.pod.clone(), node.id.0));
+    let nodes = cluster.nodes.iter().map(|node| (node.pod.clone(), node.id.0));
     Publication {
         uid: cluster.owner.uid.clone(),
         properties,
-        nodes: nodes.chain(cluster.departing.iter().map(|node| (node.pod.clone(), node.id.0))).collect(),
+        nodes: nodes.chain(cluster.nodes.departing.iter().map(|node| (node.pod.clone(), node.id.0))).collect(),
         topics_namespace: cluster.topics.as_ref().map(|topics| topics.namespace.clone()),
         users_namespace: cluster.users.as_ref().map(|users| users.namespace.clone()),
-        is_guarded: console.is_guarded,
+        is_guarded,
     }
 }

@@ -11,18 +11,18 @@ use ottla_vocabulary::NodeId;
 
 use crate::access;
 use crate::model::{Cluster, Pool, Rack};
-use crate::plan::Action;
 use crate::question::Inquiry;
-use crate::rules::racks;
+use crate::rules::{Pass, Steps, racks};
 
 /// The rack or machine of each node, or `None` while it is unknown.
 type Places<'a> = Vec<Option<&'a str>>;
 
 /// Adds the warnings. Returns the steps that label controllers with their racks, so that no later plan has to read their
 /// machines.
-pub(crate) fn inspect(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Vec<Action> {
+pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings) -> Steps {
+    let inquiry = pass.inquiry;
     if cluster.platform.machine().is_some() {
-        return Vec::new();
+        return Steps::default();
     }
     let brokers = nodes(cluster, inquiry, |pool| pool.is_broker);
     let controllers = nodes(cluster, inquiry, |pool| pool.is_controller);
@@ -52,15 +52,15 @@ pub(crate) fn inspect(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut F
         warn(Reason::SingleZone, format!("all brokers are in rack {rack}"), "move some to other racks");
     }
 
-    let Some(Rack::Label(key)) = &cluster.rack else { return Vec::new() };
-    let others = cluster.pools.iter().filter(|pool| !pool.is_broker).flat_map(|pool| &pool.nodes);
+    let Some(Rack::Label(key)) = &cluster.rack else { return Steps::default() };
+    let others = cluster.nodes.pools.iter().filter(|pool| !pool.is_broker).flat_map(|pool| &pool.nodes);
     let label = |name: &str| racks::decide_label(name, inquiry.world.pod(name)?, key, inquiry)?.ok();
-    others.filter_map(|node| label(&node.pod)).collect()
+    Steps::of(others.filter_map(|node| label(&node.pod)))
 }
 
 /// Returns the wanted nodes of some pools, with their pods.
 fn nodes<'a>(cluster: &Cluster, inquiry: &Inquiry<'a>, has_role: fn(&Pool) -> bool) -> Vec<(NodeId, Option<Pod<'a>>)> {
-    let nodes = cluster.pools.iter().filter(|pool| has_role(pool)).flat_map(|pool| &pool.nodes[..pool.wanted]);
+    let nodes = cluster.nodes.pools.iter().filter(|pool| has_role(pool)).flat_map(|pool| &pool.nodes[..pool.wanted]);
     nodes.map(|node| (node.id, inquiry.world.pod(&node.pod))).collect()
 }
 

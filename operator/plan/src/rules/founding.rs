@@ -17,13 +17,14 @@ use std::collections::BTreeSet;
 use ottla_crds::Kafka;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::{Claim, ConfigMap, Meta, Pod, Status};
-use ottla_model::{ObjectKey, ObjectKind, names};
+use ottla_model::{ObjectKind, names};
 use serde_json::Value;
 
 use crate::adoption;
-use crate::model::{Founding, Node, Pool, VolumeSource};
-use crate::plan::Action;
+use crate::model::{Founding, Node, Nodes, Pool, VolumeSource};
+use crate::plan::{Action, Wait};
 use crate::render;
+use crate::rules::{Pass, Steps};
 use crate::validate;
 use crate::world::World;
 
@@ -128,13 +129,18 @@ pub(crate) fn await_withdrawal(kafka: &Kafka, pools: &mut [Pool], world: &World)
     }
 }
 
-/// Withdraws the permission from deleted pools. Their configurations are `held` until their nodes have left, and are not rendered.
-pub(crate) fn withdraw(held: &BTreeSet<ObjectKey>, world: &World) -> Vec<Action> {
-    let configs =
-        held.iter().filter(|key| key.kind == ObjectKind::ConfigMap).filter_map(|key| world.config_map(&key.name));
+/// Withdraws the permission from deleted pools. Their configurations are held until their nodes have left, and are not
+/// rendered.
+pub(crate) fn withdraw(pass: &Pass<'_>, removal: &Steps) -> Steps {
+    let world = pass.world;
+    let configs = removal
+        .held
+        .iter()
+        .filter(|key| key.kind == ObjectKind::ConfigMap)
+        .filter_map(|key| world.config_map(&key.name));
     let apply =
         |config: ConfigMap<'_>| Action::Apply(render::without_founding(config.body(), founded_by_pod(config, world)));
-    configs.filter(|config| permits_founding(*config)).map(apply).collect()
+    Steps::of(configs.filter(|config| permits_founding(*config)).map(apply))
 }
 
 fn permits_founding(config: ConfigMap<'_>) -> bool {
@@ -333,6 +339,20 @@ fn start_others(cluster: &str, pools: &mut [Pool], founder: &str, is_recorded: b
         let of_founding = usize::from(pool.nodes.iter().any(|node| node.pod == founder));
         pool.started = running.max(of_founding).min(pool.nodes.len());
     }
+}
+
+/// Starts no new node for whose address or certificate the steps wait, and none after it. Never stops a running node.
+pub(crate) fn hold_back(pass: &Pass<'_>, mut nodes: Nodes, steps: &Steps) -> Nodes {
+    let is_awaited = |node: &Node| {
+        steps.waits.iter().any(|wait| matches!(wait, Wait::Address(pod, _) | Wait::Issued(pod, _) if *pod == node.pod))
+    };
+    for pool in &mut nodes.pools {
+        let running = running(pass.kafka.name(), pool, pass.world);
+        if let Some(place) = pool.nodes.iter().skip(running).position(is_awaited) {
+            pool.started = pool.started.min(running + place);
+        }
+    }
+    nodes
 }
 
 /// Returns how many nodes of a pool have been started, counting from the first.

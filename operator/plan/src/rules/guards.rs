@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use crate::difference::{self, Changes, is_up_to_date};
 use crate::model::{Cluster, Listener};
 use crate::parts;
+use crate::rules::{Pass, Steps};
 use crate::world::World;
 
 /// One protection of a port.
@@ -36,13 +37,13 @@ struct Span {
 /// The guards of each port.
 type Guards = BTreeMap<u16, Span>;
 
-/// Returns the steps that bring the objects up to date, as far as that is safe now. Objects that must lead to fewer
-/// clients meanwhile are changed in place.
-pub(crate) fn safe_changes(cluster: &Cluster, objects: &mut [Object], world: &World) -> Changes {
-    let held = restrict(cluster, objects, world);
-    let mut changes = difference::changes(objects, world);
-    changes.actions.retain(|action| !held.contains(&action.target()));
-    changes
+/// Decides the steps that bring the objects up to date, as far as that is safe now. Also returns the objects, some of
+/// which must lead to fewer clients meanwhile.
+pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, mut objects: Vec<Object>) -> (Vec<Object>, Steps) {
+    let unchanged = restrict(cluster, &mut objects, pass.world);
+    let Changes { mut actions, waits } = difference::changes(&objects, pass.world);
+    actions.retain(|action| !unchanged.contains(&action.target()));
+    (objects, Steps { actions, waits, ..Steps::default() })
 }
 
 /// Restricts the rendered objects, and returns those that must stay as they are for now.
@@ -53,7 +54,7 @@ fn restrict(cluster: &Cluster, objects: &mut [Object], world: &World) -> BTreeSe
         return held;
     }
     let is_of_brokers = |object: &Object| {
-        let mut pools = cluster.pools.iter().filter(|pool| pool.is_broker);
+        let mut pools = cluster.nodes.pools.iter().filter(|pool| pool.is_broker);
         pools.any(|pool| object.key == ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, &pool.name)))
     };
     let maps = || objects.iter().filter(|object| is_of_brokers(object));
@@ -67,7 +68,7 @@ fn restrict(cluster: &Cluster, objects: &mut [Object], world: &World) -> BTreeSe
     for map in objects.iter_mut().filter(|object| is_of_brokers(object)) {
         change(map, |body| body["metadata"]["annotations"][names::RUNNING_GUARDS] = json!(running).to_string().into());
     }
-    for listener in cluster.listeners.iter().chain(&cluster.awaited) {
+    for listener in cluster.listeners.open.iter().chain(&cluster.listeners.awaited) {
         let Some(running) = running.get(&listener.port) else { continue };
         // A listener that waits for its addresses is in no configuration yet.
         let wanted = wanted.get(&listener.port);

@@ -7,10 +7,11 @@ use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
 use ottla_model::view::Pod;
 
-use crate::model::{Cluster, Listener, ListenerType, Node};
+use crate::model::{Listener, ListenerType, Listeners, Node, Nodes};
 use crate::plan::Action;
 use crate::question::Inquiry;
 use crate::render;
+use crate::rules::{Pass, Steps};
 use crate::world::World;
 
 /// Kubernetes' node address types, ordered by how widely they are reachable.
@@ -25,7 +26,8 @@ pub(crate) fn annotation(listener: &Listener) -> String {
 }
 
 /// Annotates the pods that wait for an address.
-pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Vec<Action> {
+pub(crate) fn decide(pass: &Pass<'_>, findings: &mut Findings) -> Steps {
+    let (cluster, inquiry) = (pass.kafka.name(), pass.inquiry);
     let mut actions = Vec::new();
     for (name, pod) in inquiry.world.pods_of(cluster).filter(|(_, pod)| !pod.is_terminating()) {
         let awaited: Vec<&str> = render::awaited_hosts(pod).filter(|key| pod.annotation(key).is_none()).collect();
@@ -42,7 +44,7 @@ pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findin
             }
         }
     }
-    actions
+    Steps::of(actions)
 }
 
 /// Returns a machine's address for each annotation, or why one is unknown. Returns `None` while the question is open, and
@@ -71,14 +73,13 @@ pub(crate) fn of_pod<'a>(listener: &Listener, pod: Pod<'a>) -> Option<&'a str> {
 }
 
 /// Returns whether any broker has yet to get its address.
-pub(crate) fn is_awaited(cluster: &Cluster, world: &World) -> bool {
+pub(crate) fn is_awaited(nodes: &Nodes, listeners: &Listeners, world: &World) -> bool {
     let is_advertised = |listener: &Listener, node: &Node| {
         listener.advertised.get(&node.id).is_some_and(|announced| announced.host.is_some())
             || world.pod(&node.pod).is_some_and(|pod| of_pod(listener, pod).is_some())
     };
-    let brokers = || cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
-    let mut listeners = cluster.listeners.iter().filter(|listener| listener.kind == ListenerType::NodePort);
-    listeners.any(|listener| brokers().any(|node| !is_advertised(listener, node)))
+    let mut of_ports = listeners.open.iter().filter(|listener| listener.kind == ListenerType::NodePort);
+    of_ports.any(|listener| nodes.brokers().any(|node| !is_advertised(listener, node)))
 }
 
 /// Returns the addresses that the pods of a cluster were given for a listener.

@@ -20,12 +20,12 @@ use ottla_model::view::Pod;
 use ottla_vocabulary::{NodeId, Timestamp, TopicName, TopicPartition};
 
 use crate::access::{self, Access};
-use crate::model::{Cluster, Pool};
+use crate::model::{Nodes, Pool, Spec};
 use crate::plan::{Action, Scope};
 use crate::question::{Assignments, Inquiry, Members, ObservedPartition};
-use crate::rules::reconfigure;
 use crate::rules::removal::INTERVAL_MS;
 use crate::rules::roll::RECOVERY_MS;
+use crate::rules::{Pass, Steps, reconfigure};
 use crate::world::World;
 
 /// The topic setting for the number of replicas that must have a record before it is acknowledged.
@@ -92,58 +92,48 @@ const TOPICS: [Internal; 3] = [
     },
 ];
 
-/// The replica count of an internal topic, and the next step towards the wanted count.
-#[derive(Debug, Default)]
-pub(crate) struct ReplicaCount {
-    /// The number of replicas that every partition is known to have; 0 until the topic was checked after a scale-down.
-    pub(crate) count: usize,
-    /// The next step for the topic.
-    pub(crate) action: Option<Action>,
-    /// When to plan again.
-    pub(crate) again_at: Option<Timestamp>,
-}
-
-/// Decides the next step for `__consumer_offsets`, `__transaction_state` and `__share_group_state`.
-pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> [ReplicaCount; 3] {
-    TOPICS.map(|topic| decide_for(&topic, cluster, inquiry, now))
+/// Decides the next step for `__consumer_offsets`, `__transaction_state` and `__share_group_state`. Also returns the
+/// number of replicas that every partition of each is known to have, which is 0 until it was checked after a
+/// scale-down.
+pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, nodes: &Nodes) -> ([usize; 3], Steps) {
+    let decided = TOPICS.map(|topic| decide_for(&topic, spec, nodes, pass.inquiry, pass.now));
+    (decided.each_ref().map(|(count, _)| *count), decided.into_iter().map(|(_, steps)| steps).collect())
 }
 
 /// Returns whether restarts wait for the changes to these topics, whose new replicas keep groups available during a restart.
 /// Changes begin when all brokers are ready. One that is still due minutes later is being rejected, and a restart may cure that.
-pub(crate) fn precede_restarts(cluster: &Cluster, world: &World, now: Timestamp) -> bool {
-    let brokers = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
-    let mut pods = brokers.filter_map(|node| world.pod(&node.pod));
+pub(crate) fn precede_restarts(nodes: &Nodes, world: &World, now: Timestamp) -> bool {
+    let mut pods = nodes.brokers().filter_map(|node| world.pod(&node.pod));
     pods.any(|pod| now.0 < pod.ready_since().0 + RECOVERY_MS)
 }
 
-fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: Timestamp) -> ReplicaCount {
-    let pools: Vec<&Pool> = cluster.pools.iter().filter(|pool| pool.is_broker).collect();
+fn decide_for(topic: &Internal, spec: &Spec, nodes: &Nodes, inquiry: &Inquiry<'_>, now: Timestamp) -> (usize, Steps) {
+    let pools: Vec<&Pool> = nodes.pools.iter().filter(|pool| pool.is_broker).collect();
     let brokers: usize = pools.iter().map(|pool| pool.wanted).sum();
-    let factor = cluster.config.get(topic.factor).and_then(|factor| factor.trim().parse().ok()).unwrap_or(brokers);
+    let factor = spec.draft.config.get(topic.factor).and_then(|factor| factor.trim().parse().ok()).unwrap_or(brokers);
     let wanted = brokers.min(factor);
-    let count = recorded(topic, cluster, &pools, wanted, inquiry.world);
-    let known = ReplicaCount { count, ..ReplicaCount::default() };
-    let nodes = pools.iter().flat_map(|pool| &pool.nodes[..pool.wanted]);
+    let count = recorded(topic, spec, &pools, wanted, inquiry.world);
+    let known = (count, Steps::default());
     let is_open = |pool: &&Pool| {
         // The controller rejects a move to a cordoned broker.
-        let takes = |pod: Pod<'_>| pod.is_ready() && !reconfigure::may_be_cordoned(cluster, pool, pod, inquiry.world);
+        let takes = |pod: Pod<'_>| pod.is_ready() && !reconfigure::may_be_cordoned(spec, pool, pod, inquiry.world);
         pool.nodes.iter().all(|node| inquiry.world.pod(&node.pod).is_some_and(takes))
     };
     let is_leaving = pools.iter().any(|pool| pool.wanted < pool.nodes.len());
     if count == wanted || is_leaving || !pools.iter().all(is_open) {
         return known;
     }
-    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
+    let access = access::to_cluster(&spec.name, &spec.namespace, inquiry);
     let again_at = Some(Timestamp(now.0 + INTERVAL_MS));
     let (assignments, members) = match (inquiry.assignments(access.clone()), inquiry.members(access.clone())) {
         (Some(Ok(assignments)), Some(Ok(members))) => (assignments, members),
-        (Some(Err(_)), _) | (_, Some(Err(_))) => return ReplicaCount { again_at, ..known },
+        (Some(Err(_)), _) | (_, Some(Err(_))) => return (count, Steps { again_at, ..Steps::default() }),
         _ => return known,
     };
     let Assignments { partitions, moving } = assignments;
     let own: Vec<&ObservedPartition> = partitions.iter().filter(|partition| partition.topic() == topic.name).collect();
-    let staying: BTreeSet<NodeId> = nodes.clone().map(|node| node.id).collect();
-    let Some(pod) = nodes.map(|node| node.pod.clone()).next() else { return known };
+    let staying: BTreeSet<NodeId> = nodes.staying_brokers().map(|node| node.id).collect();
+    let Some(pod) = nodes.staying_brokers().map(|node| node.pod.clone()).next() else { return known };
     let has_arrived = |partition: &&ObservedPartition| {
         let kept = replicas_to_keep(partition, members, &staying).len();
         wanted <= kept && kept == partition.replicas.len() && !moving.contains(&partition.name)
@@ -151,9 +141,9 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
     let action = if own.is_empty() {
         // The controller would also put replicas on the brokers of a deleted pool.
         let up = members.brokers.iter().filter(|broker| !broker.is_fenced).count();
-        (cluster.departing.is_empty() && wanted <= up).then(|| create(topic, cluster, wanted, pod, access)).flatten()
+        (nodes.departing.is_empty() && wanted <= up).then(|| create(topic, spec, wanted, pod, access)).flatten()
     } else if own.iter().all(has_arrived) {
-        let Some(minimum) = new_minimum(topic, cluster, own[0]) else { return ReplicaCount { count: wanted, ..known } };
+        let Some(minimum) = new_minimum(topic, spec, own[0]) else { return (wanted, Steps::default()) };
         let settings = [(IN_SYNC_MIN.to_owned(), Some(minimum.to_string()))].into();
         Some(Action::Configure { pod, access, scope: Scope::Topic(topic.name), settings })
     } else {
@@ -164,7 +154,7 @@ fn decide_for(topic: &Internal, cluster: &Cluster, inquiry: &Inquiry<'_>, now: T
         };
         (!partitions.is_empty()).then_some(Action::Replicate { pod, access, partitions })
     };
-    ReplicaCount { action, again_at, ..known }
+    (count, Steps { again_at, ..Steps::of(action) })
 }
 
 /// Returns a partition's replicas without those on removed brokers. If only removed brokers were in sync, there is
@@ -176,34 +166,34 @@ fn replicas_to_keep(partition: &ObservedPartition, members: &Members, staying: &
 }
 
 /// Creates the topic as a freshly started broker would.
-fn create(topic: &Internal, cluster: &Cluster, replicas: usize, pod: String, access: Access) -> Option<Action> {
-    let configured = topic.configured.iter().filter_map(|(name, key)| Some((*name, setting(cluster, key)?)));
+fn create(topic: &Internal, spec: &Spec, replicas: usize, pod: String, access: Access) -> Option<Action> {
+    let configured = topic.configured.iter().filter_map(|(name, key)| Some((*name, setting(spec, key)?)));
     let config = topic.fixed.iter().copied().chain(configured);
     let config = config.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-    let partitions = setting(cluster, topic.partitions)?.parse().ok()?;
+    let partitions = setting(spec, topic.partitions)?.parse().ok()?;
     Some(Action::CreateTopic { pod, access, name: topic.name, partitions, replicas, config })
 }
 
 /// Returns the new `min.insync.replicas` of a topic, if it must change. A higher value was set on purpose, and stays as
 /// long as it leaves a replica to spare.
-fn new_minimum(topic: &Internal, cluster: &Cluster, partition: &ObservedPartition) -> Option<usize> {
+fn new_minimum(topic: &Internal, spec: &Spec, partition: &ObservedPartition) -> Option<usize> {
     let (_, key) = topic.configured.iter().find(|(name, _)| *name == IN_SYNC_MIN)?;
-    let (wanted, present) = (setting(cluster, key)?.parse().ok()?, partition.in_sync_min);
+    let (wanted, present) = (setting(spec, key)?.parse().ok()?, partition.in_sync_min);
     (present < wanted || (wanted < present && partition.replicas.len() <= present)).then_some(wanted)
 }
 
 /// Returns the value that brokers have for a key after their next start.
-fn setting<'a>(cluster: &'a Cluster, key: &str) -> Option<&'a str> {
-    cluster.config.get(key).map(|value| value.trim()).or_else(|| catalogue::broker_key(key)?.default.text())
+fn setting<'a>(spec: &'a Spec, key: &str) -> Option<&'a str> {
+    spec.draft.config.get(key).map(|value| value.trim()).or_else(|| catalogue::broker_key(key)?.default.text())
 }
 
 /// Returns the lowest count that the pools record, or 0 if the cluster has shrunk since. While a cluster is being
 /// founded, a new pool needs no record: the topic will be created with `wanted` replicas.
-fn recorded(topic: &Internal, cluster: &Cluster, pools: &[&Pool], wanted: usize, world: &World) -> usize {
+fn recorded(topic: &Internal, spec: &Spec, pools: &[&Pool], wanted: usize, world: &World) -> usize {
     let record = |pool: &&Pool| {
-        let config = world.pool_config(&cluster.name, &pool.name);
+        let config = world.pool_config(&spec.name, &pool.name);
         match config {
-            None if cluster.founding.is_allowed => wanted,
+            None if spec.founding.is_allowed => wanted,
             None => 1,
             Some(config) => {
                 let record = topic.records.iter().find_map(|record| config.annotation(record));

@@ -10,10 +10,12 @@ use ottla_config::log4j::{Log4j, OF_NODE, OF_OPERATOR};
 use ottla_config::ottla::{LOG_FORMAT, LOG_LEVELS};
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::Keys;
 
-use crate::model::Cluster;
+use crate::model::Spec;
 use crate::model::logging::{Section, Sections, Source};
 use crate::question::Inquiry;
+use crate::rules::Pass;
 
 /// The levels at which the operator logs its work for one cluster; `None` for the operator's own level.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -52,10 +54,11 @@ fn section(owner: &Place<'_>) -> Option<Section> {
     Some(Section { path: place.path().to_string(), source })
 }
 
-/// Adds the nodes' levels and format to their configuration, and returns the operator's levels. Keys that the user has
+/// Returns the nodes' configuration with their levels and format, and the operator's levels. Keys that the user has
 /// set in `spec.kafka.config` win.
-pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) -> OperatorLevels {
-    let Sections { nodes, topics, users, balancing } = &cluster.logging;
+pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (Keys, OperatorLevels) {
+    let (inquiry, mut config) = (pass.inquiry, spec.draft.config.clone());
+    let Sections { nodes, topics, users, balancing } = &spec.logging;
     if let Some(section) = nodes
         && let Some(log4j) = section.load(inquiry, findings)
     {
@@ -66,16 +69,16 @@ pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, findings: &mu
             levels.0.entry(AUDIT.to_owned()).or_insert(Level::Info);
         }
         // The key table has checked the user's own value, or will refuse it.
-        if let Ok(own) = cluster.config.get(LOG_LEVELS).map_or("", String::as_str).parse() {
-            cluster.config.insert(LOG_LEVELS.to_owned(), levels.with(&own).to_string());
+        if let Ok(own) = config.get(LOG_LEVELS).map_or("", String::as_str).parse() {
+            config.insert(LOG_LEVELS.to_owned(), levels.with(&own).to_string());
         }
         if log4j.is_json {
-            cluster.config.entry(LOG_FORMAT.to_owned()).or_insert_with(|| "json".to_owned());
+            config.entry(LOG_FORMAT.to_owned()).or_insert_with(|| "json".to_owned());
         }
     }
     let [topics, users, balancing] =
         [topics, users, balancing].map(|section| section.as_ref()?.level_in_operator(inquiry, findings));
-    OperatorLevels { topics, users, balancing }
+    (config, OperatorLevels { topics, users, balancing })
 }
 
 impl Section {

@@ -13,12 +13,12 @@ use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use crate::access;
-use crate::model::{Cluster, Node, Pool};
-use crate::plan::{Action, Plan, Wait};
+use crate::model::{Node, Nodes, Pool, Spec};
+use crate::plan::{Action, Wait};
 use crate::question::Inquiry;
-use crate::rules::new_disks;
 use crate::rules::roll::RestartReason;
-use crate::upkeep::{self, HEALING, Healing};
+use crate::rules::{Pass, Steps, new_disks};
+use crate::upkeep::{self, HEALING, Healing, Upkeep};
 
 /// How to find the one machine that a volume is tied to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,15 +29,6 @@ pub struct MachineSelector<'a> {
     pub value: &'a str,
 }
 
-/// The next step for lost volumes.
-#[derive(Debug, Default)]
-pub(crate) struct Replacement {
-    /// The deletion of one node's lost claims, followed by that of its pod.
-    actions: Vec<Action>,
-    /// The conditions that replacements wait for.
-    waits: Vec<Wait>,
-}
-
 /// A node with lost volumes.
 struct Loss<'a> {
     pool: &'a Pool,
@@ -45,17 +36,6 @@ struct Loss<'a> {
     pod: Pod<'a>,
     /// The claims, each with the evidence.
     claims: Vec<(&'a str, Claim<'a>, String)>,
-}
-
-impl Replacement {
-    /// Adds the step to a plan, unless that restarts a pod already.
-    pub(crate) fn add_to(self, plan: &mut Plan) {
-        let is_restart = |action: &Action| matches!(action, Action::RestartPod { .. });
-        if !plan.actions.iter().any(is_restart) {
-            plan.actions.extend(self.actions);
-        }
-        plan.waits.extend(self.waits);
-    }
 }
 
 /// Returns the machine that a PersistentVolume is tied to. Returns `None` if several machines can mount it.
@@ -75,20 +55,23 @@ pub fn machine_of(volume: &Value) -> Option<MachineSelector<'_>> {
     })
 }
 
-/// Decides which node gets new volumes now, and marks the brokers that have lost one.
+/// Decides which node gets new volumes now, and marks the brokers that have lost one. The actions restart a pod, so
+/// they must be dropped if the plan restarts another.
 pub(crate) fn decide(
-    cluster: &mut Cluster,
-    inquiry: &Inquiry<'_>,
-    now: Timestamp,
+    pass: &Pass<'_>,
+    spec: &Spec,
+    nodes: &Nodes,
+    mut upkeep: Upkeep,
     findings: &mut Findings,
-) -> Replacement {
-    let nodes = cluster.pools.iter().flat_map(|pool| pool.nodes[..pool.wanted].iter().map(move |node| (pool, node)));
-    let losses: Vec<Loss<'_>> = nodes.filter_map(|(pool, node)| find_loss(pool, node, inquiry, findings)).collect();
-    let mut replacement = Replacement::default();
+) -> (Upkeep, Steps) {
+    let staying = nodes.pools.iter().flat_map(|pool| pool.nodes[..pool.wanted].iter().map(move |node| (pool, node)));
+    let losses: Vec<Loss<'_>> =
+        staying.filter_map(|(pool, node)| find_loss(pool, node, pass.inquiry, findings)).collect();
+    let mut replacement = Steps::default();
     for loss in &losses {
         let evidence: Vec<&str> = loss.claims.iter().map(|(_, _, why)| why.as_str()).collect();
         let (pod, evidence) = (&loss.node.pod, evidence.join(", and "));
-        let is_automatic = cluster.upkeep.healing == Healing::Automatic;
+        let is_automatic = upkeep.healing == Healing::Automatic;
         let mut message = format!("pod {pod} has lost a volume: {evidence}");
         if !is_automatic {
             let approval = names::DELETE_POD_AND_CLAIMS;
@@ -99,7 +82,7 @@ pub(crate) fn decide(
         findings.warn(&Subject::Kafka, Reason::Healing, message);
         // The roll carries out a user's request.
         if is_automatic && !new_disks::are_requested(loss.pod) {
-            match check(cluster, loss, inquiry, now) {
+            match check(pass, spec, nodes, &upkeep, loss) {
                 Ok(()) if replacement.actions.is_empty() => replacement.actions = replace(loss),
                 Ok(()) => {}
                 Err(wait) => replacement.waits.extend(wait),
@@ -107,10 +90,10 @@ pub(crate) fn decide(
         }
     }
     let lost: Vec<_> = losses.iter().map(|loss| loss.node.id).collect();
-    for (id, broker) in &mut cluster.upkeep.brokers {
+    for (id, broker) in &mut upkeep.brokers {
         broker.is_volume_lost = lost.contains(id);
     }
-    replacement
+    (upkeep, replacement)
 }
 
 fn find_loss<'a>(pool: &'a Pool, node: &'a Node, inquiry: &Inquiry<'a>, findings: &mut Findings) -> Option<Loss<'a>> {
@@ -144,17 +127,17 @@ fn find_loss<'a>(pool: &'a Pool, node: &'a Node, inquiry: &Inquiry<'a>, findings
 }
 
 /// Checks that the volumes may be replaced now. The error is the condition to wait for, if known.
-fn check(cluster: &Cluster, loss: &Loss<'_>, inquiry: &Inquiry<'_>, now: Timestamp) -> Result<(), Option<Wait>> {
+fn check(pass: &Pass<'_>, spec: &Spec, nodes: &Nodes, upkeep: &Upkeep, loss: &Loss<'_>) -> Result<(), Option<Wait>> {
+    let Pass { inquiry, now, .. } = *pass;
     let wait = |what: String| Err(Some(Wait::Disks(loss.node.pod.clone(), what)));
     // Counting from the latest failure also replaces one node at a time, because a new pod starts the period again.
-    let pods = cluster.pools.iter().flat_map(|pool| &pool.nodes);
-    let pods = pods.filter_map(|node| inquiry.world.pod(&node.pod));
+    let pods = nodes.iter().filter_map(|node| inquiry.world.pod(&node.pod));
     let latest = pods.filter(|pod| !pod.is_ready()).map(Pod::down_since).max().unwrap_or(now);
-    let due = Timestamp(latest.0 + cluster.upkeep.graces.volume_ms);
+    let due = Timestamp(latest.0 + upkeep.graces.volume_ms);
     if now < due {
         return wait(format!("its grace period ends at {}", text_of(due)));
     }
-    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
+    let access = access::to_cluster(&spec.name, &spec.namespace, inquiry);
     let (members, partitions) = match (inquiry.members(access.clone()), inquiry.partitions(access)) {
         (Some(Ok(members)), Some(Ok(partitions))) => (members, partitions),
         (Some(Err(why)), _) | (_, Some(Err(why))) => {
@@ -164,12 +147,12 @@ fn check(cluster: &Cluster, loss: &Loss<'_>, inquiry: &Inquiry<'_>, now: Timesta
     };
     // A broker that healing has emptied may stay down for good.
     let is_missed = |id| partitions.iter().any(|partition| partition.replicas.contains(&id));
-    let brokers = members.brokers.iter().filter(|broker| cluster.upkeep.brokers.contains_key(&broker.id));
+    let brokers = members.brokers.iter().filter(|broker| upkeep.brokers.contains_key(&broker.id));
     let brokers = brokers.map(|broker| (broker.rack.as_deref(), broker.is_fenced && is_missed(broker.id)));
     if let Some(why) = upkeep::outage(brokers) {
         return wait(format!("the outage is over: {why}"));
     }
-    new_disks::check_dispensable(cluster, loss.pool, loss.node, inquiry)
+    new_disks::check_dispensable(spec, loss.pool, loss.node, inquiry)
 }
 
 /// Deletes the lost claims and the pod in one plan. A pod without a machine does not protect its claims, so no later plan

@@ -10,7 +10,7 @@ use ottla_model::names;
 
 use crate::access;
 use crate::adoption;
-use crate::question::Inquiry;
+use crate::rules::Pass;
 use crate::validate::METADATA_VERSION;
 use crate::world::World;
 
@@ -20,7 +20,7 @@ pub(crate) const FIELD: &str = "kafkaMetadataVersion";
 /// The full name of the version that [`METADATA_VERSION`] stands for.
 const NEWEST: &str = "4.4-IV2";
 
-/// Warns if the spec of a cluster that Ottla creates names another version. [`observe`] checks all other clusters.
+/// Warns if the spec of a cluster that Ottla creates names another version. [`decide`] checks all other clusters.
 pub(crate) fn check(kafka: &Kafka, place: &Place<'_>, world: &World, findings: &mut Findings) {
     if let Some(wanted) = place.text()
         && !has_own_version(kafka, world)
@@ -32,12 +32,8 @@ pub(crate) fn check(kafka: &Kafka, place: &Place<'_>, world: &World, findings: &
 }
 
 /// Returns the last known version. Brokers are asked only while the plan `is_idle`, because they may be down otherwise.
-pub(crate) fn observe<'a>(
-    kafka: &'a Kafka,
-    is_idle: bool,
-    inquiry: &Inquiry<'a>,
-    findings: &mut Findings,
-) -> Option<&'a str> {
+pub(crate) fn decide<'a>(pass: &Pass<'a>, is_idle: bool, findings: &mut Findings) -> Option<&'a str> {
+    let Pass { kafka, inquiry, .. } = *pass;
     let ask = || inquiry.members(access::to_cluster(kafka.name(), kafka.namespace(), inquiry))?.ok()?.metadata_version;
     let reported = is_idle.then(ask).flatten();
     if !has_own_version(kafka, inquiry.world) && reported.is_none_or(|version| version == NEWEST) {

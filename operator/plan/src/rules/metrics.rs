@@ -8,17 +8,18 @@ use ottla_config::Properties;
 use ottla_config::ottla::{METRICS_ALLOW_LIST, METRICS_RULES_FILE};
 use ottla_metrics::table::Process;
 use ottla_metrics::{AllowList, Rules};
+use ottla_model::ObjectKind;
 use ottla_model::document::Place;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::names::{self, Keys};
 use ottla_model::view::ConfigMap;
-use ottla_model::{ObjectKind, names};
 use ottla_pki::{Certificate, Role};
 use ottla_vocabulary::Timestamp;
 
-use crate::model::Cluster;
+use crate::model::Spec;
 use crate::model::metrics::{Naming, Source};
 use crate::question::{Answer, Inquiry, Question};
-use crate::rules::certificates;
+use crate::rules::{Pass, certificates};
 use crate::world::World;
 
 /// The entry of a pool's ConfigMap with the rules, and their file beside a node's configuration.
@@ -72,41 +73,51 @@ pub(crate) fn read(kafka: &Place<'_>) -> Naming {
             rules.map(|rules| (place.path().to_string(), Source::Inline(rules.to_string())))
         }
     };
-    Naming { source, rules: None }
+    Naming { source }
 }
 
-/// Adds the settings for the metrics to the nodes' configuration.
-pub(crate) fn decide(cluster: &mut Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) {
-    let Some((path, source)) = &cluster.metrics.source else { return };
+/// Adds the settings for the metrics to the nodes' configuration. Also returns the file of rules, if they need one.
+pub(crate) fn decide(
+    pass: &Pass<'_>,
+    spec: &Spec,
+    mut config: Keys,
+    findings: &mut Findings,
+) -> (Keys, Option<String>) {
+    let inquiry = pass.inquiry;
+    let Some((path, source)) = &spec.metrics.source else { return (config, None) };
     let mut warn = |reason, text: String| findings.warn(&Subject::Kafka, reason, format!("{path}: {text}"));
     let wanted = match source {
         Source::AllowList(entries) => allow_list(entries).map_err(|why| (Reason::Configuration, why)),
-        Source::Inline(text) => rules(cluster, text, "", inquiry, &mut warn),
+        Source::Inline(text) => rules(spec, text, "", inquiry, &mut warn),
         Source::External { config_map, key } => match inquiry.config_map_entry(config_map, &[key]) {
-            Ok(text) => rules(cluster, &text, &format!("in ConfigMap {config_map}, "), inquiry, &mut warn),
+            Ok(text) => rules(spec, &text, &format!("in ConfigMap {config_map}, "), inquiry, &mut warn),
             Err(why) => Err((Reason::MissingResource, why)),
         },
     };
     let spelling = wanted.unwrap_or_else(|(reason, why)| {
         warn(reason, format!("{why}; the metrics keep their names until then"));
-        in_force(&cluster.name, inquiry.world)
+        in_force(&spec.name, inquiry.world)
     });
     for key in [METRICS_ALLOW_LIST, METRICS_RULES_FILE] {
-        if cluster.config.remove(key).is_some() {
+        if config.remove(key).is_some() {
             warn(
                 Reason::ForbiddenConfiguration,
                 format!("takes precedence, so {key} in spec.kafka.config has no effect"),
             );
         }
     }
-    match spelling {
-        Spelling::Default => {}
-        Spelling::AllowList(list) => drop(cluster.config.insert(METRICS_ALLOW_LIST.to_owned(), list)),
-        Spelling::Rules(text) => {
-            cluster.config.insert(METRICS_RULES_FILE.to_owned(), RULES_FILE.to_owned());
-            cluster.metrics.rules = Some(text);
+    let rules = match spelling {
+        Spelling::Default => None,
+        Spelling::AllowList(list) => {
+            config.insert(METRICS_ALLOW_LIST.to_owned(), list);
+            None
         }
-    }
+        Spelling::Rules(text) => {
+            config.insert(METRICS_RULES_FILE.to_owned(), RULES_FILE.to_owned());
+            Some(text)
+        }
+    };
+    (config, rules)
 }
 
 /// Compiles a configuration of the JMX exporter, and tries each rule on the nodes' metrics.
@@ -141,7 +152,7 @@ fn allow_list(entries: &[String]) -> Result<Spelling, String> {
 
 /// Asks for the check of a configuration of the JMX exporter, and reports its result. `place` begins each message.
 fn rules(
-    cluster: &Cluster,
+    spec: &Spec,
     text: &str,
     place: &str,
     inquiry: &Inquiry<'_>,
@@ -150,7 +161,7 @@ fn rules(
     let question = Question::MetricsRules(text.to_owned());
     let Some(Answer::MetricsRules(checked)) = inquiry.world.answer(&question) else {
         inquiry.ask(question);
-        return Ok(in_force(&cluster.name, inquiry.world));
+        return Ok(in_force(&spec.name, inquiry.world));
     };
     let rules = checked.as_ref().map_err(|why| (Reason::Configuration, format!("{place}{why}; correct it")))?;
     for warning in &rules.warnings {

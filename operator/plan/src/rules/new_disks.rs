@@ -9,7 +9,7 @@ use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::NodeId;
 
 use crate::access;
-use crate::model::{Cluster, Node, Pool};
+use crate::model::{Node, Pool, Spec};
 use crate::plan::{Action, Wait};
 use crate::question::Inquiry;
 use crate::world::World;
@@ -36,7 +36,7 @@ fn claims<'a>(node: &'a Node, world: &'a World) -> impl Iterator<Item = (&'a str
 /// Checks that other nodes have everything that this node would lose with its pod. The error is the condition to wait
 /// for.
 pub(crate) fn check_copies(
-    cluster: &Cluster,
+    spec: &Spec,
     pool: &Pool,
     node: &Node,
     pod: Pod<'_>,
@@ -48,18 +48,18 @@ pub(crate) fn check_copies(
     if !are_requested(pod) && !claims.any(|(_, claim)| claim.is_terminating()) {
         return Ok(());
     }
-    check_dispensable(cluster, pool, node, inquiry)
+    check_dispensable(spec, pool, node, inquiry)
 }
 
 /// Checks that other nodes have all metadata and records of this node. The error is the condition to wait for.
 pub(crate) fn check_dispensable(
-    cluster: &Cluster,
+    spec: &Spec,
     pool: &Pool,
     node: &Node,
     inquiry: &Inquiry<'_>,
 ) -> Result<(), Option<Wait>> {
     let wait = |what: String| Err(Some(Wait::Disks(node.pod.clone(), what)));
-    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
+    let access = access::to_cluster(&spec.name, &spec.namespace, inquiry);
     if pool.is_controller {
         let members = match inquiry.members(access) {
             None => return Err(None),
@@ -73,7 +73,7 @@ pub(crate) fn check_dispensable(
     }
     match pool.is_broker {
         true => {
-            check_elsewhere(cluster, node, inquiry).map_err(|what| what.map(|what| Wait::Disks(node.pod.clone(), what)))
+            check_elsewhere(spec, node, inquiry).map_err(|what| what.map(|what| Wait::Disks(node.pod.clone(), what)))
         }
         false => Ok(()),
     }
@@ -81,8 +81,8 @@ pub(crate) fn check_dispensable(
 
 /// Checks that each partition of this broker is in sync on another broker. The error is the condition to wait for, if
 /// known.
-pub(crate) fn check_elsewhere(cluster: &Cluster, node: &Node, inquiry: &Inquiry<'_>) -> Result<(), Option<String>> {
-    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
+pub(crate) fn check_elsewhere(spec: &Spec, node: &Node, inquiry: &Inquiry<'_>) -> Result<(), Option<String>> {
+    let access = access::to_cluster(&spec.name, &spec.namespace, inquiry);
     let partitions = match inquiry.partitions(access) {
         None => return Err(None),
         Some(Err(why)) => return Err(Some(format!("the brokers say which replicas are in sync: {why}"))),

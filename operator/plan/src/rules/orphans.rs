@@ -10,29 +10,28 @@ use ottla_model::{ObjectKind, names};
 
 use crate::model::Cluster;
 use crate::plan::Action;
-use crate::rules::founding;
-use crate::world::World;
+use crate::rules::{Pass, Steps, founding};
 
 /// The value of [`names::METADATA_LOG`] while the log does not depend on a single pod.
 const SHARED: &str = "shared";
 
 /// Records the current metadata log on the pods of brokers, and deletes those that follow a lost one.
-pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
+pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster) -> Steps {
     // On one machine, ephemeral volumes outlive restarts.
-    if cluster.platform.machine().is_some() || cluster.pools.iter().any(founding::has_disk) {
-        return Vec::new();
+    if cluster.platform.machine().is_some() || cluster.nodes.pools.iter().any(founding::has_disk) {
+        return Steps::default();
     }
-    let living = |name: &str| world.pod(name).filter(|pod| !pod.is_terminating());
+    let living = |name: &str| pass.world.pod(name).filter(|pod| !pod.is_terminating());
     let founding = &cluster.founding;
     // A log is named after its pod until a second controller has it, however many are wanted. Otherwise a scale-up
     // would hide the loss of the only controller.
     let log = match living(&founding.founder) {
         Some(pod) if founding.is_alone => Some(pod.uid()),
-        None if founding.is_alone => return Vec::new(),
+        None if founding.is_alone => return Steps::default(),
         _ => founding.founded_on.as_deref().map(|record| founding::only_holder(record).unwrap_or(SHARED)),
     };
-    let brokers = cluster.pools.iter().filter(|pool| !pool.is_controller).flat_map(|pool| &pool.nodes);
-    brokers.filter_map(|node| decide_for_pod(&node.pod, living(&node.pod)?, log)).collect()
+    let brokers = cluster.nodes.pools.iter().filter(|pool| !pool.is_controller).flat_map(|pool| &pool.nodes);
+    Steps::of(brokers.filter_map(|node| decide_for_pod(&node.pod, living(&node.pod)?, log)))
 }
 
 /// Returns the next step for one broker. `log` is absent while the cluster is being founded.

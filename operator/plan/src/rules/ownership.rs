@@ -6,7 +6,7 @@ use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::Role;
 use serde_json::Value;
 
-use crate::model::Cluster;
+use crate::model::{Nodes, Spec};
 use crate::question::Inquiry;
 use crate::world::World;
 
@@ -35,9 +35,9 @@ fn expected(cluster: &str, pools: &[&str]) -> Vec<ObjectKey> {
 }
 
 /// Returns the keys of the nodes' pods and claims, which are known once their ids are.
-fn of_nodes(cluster: &Cluster) -> Vec<ObjectKey> {
+fn of_nodes(nodes: &Nodes) -> Vec<ObjectKey> {
     let mut keys = Vec::new();
-    for pool in &cluster.pools {
+    for pool in &nodes.pools {
         for node in &pool.nodes {
             keys.push(ObjectKind::Pod.named(&node.pod));
             let claims = pool.storage.volumes.iter().map(|volume| names::claim(&names::volume(volume.id), &node.pod));
@@ -52,56 +52,56 @@ fn of_nodes(cluster: &Cluster) -> Vec<ObjectKey> {
 /// Objects without the cluster's label are looked up only while something is about to be created, because an existing
 /// object cannot conflict with another. Secrets are looked up in every pass, so a Secret that has not been read yet
 /// does not count as missing.
-pub(crate) fn foreign(cluster: &Cluster, objects: &[Object], inquiry: &Inquiry<'_>) -> Vec<ObjectKey> {
+pub(crate) fn foreign(spec: &Spec, nodes: &Nodes, objects: &[Object], inquiry: &Inquiry<'_>) -> Vec<ObjectKey> {
     let is_missing =
         |key: &ObjectKey| inquiry.world.get(key).is_none() && (!key.kind.is_asked_for() || inquiry.world.knows(key));
     let is_creating = objects.iter().any(|object| is_missing(&object.key));
     // Users who provide a CA create its Secrets themselves.
-    let brought = [Role::Cluster, Role::Clients].into_iter().filter(|role| !cluster.authority(*role).is_kept);
-    let brought: Vec<String> = brought.flat_map(|role| names::authority(&cluster.name, role)).collect();
+    let brought = [Role::Cluster, Role::Clients].into_iter().filter(|role| !spec.authority(*role).is_kept);
+    let brought: Vec<String> = brought.flat_map(|role| names::authority(&spec.name, role)).collect();
     let find = |key: &ObjectKey| if is_creating { inquiry.object(key) } else { inquiry.world.get(key) };
-    let pools: Vec<&str> = cluster.pools.iter().map(|pool| pool.name.as_str()).collect();
-    let mut keys = expected(&cluster.name, &pools);
-    keys.extend(of_nodes(cluster));
+    let pools: Vec<&str> = nodes.pools.iter().map(|pool| pool.name.as_str()).collect();
+    let mut keys = expected(&spec.name, &pools);
+    keys.extend(of_nodes(nodes));
     // The names of Services and routes depend on the listeners.
     let is_way = |object: &&Object| object.key.kind == ObjectKind::Service || object.key.kind.is_route();
     keys.extend(objects.iter().filter(is_way).map(|object| object.key.clone()));
     keys.extend(objects.iter().map(|object| &object.key).filter(|key| key.kind == ObjectKind::Certificate).cloned());
     // Any StrimziPodSet with this cluster's label shows that Strimzi runs it, whatever its name.
-    let pod_sets = inquiry.world.pod_sets(&cluster.name).into_iter();
+    let pod_sets = inquiry.world.pod_sets(&spec.name).into_iter();
     keys.extend(pod_sets.map(|(name, _)| ObjectKind::StrimziPodSet.named(name)));
     keys.sort();
     keys.dedup();
-    let succeeds_strimzi = cluster.adopts_claims || has_begun(cluster, inquiry.world);
+    let succeeds_strimzi = spec.adopts_claims || has_begun(spec, inquiry.world);
     keys.retain(|key| {
         let is_brought = key.kind == ObjectKind::Secret && brought.contains(&key.name);
-        !is_brought && find(key).is_some_and(|body| !is_ours(cluster, succeeds_strimzi, key, body))
+        !is_brought && find(key).is_some_and(|body| !is_ours(spec, succeeds_strimzi, key, body))
     });
     keys
 }
 
 /// Returns whether this operator has already created an object for the Kafka resource. Strimzi's earlier objects, such
 /// as the CA Secrets, are leftovers then.
-fn has_begun(cluster: &Cluster, world: &World) -> bool {
+fn has_begun(spec: &Spec, world: &World) -> bool {
     let is_of_resource =
-        |body| Meta::of(body).has_our_labels(&cluster.name) && Meta::of(body).is_owned_by(&cluster.owner.uid);
+        |body| Meta::of(body).has_our_labels(&spec.name) && Meta::of(body).is_owned_by(&spec.owner.uid);
     world.iter().any(|(_, body)| is_of_resource(body))
 }
 
-fn is_ours(cluster: &Cluster, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -> bool {
+fn is_ours(spec: &Spec, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -> bool {
     match key.kind {
         // These are created by a StatefulSet, which may be gone for a while, so they are recognized by their labels.
-        ObjectKind::Pod => Meta::of(body).has_our_labels(&cluster.name),
-        ObjectKind::PersistentVolumeClaim => is_claim_of(&cluster.name, cluster.adopts_claims, Claim::of(body)),
+        ObjectKind::Pod => Meta::of(body).has_our_labels(&spec.name),
+        ObjectKind::PersistentVolumeClaim => is_claim_of(&spec.name, spec.adopts_claims, Claim::of(body)),
         ObjectKind::StrimziPodSet => false,
         // Strimzi's objects are owned by the same Kafka resource as ours.
         _ => {
             let is_strimzis = Meta::of(body).is_strimzis();
             // CA Secrets may have no owner, so that they outlive the resource. A broker's Service belongs to a pool.
-            let is_of_cluster = (key.kind == ObjectKind::Secret || cluster.adopts_claims)
-                && Meta::of(body).label(names::CLUSTER) == Some(&cluster.name);
-            let is_owned = Meta::of(body).is_owned_by(&cluster.owner.uid) || (is_strimzis && is_of_cluster);
-            (is_owned && (!is_strimzis || succeeds_strimzi)) || is_left_behind(&cluster.name, body)
+            let is_of_cluster = (key.kind == ObjectKind::Secret || spec.adopts_claims)
+                && Meta::of(body).label(names::CLUSTER) == Some(&spec.name);
+            let is_owned = Meta::of(body).is_owned_by(&spec.owner.uid) || (is_strimzis && is_of_cluster);
+            (is_owned && (!is_strimzis || succeeds_strimzi)) || is_left_behind(&spec.name, body)
         }
     }
 }

@@ -1,29 +1,29 @@
 //! Refuses pools that are too large for Kubernetes. The files of all nodes of a pool share one ConfigMap and one
 //! Secret, whose sizes are known only after rendering. The limit on the number of nodes is in `validate`.
 
-use ottla_crds::KafkaNodePool;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::{Object, ObjectKind, names};
 
 use crate::model::Cluster;
+use crate::rules::Pass;
 
 /// The API server rejects a ConfigMap or Secret whose values are larger in total.
 const DATA_BYTES_MAX: usize = 1024 * 1024;
 
-/// Refuses each pool whose ConfigMap or Secret the API server would reject. `resources` are the cluster's pools.
-pub(crate) fn check(cluster: &Cluster, resources: &[&KafkaNodePool], objects: &[Object], findings: &mut Findings) {
+/// Refuses each pool whose ConfigMap or Secret the API server would reject.
+pub(crate) fn inspect(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object], findings: &mut Findings) {
     if cluster.platform.machine().is_some() {
         return;
     }
     // Nodes that are leaving still have their files, and a refusal would stop them from leaving.
-    for pool in cluster.pools.iter().filter(|pool| pool.nodes.len() <= pool.wanted) {
+    for pool in cluster.nodes.pools.iter().filter(|pool| pool.nodes.len() <= pool.wanted) {
         let keys = [
             ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, &pool.name)),
             ObjectKind::Secret.named(names::pool_certificates(&cluster.name, &pool.name)),
         ];
         let mut of_pool = objects.iter().filter(|object| keys.contains(&object.key));
         let Some(object) = of_pool.find(|object| DATA_BYTES_MAX < data_bytes(object)) else { continue };
-        let (subject, field) = match resources {
+        let (subject, field) = match pass.pools {
             [] => (Subject::Kafka, "spec.kafka.replicas".to_owned()),
             _ => (Subject::Pool(pool.name.clone()), format!("spec.replicas of KafkaNodePool {}", pool.name)),
         };

@@ -13,6 +13,7 @@ use serde_json::Value;
 use crate::plan::Action;
 use crate::question::Inquiry;
 use crate::render;
+use crate::rules::{Pass, Steps};
 
 /// A pod that cannot learn its rack.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,14 +27,14 @@ pub struct Unknown {
 }
 
 /// Decides which pods of a cluster get the label of their machine.
-pub(crate) fn decide(cluster: &str, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Vec<Action> {
-    let (actions, unknown) = decide_labels(|pod| Meta::of(pod).has_our_labels(cluster), inquiry);
+pub(crate) fn decide(pass: &Pass<'_>, findings: &mut Findings) -> Steps {
+    let (actions, unknown) = decide_labels(|pod| Meta::of(pod).has_our_labels(pass.kafka.name()), pass.inquiry);
     for Unknown { pod, key, why } in unknown {
         let message =
             format!("the broker of pod {pod} waits for its rack: spec.kafka.rack.topologyKey is {key}, and {why}");
         findings.warn(&Subject::Kafka, Reason::Rack, message);
     }
-    actions
+    Steps::of(actions)
 }
 
 /// Labels the pods that `is_ours` accepts and that wait for their rack. Also returns the pods that cannot be labelled.

@@ -13,28 +13,29 @@ use ottla_config::{catalogue, layers, providers};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
+use ottla_vocabulary::Timestamp;
 
 use crate::access::{self, Access};
-use crate::model::{Cluster, Departing, Node, Pool};
+use crate::model::{Cluster, Departing, Node, Pool, Spec};
 use crate::plan::{Action, Scope};
 use crate::question::{Inquiry, Setting};
 use crate::render;
-use crate::rules::remove_volume;
+use crate::rules::{Pass, Steps, remove_volume};
 use crate::validate;
 use crate::world::World;
 
 /// Settings by key.
 pub(crate) type Settings = BTreeMap<String, String>;
 
-/// The steps that update the settings of running brokers.
-#[derive(Debug, Default)]
-pub(crate) struct Changes {
-    /// Commands to brokers, and the annotations that record them.
-    pub(crate) actions: Vec<Action>,
-    /// The pods that need a restart after all.
-    pub(crate) restarts: BTreeSet<String>,
-    /// Whether a broker did not answer and should be asked again.
-    pub(crate) is_unanswered: bool,
+/// The retry interval for brokers that did not answer: short enough for a user who waits for a setting, but not every
+/// pass.
+const SILENCE_MS: i64 = 30_000;
+
+/// The steps that update the settings of running brokers, and the pods that need a restart after all.
+#[derive(Default)]
+struct Changes {
+    steps: Steps,
+    restarts: BTreeSet<String>,
 }
 
 /// Returns whether a change of this key needs no restart, because brokers apply it dynamically or ignore it.
@@ -61,7 +62,7 @@ pub(crate) fn changeable(cluster: &Cluster) -> Settings {
 /// Adds a broker's own settings to those of the cluster: its cordoned directories and its advertised listeners.
 fn of_node(cluster: &Cluster, of_cluster: &Settings, pool: &Pool, node: &Node, pod: Pod<'_>) -> Settings {
     let mut settings = of_cluster.clone();
-    let cordoned = match cluster.upkeep.cordoned.contains(&node.id) {
+    let cordoned = match cluster.nodes.cordoned.contains(&node.id) {
         true => Some(ALL_DIRECTORIES.to_owned()),
         false => remove_volume::cordoned(cluster, pool, node, pod).filter(|_| pool.is_broker),
     };
@@ -113,7 +114,7 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
     if !pool.is_broker || pool.nodes.iter().all(is_checked) {
         keys.remove(ANY_KEY);
     }
-    if !cluster.upkeep.cordoned.is_empty() {
+    if !cluster.nodes.cordoned.is_empty() {
         // The setting outlives its broker, and any pool may use that broker's id again.
         keys.insert(CORDONED.to_owned());
     }
@@ -128,11 +129,12 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
     keys
 }
 
-/// Decides which settings to send to running brokers.
-pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) -> Changes {
+/// Decides which settings to send to running brokers. Also returns the pods that need a restart after all.
+pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings) -> (BTreeSet<String>, Steps) {
+    let inquiry = pass.inquiry;
     let mut changes = Changes::default();
     let of_cluster = changeable(cluster);
-    for pool in cluster.pools.iter().filter(|pool| pool.is_broker) {
+    for pool in cluster.nodes.pools.iter().filter(|pool| pool.is_broker) {
         let remembered = remembered(cluster, pool, inquiry.world);
         for node in &pool.nodes {
             let pod = inquiry.world.pod(&node.pod);
@@ -151,12 +153,12 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Fi
                 None => {}
                 Some(Ok(found)) => {
                     let (known, others) = found.clone().into_iter().partition(|(key, _)| keys.contains(key));
-                    changes.actions.extend(remove_leftovers(cluster, node, &access, &others));
+                    changes.steps.actions.extend(remove_leftovers(cluster, node, &access, &others));
                     let started_with = annotated(pod, names::STARTED_WITH).unwrap_or_default();
                     send_settings(node, &access, &wanted, &started_with, &known, &mut changes);
                 }
                 Some(Err(why)) => {
-                    changes.is_unanswered = true;
+                    changes.steps.again_at = Some(Timestamp(pass.now.0 + SILENCE_MS));
                     if present != wanted {
                         let message = format!(
                             "the broker of pod {} has not taken up the latest spec.kafka.config yet, because the operator does \
@@ -169,10 +171,10 @@ pub(crate) fn decide(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Fi
             }
         }
     }
-    for node in cluster.departing.iter().filter(|node| cluster.upkeep.cordoned.contains(&node.id)) {
+    for node in cluster.nodes.departing.iter().filter(|node| cluster.nodes.cordoned.contains(&node.id)) {
         cordon(cluster, node, inquiry, &mut changes);
     }
-    changes
+    (changes.restarts, changes.steps)
 }
 
 /// Returns whether a pod's broker was told to take no new replicas. A pod from an earlier release records no settings.
@@ -182,9 +184,9 @@ pub(crate) fn is_cordoned(pod: Pod<'_>) -> Option<bool> {
 
 /// Returns whether a pod's broker may be cordoned. A new pod inherits the setting from an earlier broker with its id, until
 /// its settings have been checked.
-pub(crate) fn may_be_cordoned(cluster: &Cluster, pool: &Pool, pod: Pod<'_>, world: &World) -> bool {
+pub(crate) fn may_be_cordoned(spec: &Spec, pool: &Pool, pod: Pod<'_>, world: &World) -> bool {
     let is_unchecked = in_force(pod).is_some() && annotated(pod, names::CONFIGURED).is_none();
-    is_cordoned(pod) == Some(true) || (is_unchecked && remembered(cluster, pool, world).contains(CORDONED))
+    is_cordoned(pod) == Some(true) || (is_unchecked && remembered(spec, pool, world).contains(CORDONED))
 }
 
 /// Cordons a broker of a deleted pool, whose other settings stay as they are.
@@ -196,7 +198,7 @@ fn cordon(cluster: &Cluster, node: &Departing, inquiry: &Inquiry<'_>, changes: &
     let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
     let settings = [(CORDONED.to_owned(), Some(ALL_DIRECTORIES.to_owned()))].into();
     let (key, value) = (ObjectKind::Pod.named(&node.pod), Some(text(&wanted)));
-    changes.actions.extend([
+    changes.steps.actions.extend([
         Action::Configure { pod: node.pod.clone(), access, scope: Scope::Broker(node.id), settings },
         Action::Annotate { key, annotation: names::CONFIGURED, value },
     ]);
@@ -205,7 +207,7 @@ fn cordon(cluster: &Cluster, node: &Departing, inquiry: &Inquiry<'_>, changes: &
 /// Removes the dynamic values among `found` that a spec could have set.
 fn remove_leftovers(cluster: &Cluster, node: &Node, access: &Access, found: &BTreeMap<String, Setting>) -> Vec<Action> {
     let is_of_spec = |key: &str| {
-        is_changeable(key) && !catalogue::is_dynamic_only(key) && !validate::is_forbidden(key, &cluster.listeners)
+        is_changeable(key) && !catalogue::is_dynamic_only(key) && !validate::is_forbidden(key, &cluster.listeners.open)
     };
     let leftovers = || found.iter().filter(|(key, setting)| setting.is_dynamic && is_of_spec(key));
     let of_broker = leftovers().filter(|(_, setting)| setting.is_per_broker).map(|(key, _)| key);
@@ -252,10 +254,10 @@ fn send_settings(
     let pod = &node.pod;
     for (scope, settings) in [(Scope::Cluster, of_cluster), (Scope::Broker(node.id), of_broker)] {
         if !settings.is_empty() {
-            changes.actions.push(Action::Configure { pod: pod.clone(), access: access.clone(), scope, settings });
+            changes.steps.actions.push(Action::Configure { pod: pod.clone(), access: access.clone(), scope, settings });
         }
     }
-    changes.actions.push(Action::Annotate {
+    changes.steps.actions.push(Action::Annotate {
         key: ObjectKind::Pod.named(pod),
         annotation: names::CONFIGURED,
         value: Some(text(wanted)),
@@ -276,8 +278,8 @@ pub(crate) fn text(settings: &Settings) -> String {
     serde_json::to_string(settings).expect("a map of texts is plain JSON")
 }
 
-fn remembered(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSet<String> {
-    let config = world.pool_config(&cluster.name, &pool.name);
+fn remembered(spec: &Spec, pool: &Pool, world: &World) -> BTreeSet<String> {
+    let config = world.pool_config(&spec.name, &pool.name);
     config.map(|config| recorded_keys(*config)).unwrap_or_default()
 }
 

@@ -10,6 +10,7 @@ use ottla_model::names::{self, Keys};
 
 use crate::model::{Cluster, Metadata, Pool};
 use crate::plan::Action;
+use crate::rules::{Pass, Steps};
 use crate::world::World;
 
 /// Returns the user's metadata for a pool's pods, from the resources' labels and the pod template.
@@ -28,13 +29,13 @@ pub fn memory(given: &Metadata) -> Option<String> {
 }
 
 /// Updates the running pods of all pools.
-pub(crate) fn decide(cluster: &Cluster, world: &World) -> Vec<Action> {
+pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster) -> Steps {
     let mut actions = Vec::new();
-    for pool in &cluster.pools {
+    for pool in &cluster.nodes.pools {
         let wanted = given(cluster, pool);
-        actions.extend(pool.nodes.iter().filter_map(|node| decide_for_pod(&node.pod, &wanted, world)));
+        actions.extend(pool.nodes.iter().filter_map(|node| decide_for_pod(&node.pod, &wanted, pass.world)));
     }
-    actions
+    Steps::of(actions)
 }
 
 /// Adds missing keys to a running pod, and removes recorded keys that are no longer wanted.

@@ -8,7 +8,6 @@ mod drain;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_crds::Kafka;
 use ottla_model::finding::Findings;
 use ottla_model::view::{Claim, Meta, Pod};
 use ottla_model::{ObjectKey, ObjectKind, names};
@@ -16,140 +15,117 @@ use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::json;
 
 use crate::access::{self, Access};
-use crate::model::{Cluster, Departing, Node};
+use crate::model::{Departing, Node, Nodes, Pool, Spec};
 use crate::plan::{Action, Wait};
 use crate::question::{Assignments, Inquiry, Members};
-use crate::rules::{new_disks, reconfigure};
+use crate::rules::{Pass, Steps, new_disks, reconfigure};
 use crate::validate;
 use crate::world::World;
 
 /// The interval at which brokers are polled for the progress of moves, which no watch reports.
 pub(crate) const INTERVAL_MS: i64 = 5_000;
 
-/// The next steps of all nodes that are leaving.
-#[derive(Debug, Default)]
-pub(crate) struct Removal {
-    /// The actions. They come first in the plan, because a node may leave its ConfigMap only after it was unregistered.
-    pub(crate) actions: Vec<Action>,
-    /// The conditions that leaving nodes wait for.
-    pub(crate) waits: Vec<Wait>,
-    /// Objects of deleted pools that their nodes still need.
-    pub(crate) held: BTreeSet<ObjectKey>,
-    /// When to plan again.
-    pub(crate) again_at: Option<Timestamp>,
-    /// The brokers that the balancer is to empty.
+/// The brokers that are being emptied, with the steps of all leaving nodes.
+#[derive(Default)]
+struct Removal {
     draining: BTreeSet<NodeId>,
-    /// The brokers that take no new replicas.
     cordoned: BTreeSet<NodeId>,
+    steps: Steps,
 }
 
-/// Decides the next steps, and removes nodes from the pools of `cluster` once they have left.
-pub(crate) fn decide(
-    kafka: &Kafka,
-    cluster: &mut Cluster,
-    inquiry: &Inquiry<'_>,
-    now: Timestamp,
-    findings: &mut Findings,
-) -> Removal {
-    let deleted = deleted_pools(cluster, inquiry.world);
-    cluster.departing = departing(cluster, &deleted, inquiry.world);
-    let leaving = cluster.pools.iter().flat_map(|pool| &pool.nodes[pool.wanted..]).map(|node| (node.id, &node.pod));
-    let of_deleted = deleted.values().flatten().map(|node| (node.id, &node.pod));
-    let leaving: BTreeMap<NodeId, String> = leaving.chain(of_deleted).map(|(id, pod)| (id, pod.clone())).collect();
-    let Some(first) = leaving.values().next() else { return Removal::default() };
+/// Decides the next steps of the nodes that are leaving. Returns the nodes without those that have left.
+pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (Nodes, Steps) {
+    let Pass { inquiry, world, now, .. } = *pass;
+    let (mut nodes, deleted) = (present(spec, world), deleted_pools(spec, world));
+    let leaving = nodes.pools.iter().flat_map(|pool| &pool.nodes[pool.wanted..]).chain(deleted.values().flatten());
+    let leaving: BTreeMap<NodeId, String> = leaving.map(|node| (node.id, node.pod.clone())).collect();
+    let Some(first) = leaving.values().next() else { return (nodes, Steps::default()) };
     // Until the brokers say otherwise, those that are cordoned stay so.
-    let is_cordoned = |pod: &str| inquiry.world.pod(pod).and_then(reconfigure::is_cordoned);
+    let is_cordoned = |pod: &str| world.pod(pod).and_then(reconfigure::is_cordoned);
     let cordoned = leaving.iter().filter(|(_, pod)| is_cordoned(pod) == Some(true)).map(|(id, _)| *id);
     let cordoned: BTreeSet<NodeId> = cordoned.collect();
     let mut removal = Removal { draining: cordoned.clone(), cordoned, ..Removal::default() };
-    let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
-    let is_forced = kafka.annotation(names::SKIP_SCALE_DOWN_CHECK) == Some("true");
-    let unknown = Assignments::default();
+    let access = access::to_cluster(&spec.name, &spec.namespace, inquiry);
+    let (is_forced, unknown) = (spec.skips_scale_down_check, Assignments::default());
     let departure = |assignments, members| Departure {
-        cluster,
+        nodes: &nodes,
         leaving: &leaving,
         deleted: &deleted,
         assignments,
         members,
         access: &access,
-        inquiry,
+        world,
     };
-    let has_votes = cluster.departing.iter().any(|node| node.is_controller)
-        || cluster.pools.iter().any(|pool| pool.is_controller && pool.wanted < pool.nodes.len());
+    let has_votes = nodes.departing.iter().any(|node| node.is_controller)
+        || nodes.pools.iter().any(|pool| pool.is_controller && pool.wanted < pool.nodes.len());
     let mut reachable = Some(&access);
     let needed = match (inquiry.assignments(access.clone()), inquiry.members(access.clone())) {
         (Some(Ok(assignments)), Some(Ok(members))) => {
-            departure(assignments, members).decide(is_forced, &mut removal, findings)
+            Ok(departure(assignments, members).decide(is_forced, &mut removal, findings))
         }
         // Forcing gives up replicas but never votes, because the quorum depends on them.
         (Some(Err(_)), Some(Ok(members))) if is_forced => {
-            departure(&unknown, members).decide(true, &mut removal, findings)
+            Ok(departure(&unknown, members).decide(true, &mut removal, findings))
         }
         (_, Some(Err(_))) if is_forced && !has_votes => {
             // Unregistering would fail, and delay the pool's other changes, which may be what repairs the brokers.
             reachable = None;
-            BTreeSet::new()
+            Ok(BTreeSet::new())
         }
-        (Some(Err(why)), _) | (_, Some(Err(why))) => {
-            let what = format!("the brokers say which partitions it holds: {why}");
-            removal.waits.push(Wait::Removal(first.clone(), what));
-            removal.again_at = Some(Timestamp(now.0 + INTERVAL_MS));
-            stand_still(cluster, deleted.keys(), inquiry.world, &mut removal);
-            return removal.record_in(cluster);
-        }
-        _ => leaving.keys().copied().collect(),
+        (Some(Err(why)), _) | (_, Some(Err(why))) => Err(why),
+        _ => Ok(leaving.keys().copied().collect()),
     };
-    take_from_pools(cluster, &needed, reachable, inquiry.world, &mut removal);
-    for (pool, nodes) in &deleted {
-        release(cluster, pool, nodes, &needed, reachable, inquiry, &mut removal);
+    let Removal { draining, cordoned, mut steps } = removal;
+    match needed {
+        Ok(needed) => {
+            take_from_pools(spec, &mut nodes.pools, &needed, reachable, world, &mut steps);
+            for (pool, nodes) in &deleted {
+                release(spec, pool, nodes, &needed, reachable, inquiry, &mut steps);
+            }
+        }
+        Err(why) => {
+            steps.waits.push(Wait::Removal(first.clone(), format!("the brokers say which partitions it holds: {why}")));
+            stand_still(spec, &mut nodes.pools, deleted.keys(), world, &mut steps);
+        }
     }
-    removal.again_at = (!removal.waits.is_empty()).then(|| Timestamp(now.0 + INTERVAL_MS));
-    removal.record_in(cluster)
+    steps.again_at = (!steps.waits.is_empty()).then(|| Timestamp(now.0 + INTERVAL_MS));
+    (Nodes { draining, cordoned, ..nodes }, steps)
 }
 
-impl Removal {
-    /// Tells the later stages and the balancer which brokers are being emptied.
-    fn record_in(mut self, cluster: &mut Cluster) -> Removal {
-        cluster.upkeep.draining = std::mem::take(&mut self.draining);
-        cluster.upkeep.cordoned = std::mem::take(&mut self.cordoned);
-        self
+/// Returns the nodes for a plan that removes none: those of the spec, and those of deleted pools whose roles are still
+/// known.
+pub(crate) fn present(spec: &Spec, world: &World) -> Nodes {
+    let mut departing = Vec::new();
+    for (pool, nodes) in deleted_pools(spec, world) {
+        let Some([is_broker, is_controller]) = validate::present_roles(&spec.name, &pool, world) else { continue };
+        departing.extend(nodes.into_iter().map(|node| Departing {
+            id: node.id,
+            pod: node.pod,
+            is_broker,
+            is_controller,
+        }));
     }
-}
-
-/// Returns the nodes of deleted pools, for a plan that removes none.
-pub(crate) fn find_departing(cluster: &Cluster, world: &World) -> Vec<Departing> {
-    departing(cluster, &deleted_pools(cluster, world), world)
+    Nodes { pools: spec.draft.pools.clone(), departing, ..Nodes::default() }
 }
 
 /// Returns the nodes of deleted pools, by pool.
-fn deleted_pools(cluster: &Cluster, world: &World) -> BTreeMap<String, Vec<Node>> {
-    let configs = world.config_maps_of(&cluster.name).map(|(_, config)| *config);
-    let sets = world.stateful_sets_of(&cluster.name).map(|(_, set)| *set);
+fn deleted_pools(spec: &Spec, world: &World) -> BTreeMap<String, Vec<Node>> {
+    let configs = world.config_maps_of(&spec.name).map(|(_, config)| *config);
+    let sets = world.stateful_sets_of(&spec.name).map(|(_, set)| *set);
     let names: BTreeSet<&str> = configs.chain(sets).filter_map(|object| object.label(names::POOL_NAME)).collect();
-    let deleted = names.into_iter().filter(|name| cluster.pools.iter().all(|pool| pool.name != *name));
-    deleted.map(|name| (name.to_owned(), validate::started_nodes(&cluster.name, name, world))).collect()
-}
-
-/// Returns the nodes of deleted pools whose roles are still known.
-fn departing(cluster: &Cluster, deleted: &BTreeMap<String, Vec<Node>>, world: &World) -> Vec<Departing> {
-    let mut departing = Vec::new();
-    for (pool, nodes) in deleted {
-        let Some([is_broker, is_controller]) = validate::present_roles(&cluster.name, pool, world) else { continue };
-        let of_node = |node: &Node| Departing { id: node.id, pod: node.pod.clone(), is_broker, is_controller };
-        departing.extend(nodes.iter().map(of_node));
-    }
-    departing
+    let deleted = names.into_iter().filter(|name| spec.draft.pools.iter().all(|pool| pool.name != *name));
+    deleted.map(|name| (name.to_owned(), validate::started_nodes(&spec.name, name, world))).collect()
 }
 
 /// The leaving nodes, and the brokers' view of the cluster.
 struct Departure<'a> {
-    cluster: &'a Cluster,
+    nodes: &'a Nodes,
     leaving: &'a BTreeMap<NodeId, String>,
     deleted: &'a BTreeMap<String, Vec<Node>>,
     assignments: &'a Assignments,
     members: &'a Members,
     access: &'a Access,
-    inquiry: &'a Inquiry<'a>,
+    world: &'a World,
 }
 
 impl Departure<'_> {
@@ -176,7 +152,7 @@ impl Departure<'_> {
     fn next_to_retire(&self, hosting: &BTreeSet<NodeId>, voting: &BTreeSet<NodeId>) -> Option<NodeId> {
         let is_empty = |node: &&Node| !hosting.contains(&node.id);
         // A StatefulSet removes its last pods first, and a deleted one removes all of them.
-        let of_pools = self.cluster.pools.iter().map(|pool| &pool.nodes[pool.wanted..]);
+        let of_pools = self.nodes.pools.iter().map(|pool| &pool.nodes[pool.wanted..]);
         let last = of_pools.flat_map(|leaving| leaving.iter().rev().take_while(is_empty));
         let of_deleted = self.deleted.values().filter(|nodes| nodes.iter().all(|node| is_empty(&node)));
         let next = last.chain(of_deleted.flatten()).map(|node| node.id);
@@ -187,137 +163,137 @@ impl Departure<'_> {
     /// matters more.
     fn remove_voter(&self, node: NodeId, removal: &mut Removal) {
         let pod = &self.leaving[&node];
-        let controllers = self.cluster.pools.iter().filter(|pool| pool.is_controller);
+        let controllers = self.nodes.pools.iter().filter(|pool| pool.is_controller);
         let mut staying = controllers.flat_map(|pool| &pool.nodes[..pool.wanted]);
         let is_missing = |other: &&Node| {
-            let pod = self.inquiry.world.pod(&other.pod);
+            let pod = self.world.pod(&other.pod);
             !self.members.voters.contains_key(&other.id) || !pod.is_some_and(Pod::is_ready)
         };
         if let Some(other) = staying.find(is_missing) {
-            removal.waits.push(Wait::Removal(pod.clone(), format!("controller {} votes and is ready", other.pod)));
+            let what = format!("controller {} votes and is ready", other.pod);
+            removal.steps.waits.push(Wait::Removal(pod.clone(), what));
             return;
         }
         let (pod, access, directory) = (pod.clone(), self.access.clone(), self.members.voters[&node].directory);
-        removal.waits.push(Wait::Removal(pod.clone(), "it has left the quorum".to_owned()));
-        removal.actions.push(Action::RemoveVoter { pod, access, node, directory });
+        removal.steps.waits.push(Wait::Removal(pod.clone(), "it has left the quorum".to_owned()));
+        removal.steps.actions.push(Action::RemoveVoter { pod, access, node, directory });
     }
 }
 
 /// Keeps everything as it is while brokers do not answer. In particular, a pod that was just stopped is not started
 /// again.
 fn stand_still<'a>(
-    cluster: &mut Cluster,
+    spec: &Spec,
+    pools: &mut [Pool],
     deleted: impl Iterator<Item = &'a String>,
     world: &World,
-    removal: &mut Removal,
+    steps: &mut Steps,
 ) {
-    for pool in &mut cluster.pools {
-        let set = names::pool(&cluster.name, &pool.name);
+    for pool in pools {
+        let set = names::pool(&spec.name, &pool.name);
         let Some(body) = world.stateful_set(&set) else { continue };
         let made = validate::pods_made((&set, body));
         let last = pool.nodes.iter().rposition(|node| made.iter().any(|(pod, _)| *pod == node.pod));
         pool.started = pool.started.min(pool.wanted).max(last.map_or(0, |last| last + 1));
     }
     for pool in deleted {
-        let config = ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, pool));
-        removal.held.extend([config, ObjectKind::StatefulSet.named(names::pool(&cluster.name, pool))]);
+        let config = ObjectKind::ConfigMap.named(names::pool_config(&spec.name, pool));
+        steps.held.extend([config, ObjectKind::StatefulSet.named(names::pool(&spec.name, pool))]);
     }
 }
 
 /// Stops the last nodes of each pool once they are no longer needed, and unregisters those that have stopped.
 fn take_from_pools(
-    cluster: &mut Cluster,
+    spec: &Spec,
+    pools: &mut [Pool],
     needed: &BTreeSet<NodeId>,
     access: Option<&Access>,
     world: &World,
-    removal: &mut Removal,
+    steps: &mut Steps,
 ) {
-    let (name, owner) = (&cluster.name, &cluster.owner.uid);
-    for pool in &mut cluster.pools {
+    let (name, owner) = (&spec.name, &spec.owner.uid);
+    for pool in pools {
         let last = pool.nodes.iter().rposition(|node| needed.contains(&node.id)).map_or(0, |last| last + 1);
         pool.started = pool.started.min(last.max(pool.wanted));
         let set = names::pool(name, &pool.name);
         let config = ObjectKind::ConfigMap.named(names::pool_config(name, &pool.name));
         while let Some(node) = pool.nodes.get(pool.started.max(pool.wanted)..).and_then(<[Node]>::last) {
             if !has_stopped(&set, node, world) {
-                removal.waits.push(Wait::Removal(node.pod.clone(), "it has stopped".to_owned()));
+                steps.waits.push(Wait::Removal(node.pod.clone(), "it has stopped".to_owned()));
                 break;
             }
-            if delete_claims(name, owner, node, world, removal) {
+            if delete_claims(name, owner, node, world, steps) {
                 break;
             }
             let Some(access) = access else {
-                removal.waits.push(wait_to_unregister(node));
+                steps.waits.push(wait_to_unregister(node));
                 break;
             };
-            forget(node, &config, access, removal);
+            forget(node, &config, access, steps);
             pool.nodes.pop();
         }
     }
 }
 
-/// Removes the nodes of a deleted pool. They stop together once none of them is needed. Their StatefulSet outlives them,
-/// because a broker that is not cordoned can get a new topic until it has stopped, and must then return.
+/// Removes the nodes of a deleted pool. They stop together once none of them is needed. Their StatefulSet outlives
+/// them, because a broker that is not cordoned can get a new topic until it has stopped, and must then return.
 fn release(
-    cluster: &Cluster,
+    spec: &Spec,
     pool: &str,
     nodes: &[Node],
     needed: &BTreeSet<NodeId>,
     access: Option<&Access>,
     inquiry: &Inquiry<'_>,
-    removal: &mut Removal,
+    steps: &mut Steps,
 ) {
     let world = inquiry.world;
-    let set = names::pool(&cluster.name, pool);
-    let config = ObjectKind::ConfigMap.named(names::pool_config(&cluster.name, pool));
+    let set = names::pool(&spec.name, pool);
+    let config = ObjectKind::ConfigMap.named(names::pool_config(&spec.name, pool));
     // On one machine, only the deletion of a StatefulSet stops its nodes.
-    let scalable = world.stateful_set(&set).filter(|_| cluster.platform.machine().is_none());
+    let scalable = world.stateful_set(&set).filter(|_| spec.platform.machine().is_none());
     let is_empty = scalable.map(|body| body.replicas() == Some(0));
     if nodes.iter().any(|node| needed.contains(&node.id)) {
-        removal
-            .actions
-            .extend((is_empty == Some(true)).then(|| scale(&set, nodes.len(), "its nodes are needed again")));
-        removal.held.extend([config, ObjectKind::StatefulSet.named(set)]);
+        steps.actions.extend((is_empty == Some(true)).then(|| scale(&set, nodes.len(), "its nodes are needed again")));
+        steps.held.extend([config, ObjectKind::StatefulSet.named(set)]);
         return;
     }
     if let Some(node) = nodes.iter().find(|node| !has_stopped(&set, node, world)) {
-        removal.waits.push(Wait::Removal(node.pod.clone(), "it has stopped".to_owned()));
+        steps.waits.push(Wait::Removal(node.pod.clone(), "it has stopped".to_owned()));
         if world.stateful_set(&set).is_none() {
             // Without a StatefulSet, nothing else deletes these pods.
             let pods = nodes.iter().filter_map(|node| Some((&node.pod, world.pod(&node.pod)?)));
-            let running = pods.filter(|(_, pod)| pod.has_our_labels(&cluster.name) && !pod.is_terminating());
+            let running = pods.filter(|(_, pod)| pod.has_our_labels(&spec.name) && !pod.is_terminating());
             let delete = |(name, pod): (&String, Pod<'_>)| Action::Delete {
                 key: ObjectKind::Pod.named(name),
                 uid: pod.uid().to_owned(),
             };
-            removal.actions.extend(running.map(delete));
+            steps.actions.extend(running.map(delete));
         }
-        removal.actions.extend((is_empty == Some(false)).then(|| scale(&set, 0, "its nodes stop")));
-        removal.held.extend(scalable.map(|_| ObjectKind::StatefulSet.named(&set)));
-        removal.held.insert(config);
+        steps.actions.extend((is_empty == Some(false)).then(|| scale(&set, 0, "its nodes stop")));
+        steps.held.extend(scalable.map(|_| ObjectKind::StatefulSet.named(&set)));
+        steps.held.insert(config);
         return;
     }
     // The ConfigMap is the only record of the pool, so it is deleted last.
-    let certificates = ObjectKind::Secret.named(names::pool_certificates(&cluster.name, pool));
-    if let Some(secret) =
-        inquiry.object(&certificates).map(Meta::of).filter(|secret| secret.has_our_labels(&cluster.name))
+    let certificates = ObjectKind::Secret.named(names::pool_certificates(&spec.name, pool));
+    if let Some(secret) = inquiry.object(&certificates).map(Meta::of).filter(|secret| secret.has_our_labels(&spec.name))
     {
-        removal.actions.push(Action::Delete { key: certificates, uid: secret.uid().to_owned() });
-        removal.held.insert(config);
+        steps.actions.push(Action::Delete { key: certificates, uid: secret.uid().to_owned() });
+        steps.held.insert(config);
         return;
     }
-    let has_claims = |node: &&Node| delete_claims(&cluster.name, &cluster.owner.uid, node, world, removal);
+    let has_claims = |node: &&Node| delete_claims(&spec.name, &spec.owner.uid, node, world, steps);
     // Unlike `any`, `count` visits every node.
     if 0 < nodes.iter().filter(has_claims).count() {
-        removal.held.insert(config);
+        steps.held.insert(config);
         return;
     }
     let Some(access) = access else {
-        removal.waits.extend(nodes.iter().map(wait_to_unregister));
-        removal.held.insert(config);
+        steps.waits.extend(nodes.iter().map(wait_to_unregister));
+        steps.held.insert(config);
         return;
     };
-    nodes.iter().for_each(|node| forget(node, &config, access, removal));
+    nodes.iter().for_each(|node| forget(node, &config, access, steps));
 }
 
 /// Sets the size of the StatefulSet of a deleted pool, which is not rendered.
@@ -335,13 +311,13 @@ fn has_stopped(set: &str, node: &Node, world: &World) -> bool {
 
 /// Deletes a node's claims that have `deleteClaim`. Returns whether there are any. The node stays recorded until then,
 /// because nothing else refers to them.
-fn delete_claims(cluster: &str, owner: &str, node: &Node, world: &World, removal: &mut Removal) -> bool {
+fn delete_claims(cluster: &str, owner: &str, node: &Node, world: &World, steps: &mut Steps) -> bool {
     let goes = |claim: Claim<'_>| claim.has_our_labels(cluster) && claim.is_owned_by(owner);
     let claims = new_disks::delete_claims(node, world, goes);
     let has_any = !claims.is_empty();
     if has_any {
-        removal.waits.push(Wait::Removal(node.pod.clone(), "its claims are deleted".to_owned()));
-        removal.actions.extend(claims);
+        steps.waits.push(Wait::Removal(node.pod.clone(), "its claims are deleted".to_owned()));
+        steps.actions.extend(claims);
     }
     has_any
 }
@@ -352,7 +328,7 @@ fn wait_to_unregister(node: &Node) -> Wait {
 }
 
 /// Unregisters a node.
-fn forget(node: &Node, config: &ObjectKey, access: &Access, removal: &mut Removal) {
+fn forget(node: &Node, config: &ObjectKey, access: &Access, steps: &mut Steps) {
     let (pod, access, config) = (node.pod.clone(), access.clone(), config.clone());
-    removal.actions.push(Action::Unregister { pod, access, node: node.id, config });
+    steps.actions.push(Action::Unregister { pod, access, node: node.id, config });
 }

@@ -19,59 +19,50 @@ use ottla_vocabulary::Timestamp;
 
 use self::moves::Moves;
 use crate::access;
-use crate::model::{Cluster, Node, Pool, Storage, Volume, VolumeSource};
+use crate::model::{Node, Nodes, Pool, Spec, Storage, Volume, VolumeSource};
 use crate::plan::{Action, Wait};
 use crate::question::{Inquiry, ObservedDirectory};
 use crate::render;
 use crate::rules::removal::INTERVAL_MS;
-use crate::rules::{add_volume, new_disks, roll};
+use crate::rules::{Pass, Steps, add_volume, new_disks, roll};
 use crate::world::World;
 
-/// The next steps for all volumes that are being removed.
+/// The effects on running pods of the volumes that are being emptied.
 #[derive(Debug, Default)]
-pub(crate) struct VolumeRemoval {
+pub(crate) struct Emptying {
     /// Commands to brokers to move replicas to their other volumes.
     pub(crate) moves: Vec<Action>,
-    /// Actions that delete or annotate claims.
-    pub(crate) claims: Vec<Action>,
-    /// The waits for volumes to drain.
-    pub(crate) waits: Vec<Wait>,
     /// Pods whose restart would take away a volume that still has replicas.
     pub(crate) occupied: BTreeSet<String>,
-    /// When to plan again.
-    pub(crate) again_at: Option<Timestamp>,
 }
 
-/// Decides the next steps, and removes volumes from a pool's storage once they are empty on all of its nodes.
+/// Decides the next steps. Returns the nodes without the volumes that are empty on all nodes of their pool.
 pub(crate) fn decide(
-    cluster: &mut Cluster,
-    inquiry: &Inquiry<'_>,
-    now: Timestamp,
+    pass: &Pass<'_>,
+    spec: &Spec,
+    mut nodes: Nodes,
     findings: &mut Findings,
-) -> VolumeRemoval {
-    let mut volume_removal = VolumeRemoval::default();
-    for place in 0..cluster.pools.len() {
-        let pool = &cluster.pools[place];
+) -> (Nodes, Emptying, Steps) {
+    let (mut emptying, mut steps) = (Emptying::default(), Steps::default());
+    for pool in &mut nodes.pools {
         // All nodes drain concurrently, so this must not stop at the first one with data. Nodes that are not running
         // count too.
-        let full =
-            pool.nodes.iter().filter(|node| !empty(cluster, pool, node, inquiry, now, &mut volume_removal, findings));
-        let full = full.count();
-        let mut removed = remembered(&cluster.name, pool, inquiry.world);
+        let is_full = |node: &&Node| !empty(pass, spec, (&*pool, node), &mut emptying, &mut steps, findings);
+        let full = pool.nodes.iter().filter(is_full).count();
+        let mut removed = remembered(&spec.name, pool, pass.world);
         if full == 0 && !pool.leaving.is_empty() {
-            removed.extend(take_leaving(&mut cluster.pools[place], inquiry.world));
+            removed.extend(take_leaving(pool, pass.world));
         }
-        let pool = &cluster.pools[place];
-        removed.retain(|volume| settle_claims(cluster, pool, *volume, inquiry.world, &mut volume_removal.claims));
-        cluster.pools[place].removed = removed;
+        removed.retain(|volume| settle_claims(spec, pool, *volume, pass.world, &mut steps.actions));
+        pool.removed = removed;
     }
-    volume_removal.again_at = (!volume_removal.waits.is_empty()).then(|| Timestamp(now.0 + INTERVAL_MS));
-    volume_removal
+    steps.again_at = (!steps.waits.is_empty()).then(|| Timestamp(pass.now.0 + INTERVAL_MS));
+    (nodes, emptying, steps)
 }
 
 /// Returns the value of `cordoned.log.dirs` for a pod: the directories that must get no new replicas.
-pub(crate) fn cordoned(cluster: &Cluster, pool: &Pool, node: &Node, pod: Pod<'_>) -> Option<String> {
-    let directories: Vec<String> = directories(cluster, pool, node, pod).into_iter().collect();
+pub(crate) fn cordoned(spec: &Spec, pool: &Pool, node: &Node, pod: Pod<'_>) -> Option<String> {
+    let directories: Vec<String> = directories(spec, pool, node, pod).into_iter().collect();
     (!directories.is_empty()).then(|| directories.join(","))
 }
 
@@ -82,22 +73,22 @@ pub(crate) fn volumes_in_use(cluster: &str, pool: &str, world: &World) -> BTreeS
 }
 
 /// Returns the log directories that a pod is going to lose.
-fn directories(cluster: &Cluster, pool: &Pool, node: &Node, pod: Pod<'_>) -> BTreeSet<String> {
+fn directories(spec: &Spec, pool: &Pool, node: &Node, pod: Pod<'_>) -> BTreeSet<String> {
     let stays = |id: &Option<i64>| pool.storage.ids().contains(id) && !pool.leaving.contains(id);
     let volumes = render::volumes_of(pod).into_iter().filter(|id| !stays(id));
-    volumes.map(|id| cluster.platform.log_directory(&node.pod, id, &node.id.to_string())).collect()
+    volumes.map(|id| spec.platform.log_directory(&node.pod, id, &node.id.to_string())).collect()
 }
 
 /// Drains the volumes that a pod is going to lose. Returns whether they are empty.
 fn empty(
-    cluster: &Cluster,
-    pool: &Pool,
-    node: &Node,
-    inquiry: &Inquiry<'_>,
-    now: Timestamp,
-    volume_removal: &mut VolumeRemoval,
+    pass: &Pass<'_>,
+    spec: &Spec,
+    (pool, node): (&Pool, &Node),
+    emptying: &mut Emptying,
+    steps: &mut Steps,
     findings: &mut Findings,
 ) -> bool {
+    let Pass { inquiry, now, .. } = *pass;
     if !pool.is_broker {
         return true;
     }
@@ -107,7 +98,7 @@ fn empty(
         return true;
     }
     let Some(pod) = pod.filter(|pod| !pod.is_terminating()) else { return false };
-    let directories = directories(cluster, pool, node, pod);
+    let directories = directories(spec, pool, node, pod);
     if directories.is_empty() {
         return true;
     }
@@ -116,15 +107,15 @@ fn empty(
         return false;
     }
     let emptied = match is_ready {
-        true => relocate(cluster, (pool, node), &directories, inquiry, volume_removal, findings),
+        true => relocate(spec, (pool, node), &directories, inquiry, emptying, findings),
         // This very volume may be what keeps the pod from starting.
-        false => new_disks::check_elsewhere(cluster, node, inquiry),
+        false => new_disks::check_elsewhere(spec, node, inquiry),
     };
     let Err(awaited) = emptied else { return true };
-    volume_removal.waits.extend(awaited.map(|what| Wait::Volume(node.pod.clone(), what)));
+    steps.waits.extend(awaited.map(|what| Wait::Volume(node.pod.clone(), what)));
     // While the volume still belongs to the storage, a restarted pod keeps it.
     if is_ready && pool.leaving.is_empty() {
-        volume_removal.occupied.insert(node.pod.clone());
+        emptying.occupied.insert(node.pod.clone());
     }
     false
 }
@@ -141,14 +132,14 @@ fn was_never_there(pool: &Pool, node: &Node, volume: Option<i64>, world: &World)
 
 /// Moves all replicas out of these directories. If any remain, the error describes what to wait for.
 fn relocate(
-    cluster: &Cluster,
+    spec: &Spec,
     (pool, node): (&Pool, &Node),
     leaving: &BTreeSet<String>,
     inquiry: &Inquiry<'_>,
-    volume_removal: &mut VolumeRemoval,
+    emptying: &mut Emptying,
     findings: &mut Findings,
 ) -> Result<(), Option<String>> {
-    let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
+    let access = access::to_node(&spec.name, &spec.namespace, &node.pod, inquiry);
     let found = match inquiry.directories(access.clone()) {
         None => return Err(None),
         Some(Err(why)) => return Err(Some(format!("its broker reports the volume's contents: {why}"))),
@@ -156,7 +147,7 @@ fn relocate(
     };
     let (from, to): (Vec<&ObservedDirectory>, Vec<_>) = found.iter().partition(|one| leaving.contains(&one.path));
     if from.iter().any(|directory| directory.is_offline) {
-        return new_disks::check_elsewhere(cluster, node, inquiry);
+        return new_disks::check_elsewhere(spec, node, inquiry);
     }
     if from.iter().any(|directory| !directory.is_cordoned) {
         return Err(Some("its broker has cordoned it".to_owned()));
@@ -177,7 +168,7 @@ fn relocate(
         return Err(None);
     }
     if !targets.is_empty() {
-        volume_removal.moves.push(Action::Relocate { pod: node.pod.clone(), access, partitions: targets });
+        emptying.moves.push(Action::Relocate { pod: node.pod.clone(), access, partitions: targets });
     }
     Err(Some(format!("{left} partitions have moved to its other volumes")))
 }
@@ -203,14 +194,8 @@ fn take_leaving(pool: &mut Pool, world: &World) -> BTreeSet<Option<i64>> {
 
 /// Deletes the claims of a removed volume if they have `deleteClaim`, and marks the others as empty. Each claim waits
 /// until its pod no longer uses it. Returns whether any claims remain to be handled.
-fn settle_claims(
-    cluster: &Cluster,
-    pool: &Pool,
-    volume: Option<i64>,
-    world: &World,
-    actions: &mut Vec<Action>,
-) -> bool {
-    let goes = |claim: Claim<'_>| claim.has_our_labels(&cluster.name) && claim.is_owned_by(&cluster.owner.uid);
+fn settle_claims(spec: &Spec, pool: &Pool, volume: Option<i64>, world: &World, actions: &mut Vec<Action>) -> bool {
+    let goes = |claim: Claim<'_>| claim.has_our_labels(&spec.name) && claim.is_owned_by(&spec.owner.uid);
     let mut is_left = false;
     for node in &pool.nodes {
         let name = names::claim(&names::volume(volume), &node.pod);

@@ -7,6 +7,7 @@ use ottla_model::{names, quantity};
 use ottla_vocabulary::Timestamp;
 
 use crate::model::Cluster;
+use crate::rules::Pass;
 use crate::world::World;
 
 /// The condition of a claim whose volume has grown, and whose file system has not.
@@ -17,11 +18,11 @@ const NODE_ERROR: &str = "NodeResizeError";
 const ONLINE_MS_MAX: i64 = 300_000;
 
 /// Warns about each claim whose volume is smaller than its request.
-pub(crate) fn inspect(cluster: &Cluster, world: &World, findings: &mut Findings) {
-    for pool in &cluster.pools {
+pub(crate) fn inspect(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings) {
+    for pool in &cluster.nodes.pools {
         let volumes = pool.storage.ids().into_iter().map(names::volume);
         for name in volumes.flat_map(|volume| pool.nodes.iter().map(move |node| names::claim(&volume, &node.pod))) {
-            let Some(claim) = world.claim(&name) else { continue };
+            let Some(claim) = pass.world.claim(&name) else { continue };
             let Some((capacity, request)) = shortfall(claim) else { continue };
             let message =
                 format!("the claim {name} asks for {request}, and its volume has {capacity}: {}", explain(claim));

@@ -19,7 +19,8 @@ use crate::model::{Cluster, Node, Pool};
 use crate::plan::{Action, Wait};
 use crate::progress::needs;
 use crate::question::Inquiry;
-use crate::rules::{add_volume, new_disks, resizing};
+use crate::rules::{Pass, Steps, add_volume, new_disks, resizing};
+use crate::upkeep::Upkeep;
 use crate::world::World;
 
 /// Why a pod is restarted; the names are those of Strimzi's events.
@@ -94,23 +95,6 @@ pub(crate) struct Inputs {
     pub(crate) new_keys: BTreeMap<String, RestartReason>,
     /// The founder's pod, if it is waiting to join a cluster that does not exist.
     pub(crate) outdated: Option<String>,
-    /// The current time.
-    pub(crate) now: Timestamp,
-}
-
-/// The next step of a rolling restart.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Roll {
-    /// The one restart that may be done now.
-    pub(crate) step: Option<Action>,
-    /// Claims that are deleted before a restart.
-    pub(crate) claims: Vec<Action>,
-    /// The conditions to wait for.
-    pub(crate) waits: Vec<Wait>,
-    /// The time of a deferred restart.
-    pub(crate) restart_at: Option<Timestamp>,
-    /// When to plan again for any other reason.
-    pub(crate) again_at: Option<Timestamp>,
 }
 
 /// How long a running but unready pod is left alone: it may be recovering its logs, or only appear to be down. This is
@@ -127,54 +111,66 @@ struct Due<'a> {
 
 /// Decides the next restart. A pool is skipped if its StatefulSet or one of its dependencies is in `pending`, because
 /// its pods would be recreated from objects that are about to change. Other pending objects delay nothing.
-pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs, inquiry: &Inquiry<'_>) -> Roll {
-    let world = inquiry.world;
-    let mut roll = Roll::default();
+///
+/// Also returns the time of the restarts that an upgrade of the operator defers.
+pub(crate) fn decide(
+    pass: &Pass<'_>,
+    cluster: &Cluster,
+    objects: &[Object],
+    upkeep: &Upkeep,
+    inputs: &Inputs,
+) -> (Option<Timestamp>, Steps) {
+    let Pass { inquiry, world, now, .. } = *pass;
+    let (mut roll, mut restart_at) = (Steps::default(), None);
     let mut due = Vec::new();
-    for pool in &cluster.pools {
+    for pool in &cluster.nodes.pools {
         if let Some(set) = stateful_set(cluster, pool, objects) {
-            due.extend(examine_pool(pool, set, objects, inputs, world, &mut roll));
+            due.extend(examine_pool(pass, pool, set, objects, inputs, &mut roll, &mut restart_at));
         }
     }
-    roll.waits.retain(|wait| !wait.pod().is_some_and(|pod| cluster.upkeep.is_emptied(pod)));
+    roll.waits.retain(|wait| !wait.pod().is_some_and(|pod| upkeep.is_emptied(pod)));
     // One at a time. Nodes that are down come first, because restarting them costs no availability. Controllers come
     // before the brokers that depend on them, and the active controller is the last of them.
     let active = active_controller(cluster, &due, inquiry);
     let is_active = |due: &Due<'_>| Some(due.node.id) == active;
     due.sort_by_key(|due| (due.pod.is_ready(), !due.pool.is_controller, is_active(due), due.node.id));
     let idle_since = idle_since(cluster, world);
+    let finish = |mut roll: Steps| {
+        roll.look_at(restart_at);
+        (restart_at, roll)
+    };
     let mut reason_to_wait = None;
     for next in due {
         let is_running =
             !next.pod.is_ready() && !next.pod.is_stuck() && inputs.outdated.as_deref() != Some(next.node.pod.as_str());
         if let Some(again_at) = idle_since.map(|since| Timestamp(since.0 + RECOVERY_MS)).filter(|_| is_running)
-            && inputs.now < again_at
+            && now < again_at
         {
             roll.again_at = Some(again_at);
             continue;
         }
         let mut waits = roll.waits.clone();
-        waits.retain(|wait| !(next.pool.is_controller && controllers::may_cause(cluster, wait, world, inputs.now)));
+        waits.retain(|wait| !(next.pool.is_controller && controllers::may_cause(cluster, wait, world, now)));
         let is_available = spare::check_availability(cluster, &next, is_running, &waits, inquiry);
         let check_copies = |()| match next.reasons.contains(&RestartReason::VolumeEmpty) {
             true => new_disks::check_dispensable(cluster, next.pool, next.node, inquiry),
             false => new_disks::check_copies(cluster, next.pool, next.node, next.pod, inquiry),
         };
-        let check_settled = |()| spare::check_settled(cluster, &next, world, inputs.now);
+        let check_settled = |()| spare::check_settled(pass, cluster, &next);
         match is_available.and_then(check_copies).and_then(check_settled) {
             Ok(()) => {
                 if new_disks::are_requested(next.pod) {
-                    roll.claims = new_disks::delete_claims(next.node, world, |_| true);
+                    roll.actions = new_disks::delete_claims(next.node, world, |_| true);
                     // The restart follows once the claims are seen terminating.
-                    if !roll.claims.is_empty() {
-                        return roll;
+                    if !roll.actions.is_empty() {
+                        return finish(roll);
                     }
                 }
                 // The reason for the restart may be what keeps the pod from being ready, so do not wait for that.
                 roll.waits.retain(|wait| !matches!(wait, Wait::PodReady(name, _) if *name == next.node.pod));
                 let (pod, uid) = (next.node.pod.clone(), next.pod.uid().to_owned());
-                roll.step = Some(Action::RestartPod { pod, uid, reasons: next.reasons });
-                return roll;
+                roll.actions.push(Action::RestartPod { pod, uid, reasons: next.reasons });
+                return finish(roll);
             }
             Err(wait) => reason_to_wait = reason_to_wait.or(wait),
         }
@@ -183,19 +179,21 @@ pub(crate) fn decide_step(cluster: &Cluster, objects: &[Object], inputs: &Inputs
         roll.again_at = Some(end);
     }
     roll.waits.extend(reason_to_wait);
-    roll
+    finish(roll)
 }
 
-/// Returns the pods of a pool that need a restart, and adds the waits to `roll`.
+/// Returns the pods of a pool that need a restart, and adds the waits to `roll`. Sets `restart_at` if any has to wait
+/// for its turn.
 fn examine_pool<'a>(
+    pass: &Pass<'a>,
     pool: &'a Pool,
     wanted: &Object,
     objects: &[Object],
     inputs: &Inputs,
-    world: &'a World,
-    roll: &mut Roll,
+    roll: &mut Steps,
+    restart_at: &mut Option<Timestamp>,
 ) -> Vec<Due<'a>> {
-    let Inputs { pending, now, .. } = inputs;
+    let (Pass { world, now, .. }, pending) = (*pass, &inputs.pending);
     let mut pods = pool.nodes.iter().map(|node| ObjectKind::Pod.named(&node.pod));
     let is_changing = pending.contains(&wanted.key)
         || needs(objects, &wanted.key).iter().any(|key| pending.contains(key))
@@ -210,7 +208,7 @@ fn examine_pool<'a>(
         return Vec::new();
     }
     let turn = Meta::of(&wanted.body).annotation(names::RESTART_AFTER).and_then(|text| text.parse().ok());
-    let turn = turn.map(Timestamp).filter(|turn| now < turn);
+    let turn = turn.map(Timestamp).filter(|turn| now < *turn);
     let mut due = Vec::new();
     // Pods get an added volume in ordinal order, and none gets it while the StatefulSet is back on the old volumes; see
     // `add_volume`.
@@ -230,7 +228,7 @@ fn examine_pool<'a>(
         let must_restart = inputs.restarts.contains(&node.pod);
         let mut reasons = restart_reasons(&wanted.body, pod, must_restart, inputs.new_keys.get(&node.pod).copied());
         reasons.extend(crashes::needs_format(pod).then_some(RestartReason::VolumeEmpty));
-        let must_remount = resizing::needs_remount(pod, world, *now);
+        let must_remount = resizing::needs_remount(pod, world, now);
         reasons.extend(must_remount.then_some(RestartReason::FileSystemResizeNeeded));
         if reasons.is_empty() || is_changing || !is_next || inputs.occupied.contains(&node.pod) {
             continue;
@@ -243,7 +241,7 @@ fn examine_pool<'a>(
                     && !pod.requests_restart()
                     && !new_disks::are_requested(pod) =>
             {
-                roll.restart_at = Some(turn);
+                *restart_at = Some(turn);
             }
             _ => due.push(Due { pool, node, pod, reasons }),
         }
@@ -265,12 +263,12 @@ pub(crate) fn outage_of(name: &str, pod: Pod<'_>) -> Option<Wait> {
 }
 
 /// Propagates the restart requests of all pools.
-pub(crate) fn propagate_requests(cluster: &Cluster, world: &World) -> Vec<Action> {
+pub(crate) fn propagate_requests(pass: &Pass<'_>, cluster: &Cluster) -> Steps {
     let of_pool = |pool: &Pool| {
         let pods = pool.nodes.iter().map(|node| node.pod.as_str());
-        propagate_request(&names::pool(&cluster.name, &pool.name), pods, world)
+        propagate_request(&names::pool(&cluster.name, &pool.name), pods, pass.world)
     };
-    cluster.pools.iter().flat_map(of_pool).collect()
+    Steps::of(cluster.nodes.pools.iter().flat_map(of_pool))
 }
 
 /// Copies a StatefulSet's restart request to its pods, and removes it once every pod has it. A pod's annotation
@@ -302,8 +300,7 @@ fn active_controller(cluster: &Cluster, due: &[Due<'_>], inquiry: &Inquiry<'_>) 
 
 /// Returns the latest time at which a running pod became unready.
 fn idle_since(cluster: &Cluster, world: &World) -> Option<Timestamp> {
-    let nodes = cluster.pools.iter().flat_map(|pool| &pool.nodes);
-    let pods = nodes.filter_map(|node| world.pod(&node.pod));
+    let pods = cluster.nodes.iter().filter_map(|node| world.pod(&node.pod));
     pods.filter(|pod| !pod.is_ready() && !pod.is_stuck()).map(Pod::ready_since).max()
 }
 

@@ -13,34 +13,29 @@ use ottla_vocabulary::Timestamp;
 
 use crate::access;
 use crate::model::{Authentication, Cluster, Listener};
-use crate::question::Inquiry;
-use crate::rules::tiered;
+use crate::rules::{Pass, Steps, tiered};
 
 /// How often brokers are asked.
 const INTERVAL_MS: i64 = 30_000;
 
-/// Asks the brokers of a cluster that depends on such a service, and returns when to ask again.
-pub(crate) fn inspect(
-    cluster: &Cluster,
-    inquiry: &Inquiry<'_>,
-    now: Timestamp,
-    findings: &mut Findings,
-) -> Option<Timestamp> {
-    let listeners = cluster.listeners.iter().filter(|listener| uses_oauth(listener));
+/// Asks the brokers of a cluster that depends on such a service, at an interval.
+pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings) -> Steps {
+    let Pass { inquiry, now, .. } = *pass;
+    let listeners = cluster.listeners.open.iter().filter(|listener| uses_oauth(listener));
     let mut fields: BTreeMap<String, String> = listeners
         .map(|listener| (listener.prefix() + FAILURES, listener.path.field("authentication").to_string()))
         .collect();
-    if cluster.authorization.as_ref().is_some_and(|authorization| !authorization.settings.is_empty()) {
+    if cluster.listeners.authorization.as_ref().is_some_and(|authorization| !authorization.settings.is_empty()) {
         fields.insert(FAILURES.to_owned(), "spec.kafka.authorization".to_owned());
     }
     if tiered::is_enabled(cluster) {
         fields.insert(STORE_FAILURES.to_owned(), "spec.kafka.tieredStorage".to_owned());
     }
     if fields.is_empty() {
-        return None;
+        return Steps::default();
     }
     let mut failures = BTreeMap::new();
-    for node in cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes) {
+    for node in cluster.nodes.brokers() {
         if inquiry.world.pod(&node.pod).is_some_and(Pod::is_ready) {
             let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
             let reported = inquiry.settings(node.id, access, fields.keys().cloned().collect()).and_then(Result::ok);
@@ -56,7 +51,7 @@ pub(crate) fn inspect(
         );
         findings.warn(&Subject::Kafka, Reason::ServiceUnavailable, message);
     }
-    Some(Timestamp(now.0 + INTERVAL_MS))
+    Steps { again_at: Some(Timestamp(now.0 + INTERVAL_MS)), ..Steps::default() }
 }
 
 fn uses_oauth(listener: &Listener) -> bool {

@@ -5,9 +5,9 @@
 
 use ottla_crds::Kafka;
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::view::Pod;
 use ottla_vocabulary::Timestamp;
 
+use crate::rules::Pass;
 use crate::settings::Settings;
 use crate::world::World;
 
@@ -37,9 +37,16 @@ pub(crate) fn read_ms(kafka: &Kafka, world: &World, settings: &Settings, finding
     })
 }
 
-/// Returns when a ready pod will have settled, unless it has already.
-pub(crate) fn ends_at(pod: Pod<'_>, settling_ms: i64, now: Timestamp) -> Option<Timestamp> {
-    let end = Timestamp(pod.ready_since().0 + settling_ms);
+/// Returns the last of these pods to settle, with the time, unless all have settled.
+pub(crate) fn last_to_settle<'a>(
+    pods: impl Iterator<Item = &'a str>,
+    settling_ms: i64,
+    pass: &Pass<'_>,
+) -> Option<(Timestamp, &'a str)> {
+    let end = |name: &'a str| {
+        let pod = pass.world.pod(name).filter(|pod| pod.is_ready())?;
+        Some((Timestamp(pod.ready_since().0 + settling_ms), name))
+    };
     // Without a settling time, a machine whose clock is ahead must not cause a wait.
-    (0 < settling_ms && pod.is_ready() && now < end).then_some(end)
+    pods.filter_map(end).max().filter(|(end, _)| 0 < settling_ms && pass.now < *end)
 }

@@ -5,7 +5,8 @@ use ottla_model::view::Pod;
 
 use crate::access;
 use crate::model::Cluster;
-use crate::question::{Answer, Inquiry, Question};
+use crate::question::{Answer, Question};
+use crate::rules::Pass;
 
 const ENABLED: &str = "remote.log.storage.system.enable";
 /// The most topics that a message names.
@@ -16,14 +17,14 @@ pub(crate) fn is_enabled(cluster: &Cluster) -> bool {
 }
 
 /// Asks the brokers for their tiered topics, if their files have a store and the resource no longer has.
-pub(crate) fn check_removal(cluster: &Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) {
+pub(crate) fn inspect(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings) {
     if is_enabled(cluster) {
         return;
     }
-    let (world, enabling) = (inquiry.world, format!("{ENABLED}=true"));
+    let (world, inquiry, enabling) = (pass.world, pass.inquiry, format!("{ENABLED}=true"));
     let mut files = world.config_maps_of(&cluster.name).flat_map(|(_, config)| config.entries());
     let was_enabled = files.any(|(_, text)| text.lines().any(|line| line == enabling));
-    let mut brokers = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
+    let mut brokers = cluster.nodes.brokers();
     // If no broker is ready, the section itself may be the cause. Removing it deletes nothing.
     if !was_enabled || !brokers.any(|node| world.pod(&node.pod).is_some_and(Pod::is_ready)) {
         return;

@@ -27,16 +27,16 @@ pub(super) fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<
         }
         shown
     };
-    status.insert("listeners".to_owned(), cluster.listeners.iter().map(listener).collect());
+    status.insert("listeners".to_owned(), cluster.listeners.open.iter().map(listener).collect());
     status.insert("clusterId".to_owned(), json!(cluster.cluster_id.to_string()));
     status.insert("kafkaVersion".to_owned(), json!(KAFKA_VERSION));
     if let Some(version) = report.metadata_version {
         status.insert(metadata_version::FIELD.to_owned(), json!(version));
     }
     let is_virtual = report.kafka.spec["kafka"]["replicas"].is_number()
-        && cluster.pools.len() == 1
-        && cluster.pools[0].name == names::VIRTUAL_POOL;
-    let pools: Vec<Value> = cluster.pools.iter().map(|pool| json!({"name": pool.name})).collect();
+        && cluster.nodes.pools.len() == 1
+        && cluster.nodes.pools[0].name == names::VIRTUAL_POOL;
+    let pools: Vec<Value> = cluster.nodes.pools.iter().map(|pool| json!({"name": pool.name})).collect();
     match is_virtual {
         true => drop(status.remove("kafkaNodePools")),
         false => drop(status.insert("kafkaNodePools".to_owned(), Value::Array(pools))),
@@ -49,7 +49,7 @@ pub(super) fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<
 pub(crate) fn update_certificates(status: &mut Value, cluster: &Cluster) {
     for shown in status.get_mut("listeners").and_then(Value::as_array_mut).into_iter().flatten() {
         if let Some(listener) =
-            cluster.listeners.iter().find(|listener| listener.has_tls && shown["name"] == listener.name)
+            cluster.listeners.open.iter().find(|listener| listener.has_tls && shown["name"] == listener.name)
         {
             shown["certificates"] = json!(certificates(cluster, listener));
         }
@@ -60,7 +60,7 @@ pub(crate) fn update_certificates(status: &mut Value, cluster: &Cluster) {
 fn certificates(cluster: &Cluster, listener: &Listener) -> Vec<String> {
     match listener.own_certificate.as_ref().and_then(|own| own.identity.as_ref()) {
         Some(identity) => vec![identity.chain.iter().map(Certificate::pem).collect()],
-        None => cluster.trusted.clone(),
+        None => cluster.listeners.trusted.clone(),
     }
 }
 

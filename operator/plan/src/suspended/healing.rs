@@ -1,67 +1,52 @@
-//! Heals a cluster whose resource is refused, by its [last accepted](crate::accepted) spec. A mistake in a manifest must
-//! not cost a cluster its repairs.
+//! Heals a cluster whose resource is refused, by its [last accepted](crate::accepted) spec. A mistake in a manifest
+//! must not cost a cluster its repairs.
 //!
 //! Brokers that a scale-down has cordoned are still emptied. No node is removed, because the refused spec may want it
 //! back.
 
-use ottla_crds::Kafka;
 use ottla_model::finding::{Findings, Reason};
-use ottla_vocabulary::Timestamp;
 
-use crate::model::Cluster;
+use super::is_deployed;
+use crate::cruise_control::Balancing;
 use crate::plan::Plan;
-use crate::question::Inquiry;
-use crate::rules::lost_disks::{self, Replacement};
-use crate::rules::{absences, reconfigure, removal};
-use crate::settings::Settings;
-use crate::upkeep;
-use crate::world::World;
-use crate::{accepted, cruise_control, suspended, validate};
+use crate::rules::{Pass, Steps, absences, capacities, lost_disks, reconfigure, removal};
+use crate::upkeep::Upkeep;
+use crate::{accepted, status};
 
 /// The facts and steps for healing a refused cluster.
-pub(crate) struct RefusedHealing {
-    cluster: Cluster,
-    replacement: Replacement,
+pub(super) struct Healing {
+    upkeep: Upkeep,
+    balancing: Balancing,
+    replacing: Steps,
 }
 
 /// Decides how to heal a refused cluster. Returns `None` if no accepted spec is known, if that is refused too, or if
 /// someone else may manage the nodes.
-pub(crate) fn decide(
-    kafka: &Kafka,
-    inquiry: &Inquiry<'_>,
-    settings: &Settings,
-    now: Timestamp,
-    findings: &mut Findings,
-) -> Option<RefusedHealing> {
-    let world = inquiry.world;
+pub(super) fn decide(pass: &Pass<'_>, findings: &mut Findings) -> Option<Healing> {
     let is_contested = findings.refusals.iter().any(|refusal| refusal.reason == Reason::ForeignObject);
-    if is_contested || !suspended::is_deployed(kafka, inquiry) {
+    if is_contested || !is_deployed(pass) {
         return None;
     }
-    let (accepted, pools) = accepted::recall(kafka, inquiry)?;
-    let (cluster, mut found) = validate::validate(&accepted, &Vec::from_iter(&pools), world, settings);
-    let mut cluster = cluster.filter(|_| found.refusals.is_empty())?;
-    removal::decide(&accepted, &mut cluster, inquiry, now, &mut found);
-    upkeep::observe(&mut cluster, world, &mut found);
-    absences::observe(&mut cluster, world, now, &mut found);
-    cruise_control::observe(&mut cluster, world, &mut found);
-    let replacement = lost_disks::decide(&mut cluster, inquiry, now, &mut found);
+    let (_, spec, mut found) = accepted::revalidate(pass).filter(|(_, _, found)| found.refusals.is_empty())?;
+    let (nodes, _) = removal::decide(pass, &spec, &mut found);
+    let (upkeep, _) = absences::decide(pass, &spec, &nodes, &mut found);
+    let balancing = capacities::decide(pass, &spec, &nodes, &mut found);
+    let (mut upkeep, replacing) = lost_disks::decide(pass, &spec, &nodes, upkeep, &mut found);
     // The record may be older than a pool, whose brokers would then seem to be leaving.
-    let upkeep = &mut cluster.upkeep;
     upkeep.draining.retain(|id| {
-        let pod = upkeep.brokers.get(id).and_then(|broker| world.pod(&broker.pod));
+        let pod = upkeep.brokers.get(id).and_then(|broker| pass.world.pod(&broker.pod));
         pod.and_then(reconfigure::is_cordoned) == Some(true)
     });
     findings.warnings.retain(|warning| warning.reason != Reason::Healing);
     findings.warnings.extend(found.warnings.into_iter().filter(|warning| warning.reason == Reason::Healing));
-    Some(RefusedHealing { cluster, replacement })
+    Some(Healing { upkeep, balancing, replacing })
 }
 
-impl RefusedHealing {
+impl Healing {
     /// Adds the facts for the balancer, and the replacement of a lost volume.
-    pub(crate) fn add_to(self, plan: &mut Plan, world: &World, now: Timestamp) {
-        self.replacement.add_to(plan);
-        plan.upkeep = Some(upkeep::conclude(self.cluster.upkeep, &mut plan.status, &plan.waits, world, now));
-        plan.balancing = self.cluster.balancing;
+    pub(super) fn add_to(self, plan: &mut Plan, pass: &Pass<'_>) {
+        plan.append(self.replacing.unless_restarting(&plan.actions));
+        let (status, upkeep) = status::with_upkeep(pass, plan.status.take(), self.upkeep, &plan.waits);
+        (plan.status, plan.upkeep, plan.balancing) = (status, Some(upkeep), self.balancing);
     }
 }

@@ -6,21 +6,21 @@ use std::collections::BTreeMap;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names::PROVIDERS;
 
-use crate::model::{Authentication, Cluster};
+use crate::model::{Authentication, Draft};
 
 const ENVIRONMENT: &str = "strimzienv";
 /// These read Strimzi's image or the API server, and Ottla's nodes have neither.
 const UNAVAILABLE: [&str; 3] = ["strimzifile", "strimzidir", "strimzisecrets"];
 
 /// Declares `strimzienv` if a setting uses it, and refuses Strimzi's other providers unless the user has declared them.
-pub(super) fn declare(cluster: &mut Cluster, findings: &mut Findings) {
-    let mut places = vec![("spec.kafka.config".to_owned(), &cluster.config)];
-    for listener in &cluster.listeners {
+pub(super) fn declare(draft: &mut Draft, findings: &mut Findings) {
+    let mut places = vec![("spec.kafka.config".to_owned(), &draft.config)];
+    for listener in &draft.listeners {
         if let Authentication::Custom { settings, .. } = &listener.authentication {
             places.push((format!("{}.authentication.listenerConfig", listener.path), settings));
         }
     }
-    let declared = cluster.config.get(PROVIDERS).map_or("", String::as_str).split(',');
+    let declared = draft.config.get(PROVIDERS).map_or("", String::as_str).split(',');
     let mut declared: Vec<&str> = declared.map(str::trim).filter(|name| !name.is_empty()).collect();
     let find = |provider: &str| {
         let found = places.iter().find_map(|(path, settings)| Some((path, first_use(settings, provider)?)));
@@ -39,7 +39,7 @@ pub(super) fn declare(cluster: &mut Cluster, findings: &mut Findings) {
         let class = "org.apache.kafka.common.config.provider.EnvVarConfigProvider".to_owned();
         let settings =
             [(PROVIDERS.to_owned(), declared.join(",")), (format!("{PROVIDERS}.{ENVIRONMENT}.class"), class)];
-        cluster.config.extend(settings);
+        draft.config.extend(settings);
     }
 }
 

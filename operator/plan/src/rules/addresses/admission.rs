@@ -5,7 +5,7 @@ use ottla_model::view::{Condition, Status};
 use serde_json::Value;
 
 use super::routes;
-use crate::model::{Cluster, Listener};
+use crate::model::{Listener, Nodes, Spec};
 use crate::world::World;
 
 /// The condition of a Route, and the two of a TLSRoute, that are false when no traffic is forwarded.
@@ -18,8 +18,8 @@ pub(super) fn admitted_host(route: &Value) -> Option<String> {
 }
 
 /// Warns about the listener's first route that all of its routers reject.
-pub(super) fn check(cluster: &Cluster, listener: &Listener, world: &World, findings: &mut Findings) {
-    let warning = routes(cluster, listener).into_iter().find_map(|key| {
+pub(super) fn check(spec: &Spec, nodes: &Nodes, listener: &Listener, world: &World, findings: &mut Findings) {
+    let warning = routes(spec, nodes, listener).into_iter().find_map(|key| {
         let objections: Vec<Condition<'_>> = verdicts(world.get(&key)?).iter().map(objection).collect::<Option<_>>()?;
         let first = objections.first()?;
         let (reason, message) = (first.reason(), first.message().unwrap_or_default());

@@ -7,7 +7,7 @@ use ottla_model::view::Status;
 use ottla_model::{names, quantity};
 
 use super::{HAS_SERVED, RESTORED};
-use crate::world::World;
+use crate::rules::Pass;
 
 const BACKUP_PREFIX: &str = "ottla.io/backup-";
 /// The annotation that enables backups.
@@ -36,7 +36,8 @@ pub(super) struct Request {
 }
 
 /// Reports annotations that cannot be obeyed. A new cluster with an invalid restore is refused, since it would start empty.
-pub(crate) fn check(kafka: &Kafka, world: &World, findings: &mut Findings) {
+pub(crate) fn inspect(pass: &Pass<'_>, findings: &mut Findings) {
+    let Pass { kafka, world, .. } = *pass;
     let mut warn = |message: String| findings.warn(&Subject::Kafka, Reason::InvalidAnnotation, message);
     if world.platform.machine().is_some() {
         for (prefix, command) in [(BACKUP_PREFIX, "ottla backup create"), (RESTORE_PREFIX, "ottla restore")] {

@@ -32,7 +32,7 @@ pub(super) fn name(cluster: &Cluster, task: &str) -> String {
 
 pub(super) fn render(cluster: &Cluster, request: &Request, settings: &Settings) -> Object {
     let templates =
-        cluster.pools.iter().find(|pool| pool.is_broker).map(|pool| pool.templates.clone()).unwrap_or_default();
+        cluster.nodes.pools.iter().find(|pool| pool.is_broker).map(|pool| pool.templates.clone()).unwrap_or_default();
     let [certificate, key] = ["crt", "key"].map(|kind| format!("{}.{kind}", names::OPERATOR_IDENTITY));
     let files = [(names::TRUSTSTORE, "ca.crt"), (&certificate, "tls.crt"), (&key, "tls.key")];
     let mut volumes = vec![

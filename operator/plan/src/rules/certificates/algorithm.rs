@@ -6,22 +6,22 @@ use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
 use ottla_pki::{KeySize, PrivateKey, Secret};
 
-use crate::model::{Cluster, KeyAlgorithm, Listener};
+use crate::model::{KeyAlgorithm, Listener, Listeners, Spec};
 
 const SUITES: &str = "ssl.cipher.suites";
 
 /// Returns the kind of a new key, given the size that an RSA key would have.
-pub(super) fn size(cluster: &Cluster, rsa: KeySize) -> KeySize {
-    if cluster.key_algorithm == Some(KeyAlgorithm::Ecdsa) { KeySize::Elliptic } else { rsa }
+pub(super) fn size(spec: &Spec, rsa: KeySize) -> KeySize {
+    if spec.key_algorithm == Some(KeyAlgorithm::Ecdsa) { KeySize::Elliptic } else { rsa }
 }
 
 /// Returns whether a stored key may be kept. On one machine, keys are elliptic unless something requires RSA.
-pub(super) fn fits(cluster: &Cluster, key: &PrivateKey, secret: &Secret) -> bool {
-    if let Some(algorithm) = cluster.key_algorithm {
+pub(super) fn fits(spec: &Spec, listeners: &Listeners, key: &PrivateKey, secret: &Secret) -> bool {
+    if let Some(algorithm) = spec.key_algorithm {
         return of_key(key) == algorithm;
     }
-    let needs_rsa = match cluster.platform.machine() {
-        Some(_) => cluster.listeners.iter().any(|listener| needed_by(listener) == Some(KeyAlgorithm::Rsa)),
+    let needs_rsa = match spec.platform.machine() {
+        Some(_) => listeners.open.iter().any(|listener| needed_by(listener) == Some(KeyAlgorithm::Rsa)),
         None => secret.annotations.contains_key(names::KEY_ALGORITHM),
     };
     key.is_rsa() || !needs_rsa
@@ -29,8 +29,8 @@ pub(super) fn fits(cluster: &Cluster, key: &PrivateKey, secret: &Secret) -> bool
 
 /// Refuses cipher suites with which no handshake could succeed. For a user-provided certificate this is only a warning,
 /// because its Secret changes independently of the resource.
-pub(super) fn check_cipher_suites(cluster: &Cluster, findings: &mut Findings) {
-    for listener in &cluster.listeners {
+pub(super) fn check_cipher_suites(spec: &Spec, listeners: &Listeners, findings: &mut Findings) {
+    for listener in &listeners.open {
         let Some(needed) = needed_by(listener) else { continue };
         let rule = format!(
             "spec.kafka.config[\"{SUITES}\"]: the suites of listener {} all need an {} key (got {})",
@@ -38,7 +38,7 @@ pub(super) fn check_cipher_suites(cluster: &Cluster, findings: &mut Findings) {
             needed.name(),
             listener.settings[SUITES]
         );
-        let of_brokers = cluster.key_algorithm.unwrap_or(KeyAlgorithm::Rsa);
+        let of_brokers = spec.key_algorithm.unwrap_or(KeyAlgorithm::Rsa);
         match &listener.own_certificate {
             Some(own) if own.identity.as_ref().is_some_and(|identity| of_key(&identity.key) != needed) => {
                 let message = format!(

@@ -14,12 +14,10 @@ use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use super::{CaState, Certificates, field, stored};
-use crate::model::{CertManager, Cluster, Node};
+use crate::model::{CertManager, Spec};
 use crate::plan::Wait;
 use crate::question::Inquiry;
 use crate::render;
-use crate::rules::founding;
-use crate::world::World;
 
 /// The time after which an issuance is overdue. Most issuers take seconds, and cert-manager retries a failure after an hour.
 const ISSUANCE_MS_MAX: i64 = 3_600_000;
@@ -35,9 +33,9 @@ pub(super) struct Request<'a> {
 }
 
 /// Checks that a cert-manager CA can work in this cluster.
-pub(super) fn check(cluster: &Cluster, role: Role, manager: &CertManager, findings: &mut Findings) {
+pub(super) fn check(spec: &Spec, role: Role, manager: &CertManager, findings: &mut Findings) {
     let field = field(role);
-    if names::authority(&cluster.name, role)[1] == manager.secret {
+    if names::authority(&spec.name, role)[1] == manager.secret {
         let message = format!(
             "{field}.certManager.caCert.secretName: must not be the Secret that the operator writes (got {}); use another name",
             manager.secret
@@ -50,7 +48,7 @@ pub(super) fn check(cluster: &Cluster, role: Role, manager: &CertManager, findin
              users; give KafkaUsers the type tls-external, and a Certificate each"
         );
         findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
-    } else if cluster.platform.machine().is_some() {
+    } else if spec.platform.machine().is_some() {
         let message =
             format!("{field}.type: cert-manager needs Kubernetes; remove {field} to run the cluster on this machine");
         findings.refuse_as(&Subject::Kafka, Reason::NotSupported, message);
@@ -59,7 +57,7 @@ pub(super) fn check(cluster: &Cluster, role: Role, manager: &CertManager, findin
 
 /// Reads the CA certificates of the issuer, and plans their copy in the Secret where clients expect them.
 pub(super) fn copy_authority(
-    cluster: &Cluster,
+    spec: &Spec,
     role: Role,
     manager: &CertManager,
     pods: Vec<Carried>,
@@ -67,7 +65,7 @@ pub(super) fn copy_authority(
     now: Timestamp,
     certificates: &mut Certificates,
 ) -> CaState {
-    let [_, name] = names::authority(&cluster.name, role);
+    let [_, name] = names::authority(&spec.name, role);
     let (copy, bundle) = match (stored(inquiry, &name), stored(inquiry, &manager.secret)) {
         (Some(Ok(copy)), Some(Ok(bundle))) => (copy, bundle),
         (Some(Err(why)), _) | (_, Some(Err(why))) => return CaState::Broken(why),
@@ -77,7 +75,7 @@ pub(super) fn copy_authority(
         Ok(authority) => {
             let mut secret = authority.certificate_secret();
             secret.data.extend(authority.pkcs12_entries(&copy));
-            certificates.secrets.push(render::authority(cluster, role, secret));
+            certificates.secrets.push(render::authority(spec, role, secret));
             CaState::Whole(Box::new(authority))
         }
         Err(fault) => CaState::Broken(fault.to_string()),
@@ -141,17 +139,6 @@ impl Request<'_> {
             certificates.issued.push(format!("a new certificate for {holder} because cert-manager has issued one"));
         }
         Some(issued)
-    }
-}
-
-/// Delays new pods until they have a certificate, without which their nodes would not start.
-pub(super) fn hold_new_nodes(cluster: &mut Cluster, waits: &[Wait], world: &World) {
-    let lacks = |node: &Node| waits.iter().any(|wait| matches!(wait, Wait::Issued(holder, _) if *holder == node.pod));
-    for pool in &mut cluster.pools {
-        let running = founding::running(&cluster.name, pool, world);
-        if let Some(place) = pool.nodes.iter().skip(running).position(lacks) {
-            pool.started = pool.started.min(running + place);
-        }
     }
 }
 

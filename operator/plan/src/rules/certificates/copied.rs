@@ -8,13 +8,18 @@ use ottla_pki::Certificate;
 use ottla_vocabulary::Secret;
 
 use super::stored;
-use crate::model::{Authentication, Cluster, CopiedFile, FileKind};
+use crate::model::{Authentication, CopiedFile, FileKind, Listeners, Nodes, Spec};
 use crate::question::Inquiry;
 
 /// Fills in the content of all files.
-pub(super) fn find(cluster: &mut Cluster, inquiry: &Inquiry<'_>, findings: &mut Findings) {
-    let copies: Vec<String> =
-        cluster.pools.iter().map(|pool| names::pool_certificates(&cluster.name, &pool.name)).collect();
+pub(super) fn find(
+    spec: &Spec,
+    nodes: &Nodes,
+    listeners: &mut Listeners,
+    inquiry: &Inquiry<'_>,
+    findings: &mut Findings,
+) {
+    let copies: Vec<String> = nodes.pools.iter().map(|pool| names::pool_certificates(&spec.name, &pool.name)).collect();
     let mut fill = |files: &mut [CopiedFile], closed: &str| {
         let mut is_complete = true;
         for file in files {
@@ -30,26 +35,26 @@ pub(super) fn find(cluster: &mut Cluster, inquiry: &Inquiry<'_>, findings: &mut 
         }
         is_complete
     };
-    if let Some(authorization) = &mut cluster.authorization
+    if let Some(authorization) = &mut listeners.authorization
         && !fill(&mut authorization.files, "no listener is opened")
     {
         // Nodes would not start with a trust store that is missing.
         authorization.settings.clear();
-        cluster.keep_open(|_| false);
+        listeners.keep_open(|_| false);
     }
-    cluster.keep_open(|listener| match &mut listener.authentication {
+    listeners.keep_open(|listener| match &mut listener.authentication {
         Authentication::OAuth { files, .. } => fill(files, &format!("listener {} is not opened", listener.name)),
         _ => true,
     });
 }
 
 /// Returns the entries for the Secret of a pool.
-pub(super) fn entries(cluster: &Cluster, is_broker: bool) -> impl Iterator<Item = (String, Vec<u8>)> {
-    let of_listeners = cluster.listeners.iter().flat_map(move |listener| match &listener.authentication {
+pub(super) fn entries(listeners: &Listeners, is_broker: bool) -> impl Iterator<Item = (String, Vec<u8>)> {
+    let of_listeners = listeners.open.iter().flat_map(move |listener| match &listener.authentication {
         Authentication::OAuth { files, .. } if is_broker => files.as_slice(),
         _ => &[],
     });
-    let files = cluster.authorization.iter().flat_map(|authorization| &authorization.files).chain(of_listeners);
+    let files = listeners.authorization.iter().flat_map(|authorization| &authorization.files).chain(of_listeners);
     files.filter_map(|file| Some((file.entry.clone(), file.content.as_ref()?.reveal().into())))
 }
 

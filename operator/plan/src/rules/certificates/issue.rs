@@ -14,15 +14,26 @@ use ottla_vocabulary::Timestamp;
 
 use super::{CaState, Certificates, algorithm, cert_manager, complaint, remembered, renewal_settings, stored};
 use crate::accepted;
-use crate::model::{Authentication, Cluster, KeyAlgorithm, Listener, ListenerType, Node, Pool};
+use crate::model::{Authentication, KeyAlgorithm, Listener, ListenerType, Listeners, Node, Nodes, Pool, Spec};
 use crate::platform;
 use crate::question::Inquiry;
 use crate::recovery::record;
 use crate::render;
-use crate::rules::{addresses, hosts};
+use crate::rules::{Pass, addresses, console, hosts};
+
+/// The holders of certificates, and the other entries of their Secrets.
+pub(super) struct Holders<'a> {
+    pub(super) spec: &'a Spec,
+    pub(super) nodes: &'a Nodes,
+    pub(super) listeners: &'a Listeners,
+    /// The record that nodes keep on their volumes.
+    pub(super) record: Option<&'a str>,
+    /// The key for delegation tokens.
+    pub(super) token_key: Option<ottla_vocabulary::Secret>,
+}
 
 struct Issuer<'a> {
-    cluster: &'a Cluster,
+    holders: &'a Holders<'a>,
     inquiry: &'a Inquiry<'a>,
     now: Timestamp,
     renewal_settings: RenewalSettings,
@@ -41,56 +52,59 @@ struct Issuer<'a> {
     findings: &'a mut Findings,
 }
 
-/// Issues all certificates that are due, and plans the Secrets that hold them.
+/// Issues all certificates that are due, and plans the Secrets that hold them. Returns the CA certificates that clients
+/// must trust, in PEM format.
 pub(super) fn to_all(
-    cluster: &Cluster,
+    pass: &Pass<'_>,
+    holders: &Holders<'_>,
     known: &CaState,
     clients_ca: &CaState,
-    inquiry: &Inquiry<'_>,
-    now: Timestamp,
     findings: &mut Findings,
     certificates: &mut Certificates,
-) {
+) -> Vec<String> {
+    let Pass { inquiry, now, .. } = *pass;
+    let Holders { spec, nodes, listeners, .. } = *holders;
     let (authority, signer) = match known {
         CaState::Nothing => (None, None),
         CaState::Broken(fault) => (None, Some(Err(fault.clone()))),
-        CaState::Whole(authority) if cluster.cluster_ca.cert_manager.is_some() => (Some(&**authority), None),
+        CaState::Whole(authority) if spec.cluster_ca.cert_manager.is_some() => (Some(&**authority), None),
         CaState::Whole(authority) => {
             (Some(&**authority), Some(authority.signer(now).map_err(|fault| fault.to_string())))
         }
     };
-    let renewal_settings = renewal_settings(cluster, Role::Cluster, now);
+    let renewal_settings = renewal_settings(spec, Role::Cluster, now);
     let clients = match clients_ca {
         CaState::Whole(authority) => Some(&**authority),
         CaState::Nothing | CaState::Broken(_) => None,
     };
     let mut issuer = Issuer {
-        cluster,
+        holders,
         inquiry,
         now,
         renewal_settings,
         authority,
         clients,
-        awaits_hosts: hosts::is_awaited(cluster, inquiry.world),
+        awaits_hosts: hosts::is_awaited(nodes, listeners, inquiry.world),
         signer,
         lacking: Vec::new(),
         failures: Vec::new(),
         findings,
     };
     let mut identities = Vec::new();
-    for pool in &cluster.pools {
+    for pool in &nodes.pools {
         let secret = issuer.of_pool(pool, &mut identities, certificates);
-        certificates.secrets.push(render::pool_certificates(cluster, pool, secret));
+        certificates.secrets.push(render::pool_certificates(spec, pool, secret));
     }
     let secret = issuer.of_operator(&mut identities, certificates);
-    certificates.secrets.push(render::operator_certificates(cluster, secret));
+    let trusted = secret.data.get(names::TRUSTSTORE).and_then(|text| Certificate::read_all(text).ok());
+    certificates.secrets.push(render::operator_certificates(spec, secret));
     certificates.carried.extend(issuer.decide_carried(&identities));
     let findings = issuer.findings;
     for failure in issuer.failures {
         findings.refuse_as(&Subject::Kafka, Reason::CertificateAuthority, failure);
     }
     if let Some(Err(fault)) = &issuer.signer {
-        let complaint = complaint(cluster, Role::Cluster, fault);
+        let complaint = complaint(spec, Role::Cluster, fault);
         match issuer.lacking.is_empty() {
             true => findings.warn(&Subject::Kafka, Reason::CertificateAuthority, complaint),
             false => {
@@ -100,12 +114,13 @@ pub(super) fn to_all(
             }
         }
     }
+    trusted.iter().flatten().map(Certificate::pem).collect()
 }
 
 impl Issuer<'_> {
     /// Builds the Secret of a pool: a keystore for each pod, and the shared truststore.
     fn of_pool(&mut self, pool: &Pool, identities: &mut Vec<Identity>, certificates: &mut Certificates) -> Secret {
-        let name = names::pool_certificates(&self.cluster.name, &pool.name);
+        let name = names::pool_certificates(&self.holders.spec.name, &pool.name);
         let Some(present) = self.stored(&name) else { return Secret::named(name) };
         let mut secret = Secret::named(&name);
         let mut generations: BTreeMap<String, u32> = BTreeMap::new();
@@ -117,7 +132,7 @@ impl Issuer<'_> {
             let generation = remembered.get(&node.pod).copied();
             let is_held = present.data.contains_key(&entry);
             let held = is_held.then(|| Identity::read_keystore(&present, &entry, generation));
-            let mut wanted = names_of_node(self.cluster, pool, node);
+            let mut wanted = names_of_node(self.holders.spec, self.holders.listeners, pool, node);
             if let Some(Ok(held)) = held.as_ref().filter(|_| self.awaits_hosts) {
                 wanted.names.extend(held.chain[0].names.iter().cloned());
             }
@@ -131,17 +146,15 @@ impl Issuer<'_> {
         if pool.is_broker {
             secret.data.extend(self.of_listeners(&present));
         }
-        secret.data.extend(super::copied::entries(self.cluster, pool.is_broker));
-        if crate::rules::console::reads_token_key(self.cluster, pool, self.inquiry.world) {
-            let entry = present.data.get_key_value(crate::rules::console::TOKEN_KEY_FILE);
+        secret.data.extend(super::copied::entries(self.holders.listeners, pool.is_broker));
+        if console::reads_token_key(self.holders.spec, pool, self.inquiry.world) {
+            let entry = present.data.get_key_value(console::TOKEN_KEY_FILE);
             secret.data.extend(entry.map(|(name, key)| (name.clone(), key.clone())));
         }
-        let token_key = self.cluster.console.as_ref().and_then(|console| console.token_key.as_ref());
-        secret
-            .data
-            .extend(token_key.map(|key| (crate::rules::console::TOKEN_KEY_FILE.to_owned(), key.reveal().into())));
-        if record::is_kept(self.cluster, pool) {
-            let text = self.cluster.recovery.clone().map(String::into_bytes);
+        let token_key = self.holders.token_key.as_ref();
+        secret.data.extend(token_key.map(|key| (console::TOKEN_KEY_FILE.to_owned(), key.reveal().into())));
+        if record::is_kept(self.holders.spec, pool) {
+            let text = self.holders.record.map(Vec::from);
             let text = text.or_else(|| present.data.get(record::ENTRY).cloned());
             secret.data.extend(text.map(|text| (record::ENTRY.to_owned(), text)));
         }
@@ -154,7 +167,7 @@ impl Issuer<'_> {
     /// Returns the entries that brokers need for their listeners: the clients CA and user-provided certificates.
     fn of_listeners(&self, present: &Secret) -> BTreeMap<String, Vec<u8>> {
         let mut entries = BTreeMap::new();
-        let listeners = &self.cluster.listeners;
+        let listeners = &self.holders.listeners.open;
         if listeners.iter().any(|listener| listener.authentication == Authentication::Tls) {
             let clients = self.clients_truststore(present);
             entries.extend(clients.map(|text| (names::CLIENTS_TRUSTSTORE.to_owned(), text)));
@@ -190,7 +203,7 @@ impl Issuer<'_> {
 
     /// Builds the operator's Secret in Strimzi's layout, plus a truststore.
     fn of_operator(&mut self, identities: &mut Vec<Identity>, certificates: &mut Certificates) -> Secret {
-        let name = names::operator_certificates(&self.cluster.name);
+        let name = names::operator_certificates(&self.holders.spec.name);
         let Some(present) = self.stored(&name) else { return Secret::named(name) };
         let is_held = !present.data.is_empty();
         let held = is_held.then(|| Identity::read(Role::Cluster, &present, names::OPERATOR_IDENTITY));
@@ -202,11 +215,9 @@ impl Issuer<'_> {
             || Secret::named(&name),
             |identity| identity.secret(Role::Cluster, &name, names::OPERATOR_IDENTITY),
         );
-        let truststore = self.truststore(&present);
-        let trusted = truststore.as_ref().map(|(_, text)| Certificate::read_all(text).unwrap_or_default());
-        certificates.authorities = trusted.iter().flatten().map(Certificate::pem).collect();
-        secret.data.extend(truststore);
-        secret.data.extend(self.cluster.record.clone().map(|text| (accepted::ENTRY.to_owned(), text.into_bytes())));
+        secret.data.extend(self.truststore(&present));
+        let accepted = self.holders.spec.record.clone();
+        secret.data.extend(accepted.map(|text| (accepted::ENTRY.to_owned(), text.into_bytes())));
         secret.annotations.extend(self.algorithm_note(&present));
         secret.annotations.extend(cert_manager::remember(&certificates.requests, &present, self.inquiry));
         secret
@@ -226,21 +237,21 @@ impl Issuer<'_> {
         wanted: &Wanted,
         certificates: &mut Certificates,
     ) -> Option<Identity> {
-        if let Some(manager) = &self.cluster.cluster_ca.cert_manager {
-            certificates.requests.push(render::certificate(self.cluster, manager, holder, wanted));
+        if let Some(manager) = &self.holders.spec.cluster_ca.cert_manager {
+            certificates.requests.push(render::certificate(self.holders.spec, manager, holder, wanted));
             let held = held.and_then(Result::ok);
             self.lacking.extend(held.is_none().then(|| holder.to_owned()));
-            let request = cert_manager::Request { holder, wanted, term: self.cluster.cluster_ca.term, held };
+            let request = cert_manager::Request { holder, wanted, term: self.holders.spec.cluster_ca.term, held };
             return request.collect(self.authority, self.inquiry, self.now, self.findings, certificates);
         }
-        let size = algorithm::size(self.cluster, KeySize::Node);
+        let size = algorithm::size(self.holders.spec, KeySize::Node);
         let (held, due) = match held {
             None => (None, Some(Due::Missing)),
             Some(Err(fault)) => (None, Some(Due::Unusable(fault))),
             Some(Ok(held)) => {
                 let due =
                     self.authority.and_then(|ca| ca.decide_reissue(&held, wanted, &self.renewal_settings, self.now));
-                let is_unusable = !algorithm::fits(self.cluster, &held.key, present);
+                let is_unusable = !algorithm::fits(self.holders.spec, self.holders.listeners, &held.key, present);
                 let due = due.or(is_unusable.then_some(Due::Key)).filter(|_| !self.must_keep(&held.chain[0]));
                 (Some(held), due)
             }
@@ -284,7 +295,7 @@ impl Issuer<'_> {
     /// Decides which generations of the cluster CA a pod carries once it has loaded its Secret.
     fn decide_carried(&self, identities: &[Identity]) -> Keys {
         let Some(authority) = self.usable_authority() else {
-            return remembered(self.cluster, Role::Cluster, self.inquiry.world);
+            return remembered(self.holders.spec, self.holders.nodes, Role::Cluster, self.inquiry.world);
         };
         let Some(first) = identities.first() else { return Keys::new() };
         // All pods share a template. While a node or the operator has a certificate from the previous key, no pod
@@ -300,38 +311,38 @@ impl Issuer<'_> {
         let is_elliptic = match self.signer {
             Some(Err(_)) => was_elliptic,
             Some(Ok(_)) if was_elliptic && self.authority.is_some_and(|ca| ca.awaits_trust(self.now)) => true,
-            _ => self.cluster.key_algorithm == Some(KeyAlgorithm::Ecdsa),
+            _ => self.holders.spec.key_algorithm == Some(KeyAlgorithm::Ecdsa),
         };
         is_elliptic.then(|| (names::KEY_ALGORITHM.to_owned(), KeyAlgorithm::Ecdsa.name().to_owned()))
     }
 }
 
 /// Returns the names in a node's certificate: those by which other nodes and clients reach it.
-fn names_of_node(cluster: &Cluster, pool: &Pool, node: &Node) -> Wanted {
-    let (namespace, domain) = (&cluster.namespace, &cluster.service_domain);
-    let bootstrap = names::bootstrap_service(&cluster.name);
-    let brokers = names::brokers_service(&cluster.name);
+fn names_of_node(spec: &Spec, listeners: &Listeners, pool: &Pool, node: &Node) -> Wanted {
+    let (namespace, domain) = (&spec.namespace, &spec.service_domain);
+    let bootstrap = names::bootstrap_service(&spec.name);
+    let brokers = names::brokers_service(&spec.name);
     let own = format!("{}.{brokers}.{namespace}.svc", node.pod);
     // Other nodes accept requests from this certificate only for this node id.
     let id = ottla_config::node_name::of(node.id, &format!("{brokers}.{namespace}.svc"));
     let mut all = vec![format!("{own}.{domain}"), own, id];
-    all.extend([bootstrap, brokers].iter().flat_map(|service| addresses::service_names(cluster, service)));
-    if let Some(machine) = cluster.platform.machine() {
+    all.extend([bootstrap, brokers].iter().flat_map(|service| addresses::service_names(spec, service)));
+    if let Some(machine) = spec.platform.machine() {
         all.extend([platform::LOOPBACK.to_string(), "localhost".to_owned(), machine.host.to_string()]);
     }
     let shows = |listener: &&Listener| pool.is_broker && listener.has_tls && listener.own_certificate.is_none();
-    for listener in cluster.listeners.iter().filter(shows) {
+    for listener in listeners.open.iter().filter(shows) {
         all.extend(listener.alternative_names.iter().cloned());
-        all.extend(addresses::hosts(cluster, listener, node));
+        all.extend(addresses::hosts(spec, listener, node));
         all.extend(listener.entrance_hosts.get(&node.pod).filter(|host| !host.is_empty()).cloned());
         if listener.kind == ListenerType::ClusterIp {
-            let (cluster_name, name) = (&cluster.name, &listener.name);
+            let (cluster_name, name) = (&spec.name, &listener.name);
             let own = names::broker_service(cluster_name, &pool.name, name, listener.port, node.id);
             let services = [names::listener_bootstrap(cluster_name, name), own];
-            all.extend(services.iter().flat_map(|service| addresses::service_names(cluster, service)));
+            all.extend(services.iter().flat_map(|service| addresses::service_names(spec, service)));
         }
     }
     // The service domain is free text from the administrator. Names that it makes invalid are left out.
     let names = all.iter().filter_map(|name| name.parse().ok()).collect();
-    Wanted { common_name: names::component(&cluster.name), names }
+    Wanted { common_name: names::component(&spec.name), names }
 }

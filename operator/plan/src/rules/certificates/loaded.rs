@@ -18,17 +18,7 @@ use crate::plan::{Action, Wait};
 use crate::question::{Inquiry, Setting};
 use crate::render;
 use crate::rules::roll::RestartReason;
-
-/// The steps that follow from the nodes' reports.
-#[derive(Debug, Default)]
-pub(crate) struct Outcome {
-    /// Annotations for the pods that have caught up.
-    pub(crate) actions: Vec<Action>,
-    /// Waits for the pods that have not.
-    pub(crate) waits: Vec<Wait>,
-    /// The pods that cannot report, and must restart to load a new key.
-    pub(crate) restarts: BTreeMap<String, RestartReason>,
-}
+use crate::rules::{Pass, Steps};
 
 enum Report {
     /// The node has loaded everything in its Secret.
@@ -40,19 +30,21 @@ enum Report {
 }
 
 /// Compares the certificates of nodes with their Secrets. `pending` has the objects that the plan is about to change.
+///
+/// Also returns the pods that cannot report, and must restart to load a new key.
 pub(crate) fn decide(
+    pass: &Pass<'_>,
     cluster: &Cluster,
     certificates: &Certificates,
     pending: &BTreeSet<ObjectKey>,
-    inquiry: &Inquiry<'_>,
-) -> Outcome {
-    let mut outcome = Outcome::default();
+) -> (BTreeMap<String, RestartReason>, Steps) {
+    let (inquiry, mut restarts, mut steps) = (pass.inquiry, BTreeMap::new(), Steps::default());
     // This includes the operator's own Secret, so no step leaves the operator behind.
     if certificates.secrets.iter().any(|secret| pending.contains(&secret.key)) {
-        return outcome;
+        return (restarts, steps);
     }
-    let checks_users = cluster.listeners.iter().any(|listener| listener.authentication == Authentication::Tls);
-    for (pool, node) in cluster.pools.iter().flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node))) {
+    let checks_users = cluster.listeners.open.iter().any(|listener| listener.authentication == Authentication::Tls);
+    for (pool, node) in cluster.nodes.with_pools() {
         let pod = inquiry.world.pod(&node.pod).filter(|pod| !pod.is_terminating());
         let Some(pod) = pod else { continue };
         let changes = certificates.carried.iter().filter(|(key, value)| pod.annotation(key) != Some(value.as_str()));
@@ -69,15 +61,15 @@ pub(crate) fn decide(
         let pod = node.pod.clone();
         match (report, new_key) {
             (None, _) => {}
-            (Some(Report::Behind(why)), _) => outcome.waits.push(Wait::Loaded(pod, why)),
-            (Some(Report::Unsupported), Some(reason)) => drop(outcome.restarts.insert(pod, reason)),
+            (Some(Report::Behind(why)), _) => steps.waits.push(Wait::Loaded(pod, why)),
+            (Some(Report::Unsupported), Some(reason)) => drop(restarts.insert(pod, reason)),
             // Without a new key, no later step depends on when an old node reads its files.
             (Some(Report::Current | Report::Unsupported), _) => {
-                outcome.actions.push(Action::Relabel { pod, labels: BTreeMap::new(), annotations });
+                steps.actions.push(Action::Relabel { pod, labels: BTreeMap::new(), annotations });
             }
         }
     }
-    outcome
+    (restarts, steps)
 }
 
 /// Returns whether a pod's own certificate was renewed, and which key replacement waits for the pod.
@@ -140,7 +132,7 @@ fn expected(cluster: &Cluster, pool: &Pool, node: &Node, secret: &Secret) -> BTr
         expected.insert(format!("{prefix}{KEYSTORE_FINGERPRINT}"), own.clone());
         expected.insert(prefix + TRUSTSTORE_FINGERPRINTS, fingerprints(names::TRUSTSTORE, usize::MAX));
     }
-    for listener in cluster.listeners.iter().filter(|listener| pool.is_broker && listener.has_tls) {
+    for listener in cluster.listeners.open.iter().filter(|listener| pool.is_broker && listener.has_tls) {
         if listener.own_certificate.is_none() {
             expected.insert(listener.prefix() + KEYSTORE_FINGERPRINT, own.clone());
         }

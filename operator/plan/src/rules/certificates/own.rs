@@ -13,7 +13,7 @@ use ottla_pki::{Certificate, Identity, Name};
 use ottla_vocabulary::Timestamp;
 
 use super::{Certificates, stored};
-use crate::model::{Cluster, Listener, OwnCertificate};
+use crate::model::{Listener, Listeners, Nodes, OwnCertificate, Spec};
 use crate::question::Inquiry;
 use crate::rules::addresses;
 
@@ -22,15 +22,17 @@ const HOSTS_LISTED_MAX: usize = 3;
 
 /// Finds the certificates, and closes the listeners that have none.
 pub(super) fn find(
-    cluster: &mut Cluster,
+    spec: &Spec,
+    nodes: &Nodes,
+    listeners: &mut Listeners,
     inquiry: &Inquiry<'_>,
     now: Timestamp,
     findings: &mut Findings,
     certificates: &mut Certificates,
 ) {
-    let brokers = cluster.pools.iter().filter(|pool| pool.is_broker);
-    let copies: Vec<String> = brokers.map(|pool| names::pool_certificates(&cluster.name, &pool.name)).collect();
-    cluster.keep_open(|listener| {
+    let brokers = nodes.pools.iter().filter(|pool| pool.is_broker);
+    let copies: Vec<String> = brokers.map(|pool| names::pool_certificates(&spec.name, &pool.name)).collect();
+    listeners.keep_open(|listener| {
         let entry = names::listener_keystore(&listener.name, listener.port);
         let Some(own) = &mut listener.own_certificate else { return true };
         let fault = match read(own, inquiry, now) {
@@ -52,15 +54,14 @@ pub(super) fn find(
         findings.warn(&Subject::Kafka, reason, format!("listener {} {outcome}: {path} names {fault}", listener.name));
         own.identity.is_some()
     });
-    cluster.listeners.iter().for_each(|listener| check_names(cluster, listener, findings));
+    listeners.open.iter().for_each(|listener| check_names(spec, nodes, listener, findings));
 }
 
 /// Warns if a certificate does not cover the advertised hosts. Most clients would reject it.
-fn check_names(cluster: &Cluster, listener: &Listener, findings: &mut Findings) {
+fn check_names(spec: &Spec, nodes: &Nodes, listener: &Listener, findings: &mut Findings) {
     let Some(own) = &listener.own_certificate else { return };
     let Some(identity) = &own.identity else { return };
-    let nodes = cluster.pools.iter().filter(|pool| pool.is_broker).flat_map(|pool| &pool.nodes);
-    let hosts: BTreeSet<String> = nodes.flat_map(|node| addresses::hosts(cluster, listener, node)).collect();
+    let hosts: BTreeSet<String> = nodes.brokers().flat_map(|node| addresses::hosts(spec, listener, node)).collect();
     let mut missing: Vec<&str> =
         hosts.iter().filter(|host| !is_for(&identity.chain[0], host)).map(String::as_str).collect();
     if missing.is_empty() {

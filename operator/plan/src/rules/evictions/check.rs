@@ -3,14 +3,14 @@
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::time::text_of;
 use ottla_model::view::Pod;
-use ottla_vocabulary::{NodeId, Timestamp};
+use ottla_vocabulary::NodeId;
 
 use super::Obstacle;
 use crate::access;
-use crate::model::Cluster;
+use crate::model::{Nodes, Spec};
 use crate::question::{Inquiry, Members, ObservedPartition};
 use crate::rules::roll::{self, spare};
-use crate::rules::settling;
+use crate::rules::{Pass, settling};
 
 /// A node that the budget covers.
 pub(super) struct Covered<'a> {
@@ -21,38 +21,37 @@ pub(super) struct Covered<'a> {
 
 /// The quorum and the partitions, as the brokers report them.
 struct Reported<'a> {
-    cluster: &'a Cluster,
+    nodes: &'a Nodes,
     members: &'a Members,
     partitions: &'a [ObservedPartition],
 }
 
 /// Checks that any node can be spared, and returns how many may go at once.
 pub(super) fn all(
-    cluster: &Cluster,
-    nodes: &[Covered<'_>],
-    inquiry: &Inquiry<'_>,
-    now: Timestamp,
+    pass: &Pass<'_>,
+    spec: &Spec,
+    nodes: &Nodes,
+    covered: &[Covered<'_>],
     findings: &mut Findings,
 ) -> Result<i32, Obstacle> {
-    check_up(cluster, nodes, inquiry)?;
-    let ends =
-        nodes.iter().filter_map(|node| Some((settling::ends_at(node.pod?, cluster.settling_ms, now)?, node.name)));
-    if let Some((end, pod)) = ends.max() {
+    let ask = || Reported::ask(spec, nodes, pass.inquiry);
+    check_up(covered, ask)?;
+    if let Some((end, pod)) = settling::last_to_settle(covered.iter().map(|node| node.name), spec.settling_ms, pass) {
         let message = format!("DNS caches and load balancers have until {} to find pod {pod}", text_of(end));
         return Err(Obstacle { reason: "Settling", message, dispensable: None });
     }
-    let reported = Reported::ask(cluster, inquiry)?;
-    reported.check(nodes)?;
-    Ok(reported.count_dispensable(findings))
+    let reported = ask()?;
+    reported.check(covered)?;
+    Ok(reported.count_dispensable(spec.nodes_down_max, findings))
 }
 
 /// Checks that all pods are up. One that runs may still replicate and vote, although it is not ready.
-fn check_up(cluster: &Cluster, nodes: &[Covered<'_>], inquiry: &Inquiry<'_>) -> Result<(), Obstacle> {
+fn check_up<'a>(nodes: &[Covered<'_>], ask: impl Fn() -> Result<Reported<'a>, Obstacle>) -> Result<(), Obstacle> {
     let mut down = nodes.iter().filter(|node| node.pod.is_none_or(|pod| roll::outage_of(node.name, pod).is_some()));
     let Some(first) = down.next() else { return Ok(()) };
     let is_running = first.pod.is_some_and(|pod| !pod.is_terminating() && !pod.is_stuck());
     // If no broker answers, no client is being served either.
-    let is_needed = || is_running && Reported::ask(cluster, inquiry).is_ok_and(|reported| reported.needs(first.id));
+    let is_needed = || is_running && ask().is_ok_and(|reported| reported.needs(first.id));
     let dispensable = (down.next().is_none() && !is_needed()).then(|| first.name.to_owned());
     Err(Obstacle { reason: "PodDown", message: format!("pod {} is down", first.name), dispensable })
 }
@@ -66,10 +65,10 @@ fn answered<T>(answer: Option<Result<T, &str>>) -> Result<T, Obstacle> {
 }
 
 impl<'a> Reported<'a> {
-    fn ask(cluster: &'a Cluster, inquiry: &Inquiry<'a>) -> Result<Reported<'a>, Obstacle> {
-        let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
+    fn ask(spec: &Spec, nodes: &'a Nodes, inquiry: &Inquiry<'a>) -> Result<Reported<'a>, Obstacle> {
+        let access = access::to_cluster(&spec.name, &spec.namespace, inquiry);
         let members = answered(inquiry.members(access.clone()))?;
-        Ok(Reported { cluster, members, partitions: answered(inquiry.partitions(access))? })
+        Ok(Reported { nodes, members, partitions: answered(inquiry.partitions(access))? })
     }
 
     fn check(&self, nodes: &[Covered<'_>]) -> Result<(), Obstacle> {
@@ -95,8 +94,7 @@ impl<'a> Reported<'a> {
 
     /// Returns the user's `maxUnavailable`, or less if the cluster cannot spare that many nodes. A budget cannot say
     /// which of them may go together, so the worst choice counts.
-    fn count_dispensable(&self, findings: &mut Findings) -> i32 {
-        let wanted = self.cluster.nodes_down_max;
+    fn count_dispensable(&self, wanted: i32, findings: &mut Findings) -> i32 {
         // One node must be able to go in any case, and nothing protects a single copy.
         let spare = |all: usize, needed: usize| (1 < all).then(|| all.saturating_sub(needed).max(1));
         let of_partition = |it: &'a ObservedPartition| Some((spare(it.in_sync.len(), it.in_sync_min)?, Some(&it.name)));
@@ -123,6 +121,6 @@ impl<'a> Reported<'a> {
     }
 
     fn awaited_partition(&self, node: NodeId) -> Option<&'a ObservedPartition> {
-        self.partitions.iter().find(|partition| !spare::can_lose(self.cluster, partition, node))
+        self.partitions.iter().find(|partition| !spare::can_lose(self.nodes, partition, node))
     }
 }

@@ -17,8 +17,7 @@ use crate::upkeep::INTERNAL_TOPICS;
 impl Departure<'_> {
     /// Decides which brokers are cordoned and emptied. Returns those that must keep running.
     pub(super) fn drain(&self, removal: &mut Removal, findings: &mut Findings) -> BTreeSet<NodeId> {
-        let pools = self.cluster.pools.iter().filter(|pool| pool.is_broker);
-        let staying: BTreeSet<NodeId> = pools.flat_map(|pool| &pool.nodes[..pool.wanted]).map(|node| node.id).collect();
+        let staying: BTreeSet<NodeId> = self.nodes.staying_brokers().map(|node| node.id).collect();
         let mut hosted: BTreeMap<NodeId, Vec<&ObservedPartition>> = BTreeMap::new();
         for partition in &self.assignments.partitions {
             for replica in partition.replicas.iter().filter(|replica| self.leaving.contains_key(replica)) {
@@ -39,17 +38,17 @@ impl Departure<'_> {
                 continue;
             }
             let what = format!("{} partitions have moved to other brokers", partitions.len());
-            removal.waits.push(Wait::Removal(self.leaving[broker].clone(), what));
+            removal.steps.waits.push(Wait::Removal(self.leaving[broker].clone(), what));
         }
         let mut needed: BTreeSet<NodeId> = hosted.into_keys().collect();
         removal.cordoned = if self.members.can_cordon { draining.clone() } else { BTreeSet::new() };
         removal.draining = draining;
         // An empty broker that is not cordoned could get a new topic while it stops.
         for (broker, pod) in self.leaving.iter().filter(|(id, _)| self.members.can_cordon && self.is_up(**id)) {
-            let found = self.inquiry.world.pod(pod);
+            let found = self.world.pod(pod);
             let found = found.filter(|pod| pod.is_up());
             if found.and_then(reconfigure::is_cordoned) == Some(false) && needed.insert(*broker) {
-                removal.waits.push(Wait::Removal(pod.clone(), "it takes no new partitions".to_owned()));
+                removal.steps.waits.push(Wait::Removal(pod.clone(), "it takes no new partitions".to_owned()));
             }
         }
         needed

@@ -16,7 +16,7 @@ use crate::world::World;
 /// longer than a start takes.
 pub(super) fn may_cause(cluster: &Cluster, wait: &Wait, world: &World, now: Timestamp) -> bool {
     let Wait::PodReady(name, _) = wait else { return false };
-    let mut brokers = cluster.pools.iter().filter(|pool| !pool.is_controller).flat_map(|pool| &pool.nodes);
+    let mut brokers = cluster.nodes.pools.iter().filter(|pool| !pool.is_controller).flat_map(|pool| &pool.nodes);
     brokers.any(|node| node.pod == *name)
         && world.pod(name).is_some_and(|pod| pod.down_since().0 + RECOVERY_MS <= now.0)
 }
@@ -26,7 +26,7 @@ pub(super) fn may_cause(cluster: &Cluster, wait: &Wait, world: &World, now: Time
 pub(super) fn quorum<'a>(cluster: &Cluster, inquiry: &Inquiry<'a>) -> Option<Result<&'a Members, &'a str>> {
     let (name, namespace, world) = (&cluster.name, &cluster.namespace, inquiry.world);
     let ready = |has_role: fn(&Pool) -> bool| {
-        let nodes = cluster.pools.iter().filter(|pool| has_role(pool)).flat_map(|pool| &pool.nodes);
+        let nodes = cluster.nodes.pools.iter().filter(|pool| has_role(pool)).flat_map(|pool| &pool.nodes);
         Vec::from_iter(nodes.filter(|node| world.pod(&node.pod).is_some_and(Pod::is_ready)))
     };
     let controllers = ready(|pool| pool.is_controller);

@@ -1,14 +1,13 @@
 //! The checks that a cluster can spare a node: it keeps its quorum, and each partition keeps enough replicas in sync.
 
-use ottla_vocabulary::{NodeId, Timestamp};
+use ottla_vocabulary::NodeId;
 
 use super::{Due, controllers};
 use crate::access;
-use crate::model::Cluster;
+use crate::model::{Cluster, Nodes};
 use crate::plan::Wait;
 use crate::question::{Inquiry, Members, ObservedPartition};
-use crate::rules::settling;
-use crate::world::World;
+use crate::rules::{Pass, settling};
 
 /// Checks that the cluster can spare a node during its restart. The error is the condition to wait for, unless `waits`
 /// already has it.
@@ -30,7 +29,7 @@ pub(super) fn check_availability(
         return Err(None);
     }
     check_quorum(cluster, next, is_running, inquiry)?;
-    if !next.pool.is_broker || cluster.broker_count() < 2 {
+    if !next.pool.is_broker || cluster.nodes.broker_count() < 2 {
         return Ok(());
     }
     let access = access::to_cluster(&cluster.name, &cluster.namespace, inquiry);
@@ -40,25 +39,21 @@ pub(super) fn check_availability(
         // If no broker answers, no client is being served either.
         Some(Err(_)) if is_running => Ok(()),
         Some(Err(why)) => Err(Some(Wait::Brokers(pod, why.to_owned()))),
-        Some(Ok(partitions)) => match partitions.iter().find(|partition| !can_lose(cluster, partition, next.node.id)) {
-            Some(partition) => Err(Some(Wait::InSync(pod, partition.name.clone()))),
-            None => Ok(()),
-        },
+        Some(Ok(partitions)) => {
+            match partitions.iter().find(|partition| !can_lose(&cluster.nodes, partition, next.node.id)) {
+                Some(partition) => Err(Some(Wait::InSync(pod, partition.name.clone()))),
+                None => Ok(()),
+            }
+        }
     }
 }
 
 /// Checks that all other nodes have [settled](crate::rules::settling). A pod that is not ready need not wait for that.
-pub(super) fn check_settled(
-    cluster: &Cluster,
-    next: &Due<'_>,
-    world: &World,
-    now: Timestamp,
-) -> Result<(), Option<Wait>> {
-    let others = cluster.pools.iter().flat_map(|pool| &pool.nodes).filter(|node| node.id != next.node.id);
-    let ends = others
-        .filter_map(|node| Some((settling::ends_at(world.pod(&node.pod)?, cluster.settling_ms, now)?, &node.pod)));
-    match ends.max().filter(|_| next.pod.is_ready()) {
-        Some((end, other)) => Err(Some(Wait::Settling(next.node.pod.clone(), other.clone(), end))),
+pub(super) fn check_settled(pass: &Pass<'_>, cluster: &Cluster, next: &Due<'_>) -> Result<(), Option<Wait>> {
+    let others = cluster.nodes.iter().filter(|node| node.id != next.node.id);
+    let last = settling::last_to_settle(others.map(|node| node.pod.as_str()), cluster.settling_ms, pass);
+    match last.filter(|_| next.pod.is_ready()) {
+        Some((end, other)) => Err(Some(Wait::Settling(next.node.pod.clone(), other.to_owned(), end))),
         None => Ok(()),
     }
 }
@@ -70,7 +65,7 @@ fn check_quorum(
     is_running: bool,
     inquiry: &Inquiry<'_>,
 ) -> Result<(), Option<Wait>> {
-    if !next.pool.is_controller || cluster.controller_count() < 2 {
+    if !next.pool.is_controller || cluster.nodes.controller_count() < 2 {
         return Ok(());
     }
     let pod = next.node.pod.clone();
@@ -103,10 +98,8 @@ impl ObservedPartition {
 /// Returns whether a partition accepts writes while a broker is down. A partition with no more replicas than
 /// `min.insync.replicas` never does, and must not block restarts forever; it allows one while all replicas are in sync.
 /// The replicas that a forced scale-down left on removed nodes never catch up, and do not count.
-pub(crate) fn can_lose(cluster: &Cluster, partition: &ObservedPartition, broker: NodeId) -> bool {
-    let is_removed = |id: &NodeId| {
-        cluster.departing.is_empty() && cluster.pools.iter().flat_map(|pool| &pool.nodes).all(|node| node.id != *id)
-    };
+pub(crate) fn can_lose(nodes: &Nodes, partition: &ObservedPartition, broker: NodeId) -> bool {
+    let is_removed = |id: &NodeId| nodes.departing.is_empty() && nodes.iter().all(|node| node.id != *id);
     partition.has_enough_without(broker)
         || partition.replicas.iter().all(|id| partition.in_sync.contains(id) || is_removed(id))
 }

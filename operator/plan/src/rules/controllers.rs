@@ -1,0 +1,27 @@
+//! Tells the controllers of topics and users about the state of their cluster.
+
+use ottla_pki::Role;
+use serde_json::Value;
+
+use crate::hibernation;
+use crate::model::{TopicController, UserController};
+use crate::rules::{Pass, backup, certificates};
+
+/// Adds the CA keys that the nodes trust, and the settings and passwords that a restore has written.
+pub(crate) fn decide(
+    pass: &Pass<'_>,
+    topics: Option<TopicController>,
+    users: Option<UserController>,
+) -> (Option<TopicController>, Option<UserController>) {
+    let (restored_settings, restored) = backup::restored(pass);
+    let trust = certificates::carried_by_pods(pass.kafka.name(), Role::Clients, pass.world).into_values().collect();
+    let topics = topics.map(|topics| TopicController { restored: restored_settings, ..topics });
+    (topics, users.map(|users| UserController { trust, restored, ..users }))
+}
+
+/// Returns whether topics and users must wait, because the brokers hibernate or are being restored. `status` is the
+/// planned one.
+pub(crate) fn are_dormant(pass: &Pass<'_>, status: &Value) -> bool {
+    hibernation::is_dormant(pass.kafka.name(), status, pass.world)
+        || backup::is_restoring(pass.kafka, status, pass.world)
+}

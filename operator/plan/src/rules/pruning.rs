@@ -1,0 +1,24 @@
+//! Deletes the objects of a cluster that are no longer wanted.
+
+use ottla_model::view::Meta;
+use ottla_model::{Object, ObjectKey, ObjectKind};
+use serde_json::Value;
+
+use crate::model::Spec;
+use crate::rules::{Pass, Steps};
+use crate::{cruise_control, difference, validate};
+
+/// Deletes the objects that are not rendered, except for those that `earlier` steps hold or that the balancer manages.
+pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, objects: &[Object], earlier: &Steps) -> Steps {
+    let has_rejected_listener = validate::listener_count(pass.kafka) != spec.draft.listeners.len();
+    let is_held = |key: &ObjectKey| {
+        // A mistake in a listener's authentication must not cost the addresses of its load balancers.
+        let has_address = key.kind == ObjectKind::Service || key.kind.is_route();
+        (has_rejected_listener && has_address)
+            || earlier.held.contains(key)
+            || cruise_control::is_of_balancer(key, &spec.name)
+    };
+    let is_ours =
+        |body: &Value| Meta::of(body).has_our_labels(&spec.name) && Meta::of(body).is_owned_by(&spec.owner.uid);
+    Steps::of(difference::prune(objects, is_ours, pass.world).into_iter().filter(|action| !is_held(&action.target())))
+}

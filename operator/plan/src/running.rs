@@ -1,0 +1,107 @@
+//! Plans for a cluster whose resources are accepted: runs the [rules](crate::rules), orders their steps, and reports.
+
+use ottla_model::finding::Findings;
+
+use crate::model::{Cluster, Listeners, Nodes, Restore, Spec};
+use crate::plan::Plan;
+use crate::recovery::record;
+use crate::rules::certificates::{self, Certificates};
+use crate::rules::evictions::{self, Evictions};
+use crate::rules::logging::{self, OperatorLevels};
+use crate::rules::{
+    Pass, Steps, absences, addresses, backup, capacities, checks, console, controllers, default_quotas, founding,
+    guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning, removal, remove_volume, roll,
+    services,
+};
+use crate::upkeep::Upkeep;
+use crate::{access, platform, render, status};
+
+/// The results that the statuses are built from, besides the plan.
+pub(crate) struct Decided {
+    pub(crate) cluster: Cluster,
+    pub(crate) upkeep: Upkeep,
+    pub(crate) evictions: Evictions,
+    restore: Restore,
+}
+
+/// Runs the rules, and returns a plan without statuses. It must not be carried out if the findings include a refusal.
+pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (Decided, Plan) {
+    // The first rules decide the nodes, the listeners and the configuration.
+    pass.inquiry.need_ports(platform::missing_ports(&spec));
+    let (nodes, leaving) = removal::decide(pass, &spec, findings);
+    let (upkeep, absent) = absences::decide(pass, &spec, &nodes, findings);
+    let restore = backup::decide_restore(pass, &nodes);
+    let balancing = capacities::decide(pass, &spec, &nodes, findings);
+    let (upkeep, replacing) = lost_disks::decide(pass, &spec, &nodes, upkeep, findings);
+    let (listeners, exposing) = addresses::decide(pass, &spec, &nodes, findings);
+    let nodes = founding::hold_back(pass, nodes, &exposing);
+    let (copies, replicating) = internal_topics::decide(pass, &spec, &nodes);
+    let (may_have_default_quotas, limiting) = default_quotas::decide(pass, &spec, &nodes, findings);
+    let (nodes, emptying, shrinking) = remove_volume::decide(pass, &spec, nodes, findings);
+    let (cluster, certificates, log_levels, issuing) = assemble(pass, spec, nodes, listeners, findings);
+    let (console, admitting) = console::decide(pass, &cluster, findings);
+    let (budget, labelling) = evictions::decide(pass, &cluster, &cluster.nodes, &upkeep, findings);
+
+    // The objects follow from their results.
+    let records = render::Records { copies, may_have_default_quotas, console_user: console.record, restore };
+    let mut objects = render::objects(pass, &cluster, &certificates, &budget, &records);
+    objects.extend(console.secret);
+    checks::inspect(pass, &cluster, &objects, findings);
+    let (objects, applying) = guards::decide(pass, &cluster, objects);
+
+    // Removals come first in the plan, because a node may leave its ConfigMap only after it was unregistered.
+    let (withdrawing, orphaned) = (founding::withdraw(pass, &leaving), orphans::decide(pass, &cluster));
+    let mut steps =
+        Steps::from_iter([leaving, withdrawing, orphaned, replicating, shrinking, exposing, issuing, applying]);
+    steps.append(pruning::decide(pass, &cluster, &objects, &steps));
+    steps.append(roll::propagate_requests(pass, &cluster));
+    steps.append(services::decide(pass, &cluster, findings));
+    let inputs = pods::Inputs { objects: &objects, certificates: &certificates, upkeep: &upkeep, earlier: &steps };
+    let (restart_at, rolling) = pods::decide(pass, &cluster, &inputs, emptying, findings);
+    steps.append(rolling);
+    steps.append(replacing.unless_restarting(&steps.actions));
+    // Labels go before all else, because a setting that a broker refuses holds back the later steps on its pod. Quotas
+    // and users go last, so that they hold back no restart.
+    let labelling = labelling.unless_restarting(&steps.actions);
+    let unguarding =
+        console.after_restarts.filter(|_| guards::outdated_nodes(&cluster, &objects, pass.world).is_empty());
+    let steps = Steps::from_iter([labelling, steps, absent, limiting, admitting, Steps::of(unguarding)]);
+    pool_size::inspect(pass, &cluster, &objects, findings);
+
+    let nodes = cluster.platform.machine().map(|_| render::nodes(&cluster, &objects, pass.world));
+    let (issued, console) = (certificates.issued, console.publishing);
+    let mut plan = Plan { objects, nodes, issued, restart_at, log_levels, balancing, console, ..Plan::default() };
+    plan.append(steps);
+    (Decided { cluster, upkeep, evictions: budget.evictions, restore }, plan)
+}
+
+/// Completes a cluster whose nodes and addresses are known: decides its certificates and its configuration.
+pub(crate) fn assemble(
+    pass: &Pass<'_>,
+    spec: Spec,
+    nodes: Nodes,
+    listeners: Listeners,
+    findings: &mut Findings,
+) -> (Cluster, Certificates, OperatorLevels, Steps) {
+    let record = record::render(pass.kafka, pass.pools, &spec, &nodes);
+    let (listeners, certificates, issuing) =
+        certificates::decide(pass, &spec, &nodes, listeners, Some(&record), findings);
+    let nodes = founding::hold_back(pass, nodes, &issuing);
+    let (config, log_levels) = logging::decide(pass, &spec, findings);
+    let (config, metrics_rules) = metrics::decide(pass, &spec, config, findings);
+    (Cluster { spec, nodes, listeners, config, metrics_rules }, certificates, log_levels, issuing)
+}
+
+/// Adds the statuses to a plan, and the parts that depend on them: backups, topics, users and healing.
+pub(crate) fn conclude(pass: &Pass<'_>, decided: Decided, plan: Plan, findings: Findings) -> Plan {
+    let mut plan = status::report(pass, Some(&decided), plan, findings);
+    let Decided { cluster, upkeep, restore, .. } = decided;
+    let (status, mut steps) = backup::decide(pass, &cluster, restore, plan.status.take());
+    // After its deadline, a restart counts as an outage.
+    steps.look_at(status::restart_deadline(&status));
+    plan.append(steps);
+    let (status, upkeep) = status::with_upkeep(pass, status, upkeep, &plan.waits);
+    let (topics, users) = controllers::decide(pass, cluster.topics.clone(), cluster.users.clone());
+    let access = access::to_cluster(&cluster.name, &cluster.namespace, pass.inquiry);
+    Plan { status, upkeep: Some(upkeep), topics, users, access: Some(access), ..plan }
+}
