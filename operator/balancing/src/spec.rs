@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use ottla_balance::{Goal, Goals, Mode, Request, RequestError, Strategy, World};
 use ottla_crds::{KafkaRebalance, Kind};
+use ottla_model::condition::Trouble;
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
 use ottla_plan::cruise_control::{Balancing, why_unsupported};
@@ -51,9 +52,8 @@ impl Spec {
         }
         let document = Document::new("spec", &resource.spec);
         let mut spec = read_fields(&document.place(), &cluster.balancing, is_generated, &mut findings);
-        if !findings.refusals.is_empty() {
-            let messages: Vec<String> = findings.refusals.into_iter().map(|refusal| refusal.message).collect();
-            return (Err(messages.join("; ")), findings.warnings);
+        if let Some(refused) = Trouble::of_refusals(&findings.refusals) {
+            return (Err(refused.message), findings.warnings);
         }
         unread::report_with(&document, REASONS, &[], SUBJECT, &mut findings);
         automatic::adjust(resource, &mut spec.request);

@@ -15,7 +15,7 @@ use ottla_plan::rules::{racks, relabel};
 use ottla_plan::status::with_failures;
 use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::connector::Sources;
 use crate::model::{Connector, Workers};
@@ -108,17 +108,13 @@ impl WorkersPlan {
 
     /// Updates the status with the outcome of the actions.
     pub fn conclude(&mut self, resource: &WorkerResource, progress: &Progress, now: Timestamp) {
-        let Plan { status, objects, actions, waits, .. } = &mut self.plan;
+        let Plan { status, objects, .. } = &mut self.plan;
         *status = with_failures(status, &resource.status, &progress.failures, now);
         if let Some(why) = progress.failures.iter().find_map(|failure| inspect::refused_image_volumes(failure, objects))
         {
             *status = condition::not_ready(status, &resource.status, trouble::NO_IMAGE_VOLUMES, &why, now);
         }
-        let is_refused = progress.failures.iter().any(|failure| failure.reason.is_some());
-        let is_rest_done = actions.len() <= progress.missing() && waits.is_empty();
-        if is_refused && (is_rest_done || Status::of(status).condition("NotReady").is_some()) {
-            status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
-        }
+        status::observe_rejection(&mut self.plan, resource.metadata.generation, progress);
     }
 }
 

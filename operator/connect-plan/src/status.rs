@@ -7,7 +7,7 @@ use ottla_crds::WorkerResource;
 use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::{Condition, Meta, Pod, Status};
-use ottla_plan::{Action, Plan, Wait, World};
+use ottla_plan::{Action, Plan, Progress, Wait, World};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -18,7 +18,9 @@ use crate::trouble;
 
 /// The condition that says which program a mirror runs, and why.
 const RUNTIME: &str = "Runtime";
-/// The condition of a ready cluster that is being changed.
+/// The reason of workers, servers or a connector that have never been ready.
+pub const CREATING: &str = "Creating";
+/// The condition of a ready cluster that is being changed, and the reason of anything else that is.
 pub const UPDATING: &str = "Updating";
 /// A cluster stays ready for this long while one step keeps a worker down.
 const STEP_MS_MAX: i64 = 300_000;
@@ -50,7 +52,8 @@ pub(crate) fn of_workers(report: &Report<'_>) -> Value {
     let (down, recalled) = troubles(report);
     let is_settled = plan.actions.is_empty() && plan.waits.is_empty();
     let trouble = Trouble::of_refusals(&report.findings.refusals).or_else(|| report.obstacle.clone()).or(down);
-    let trouble = trouble.or_else(|| (!is_settled && !keeps_serving(report)).then(|| unfinished(report)));
+    let unfinished = || unfinished("workers", old, report.api.is_some(), &plan.waits);
+    let trouble = trouble.or_else(|| (!is_settled && !keeps_serving(report)).then(unfinished));
     let mut conditions = condition::readiness(trouble.as_ref());
     conditions.extend(updating(plan).filter(|_| trouble.is_none()));
     conditions.extend(match report.workers {
@@ -118,7 +121,7 @@ fn troubles(report: &Report<'_>) -> (Option<Trouble>, Vec<Trouble>) {
 fn keeps_serving(report: &Report<'_>) -> bool {
     let old = &report.resource.status;
     // The connectors of a mirror may have replaced `Ready` with a condition of their own, which is not about the workers.
-    let is_own = |condition: Condition<'_>| ["Creating", UPDATING].contains(&condition.reason());
+    let is_own = |condition: Condition<'_>| [CREATING, UPDATING].contains(&condition.reason());
     let was_serving = match report.resource.kind.is_mirror() {
         true => old["url"].is_string() && !Status::of(old).condition("NotReady").is_some_and(is_own),
         false => Status::of(old).condition("Ready").is_some(),
@@ -135,13 +138,23 @@ fn keeps_serving(report: &Report<'_>) -> bool {
     was_serving && report.api.is_some_and(|api| 0 < api.ready && !is_last(api)) && !is_stopping && !(is_down && is_late)
 }
 
-fn unfinished(report: &Report<'_>) -> Trouble {
-    let old = &report.resource.status;
-    let is_new = old["conditions"].is_null()
-        || Status::of(old).condition("NotReady").is_some_and(|last| last.reason() == "Creating");
-    let (reason, what) = if is_new || report.api.is_none() { ("Creating", "deployed") } else { (UPDATING, "updated") };
-    let waits = if report.plan.waits.is_empty() { String::new() } else { format!(": {}", listed(&report.plan.waits)) };
-    Trouble::underway(reason, format!("the workers are being {what}{waits}"))
+/// Returns the state of workers or servers, as `noun` calls them, that a plan has yet to deploy or to update.
+pub fn unfinished(noun: &str, old: &Value, is_deployed: bool, waits: &[Wait]) -> Trouble {
+    let was_new = old["conditions"].is_null()
+        || Status::of(old).condition("NotReady").is_some_and(|last| last.reason() == CREATING);
+    let (reason, what) = if was_new || !is_deployed { (CREATING, "deployed") } else { (UPDATING, "updated") };
+    let waits = if waits.is_empty() { String::new() } else { format!(": {}", listed(waits)) };
+    Trouble::underway(reason, format!("the {noun} are being {what}{waits}"))
+}
+
+/// Marks the generation as observed if the API server has rejected a step, so that scripts stop waiting for it. A ready
+/// resource is marked only once all other steps are done.
+pub fn observe_rejection(plan: &mut Plan, generation: Option<i64>, progress: &Progress) {
+    let is_refused = progress.failures.iter().any(|failure| failure.reason.is_some());
+    let is_rest_done = plan.actions.len() <= progress.missing() && plan.waits.is_empty();
+    if is_refused && (is_rest_done || Status::of(&plan.status).condition("NotReady").is_some()) {
+        plan.status["observedGeneration"] = json!(generation.unwrap_or(0));
+    }
 }
 
 /// Returns the condition that tells what a ready cluster is waiting for.

@@ -6,13 +6,14 @@
 use ottla_config::Properties;
 use ottla_connect_plan::names::{Names, WORKER_GROUP};
 use ottla_connect_plan::references::{self, References};
+use ottla_connect_plan::status::{CREATING, observe_rejection};
 use ottla_connect_plan::validate::{Address, WORKERS};
 use ottla_connect_plan::{WantedWorker, inspect, roll};
 use ottla_crds::{Kafka, ServerResource};
 use ottla_model::condition::Trouble;
 use ottla_model::console::{Publication, Publishing};
 use ottla_model::finding::{Findings, Reason};
-use ottla_model::view::{Meta, Pod, Status};
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{Object, ObjectKind, names};
 use ottla_pki::CryptoError;
 use ottla_plan::question::Inquiry;
@@ -20,7 +21,7 @@ use ottla_plan::rules::racks;
 use ottla_plan::status::with_failures;
 use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::configuration::{self, CERTIFICATE_FILE, PROPERTIES_FILE, TOKEN_FILE};
 use crate::model::Servers;
@@ -89,13 +90,8 @@ pub fn plan_servers(inputs: &Inputs<'_>) -> ServersPlan {
 impl ServersPlan {
     /// Updates the status with the outcome of the actions.
     pub fn conclude(&mut self, resource: &ServerResource, progress: &Progress, now: Timestamp) {
-        let status = &mut self.plan.status;
-        *status = with_failures(status, &resource.status, &progress.failures, now);
-        let is_rest_done = self.plan.actions.len() <= progress.missing() && self.plan.waits.is_empty();
-        let is_refused = progress.failures.iter().any(|failure| failure.reason.is_some());
-        if is_refused && (is_rest_done || Status::of(status).condition("NotReady").is_some()) {
-            status["observedGeneration"] = json!(resource.metadata.generation.unwrap_or(0));
-        }
+        self.plan.status = with_failures(&self.plan.status, &resource.status, &progress.failures, now);
+        observe_rejection(&mut self.plan, resource.metadata.generation, progress);
     }
 }
 
@@ -177,7 +173,7 @@ fn decide(
         let plan = Plan { actions: difference::changes(&objects, world).actions, objects, ..Plan::default() };
         return (
             ServersPlan { plan, ..ServersPlan::default() },
-            attached.awaited.map(|why| Trouble::underway(status::CREATING, why)),
+            attached.awaited.map(|why| Trouble::underway(CREATING, why)),
         );
     }
     if let Some(machine) = world.platform.machine() {

@@ -4,7 +4,7 @@
 //! is left to do.
 
 use ottla_connect_plan::roll;
-use ottla_connect_plan::status::{UPDATING, fields, listed};
+use ottla_connect_plan::status::{UPDATING, fields, listed, unfinished};
 use ottla_connect_plan::trouble::{self, NATIVE_START_MS_MAX};
 use ottla_connect_plan::validate::WORKERS;
 use ottla_crds::ServerResource;
@@ -18,9 +18,6 @@ use serde_json::{Value, json};
 
 use crate::configuration;
 use crate::model::Servers;
-
-/// The reason of a resource whose servers have never been ready.
-pub(crate) const CREATING: &str = "Creating";
 
 /// The inputs of a status.
 pub(crate) struct Report<'a> {
@@ -44,7 +41,8 @@ pub(crate) fn of_servers(report: &Report<'_>) -> Value {
     let is_up = |servers: &Servers| roll::pods(servers.names(), world).into_iter().any(|(_, pod)| roll::is_up(pod));
     let keeps_serving = Status::of(old).condition("Ready").is_some() && report.servers.is_some_and(is_up);
     let trouble = Trouble::of_refusals(&report.findings.refusals).or_else(|| report.obstacle.clone());
-    let trouble = trouble.or_else(|| (!is_settled && !keeps_serving).then(|| unfinished(old, plan)));
+    let trouble =
+        trouble.or_else(|| (!is_settled && !keeps_serving).then(|| unfinished("servers", old, true, &plan.waits)));
     let mut conditions = condition::readiness(trouble.as_ref());
     if trouble.is_none() && !plan.waits.is_empty() {
         conditions.push(condition::holding(UPDATING, "WaitingForServers", &listed(&plan.waits)));
@@ -126,12 +124,4 @@ fn of_pod(servers: &Servers, name: &str, pod: &Value, now: Timestamp) -> Option<
     let cause = trouble::cause(exit["message"].as_str().unwrap_or_default());
     let own = if servers.image.is_some() { ", and check that spec.image is built on Ottla's" } else { "" };
     Some(Trouble::passing("ServerFailed", format!("the server of pod {name} is down: {cause}; read its log{own}")))
-}
-
-fn unfinished(old: &Value, plan: &Plan) -> Trouble {
-    let is_new = old["conditions"].is_null()
-        || Status::of(old).condition("NotReady").is_some_and(|last| last.reason() == CREATING);
-    let (reason, what) = if is_new { (CREATING, "deployed") } else { (UPDATING, "updated") };
-    let waits = if plan.waits.is_empty() { String::new() } else { format!(": {}", listed(&plan.waits)) };
-    Trouble::underway(reason, format!("the servers are being {what}{waits}"))
 }

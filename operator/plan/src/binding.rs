@@ -8,10 +8,11 @@ mod secret;
 
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, GROUP, Kafka, KafkaAccess, KafkaUser, Kind};
+use ottla_model::condition::{self, Trouble};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
 use ottla_model::view::Meta;
-use ottla_model::{Object, ObjectKey, ObjectKind, condition, names};
+use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
 
@@ -98,9 +99,8 @@ impl Binding {
             (reference(Kind::Kafka, &kafka), user.is_present().then(|| reference(Kind::KafkaUser, &user)));
         let secret = read_name(&spec.field("secretName"), resource.name(), &mut findings);
         let template = validate::metadata(&spec.field("template").field("secret"), &Subject::Access, &mut findings);
-        if !findings.refusals.is_empty() {
-            let texts: Vec<&str> = findings.refusals.iter().map(|finding| finding.message.as_str()).collect();
-            return Err(binding_failed(resource, Reason::InvalidResource.name(), &texts.join("; "), now));
+        if let Some(refused) = Trouble::of_refusals(&findings.refusals) {
+            return Err(binding_failed(resource, Reason::InvalidResource.name(), &refused.message, now));
         }
         let former =
             resource.status["binding"]["name"].as_str().filter(|name| *name != secret && names::is_valid(name));

@@ -116,10 +116,7 @@ fn await_nodes(kafka: &Kafka, world: &World, now: Timestamp) -> Option<Wait> {
         return None;
     }
     let mut pods = world.stateful_sets_of(kafka.name()).flat_map(validate::pods_made);
-    pods.find_map(|(name, _)| match world.pod(&name) {
-        Some(pod) => roll::outage_of(&name, pod),
-        None => Some(Wait::PodCreated(name)),
-    })
+    pods.find_map(|(name, _)| roll::outage(&name, world))
 }
 
 /// Warns if the annotation cannot be obeyed.

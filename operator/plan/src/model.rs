@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use ottla_model::names::Keys;
+use ottla_model::view::Meta;
 use ottla_model::window::Window;
 use ottla_pki::{Carried, Role, Term};
 use ottla_vocabulary::{NodeId, Uuid};
@@ -124,6 +125,11 @@ impl Spec {
             Role::Cluster => &self.cluster_ca,
             Role::Clients => &self.clients_ca,
         }
+    }
+
+    /// Returns whether the operator has created an object for this very resource.
+    pub(crate) fn owns(&self, object: Meta<'_>) -> bool {
+        object.has_our_labels(&self.name) && object.is_owned_by(&self.owner.uid)
     }
 
     /// Returns whether nodes read the key for delegation tokens from the Secret of their pool.

@@ -283,52 +283,32 @@ impl<'a> Inquiry<'a> {
 
     /// Returns the partitions of a cluster, or the error. Returns `None` while the question is open.
     pub(crate) fn partitions(&self, access: Access) -> Option<Result<&'a [ObservedPartition], &'a str>> {
-        let question = Question::Partitions(access);
-        let Some(Answer::Partitions(answer)) = self.world.answer(&question) else {
-            self.ask(question);
-            return None;
-        };
+        let Answer::Partitions(answer) = self.answer(Question::Partitions(access))? else { return None };
         Some(answer.as_deref().map_err(String::as_str))
     }
 
     /// Returns the partitions of a cluster with their reassignments, or the error. Returns `None` while the question is
     /// open.
     pub(crate) fn assignments(&self, access: Access) -> Option<Result<&'a Assignments, &'a str>> {
-        let question = Question::Assignments(access);
-        let Some(Answer::Assignments(answer)) = self.world.answer(&question) else {
-            self.ask(question);
-            return None;
-        };
+        let Answer::Assignments(answer) = self.answer(Question::Assignments(access))? else { return None };
         Some(answer.as_ref().map_err(String::as_str))
     }
 
     /// Returns the members of a cluster, or the error. Returns `None` while the question is open.
     pub(crate) fn members(&self, access: Access) -> Option<Result<&'a Members, &'a str>> {
-        let question = Question::Members(access);
-        let Some(Answer::Members(answer)) = self.world.answer(&question) else {
-            self.ask(question);
-            return None;
-        };
+        let Answer::Members(answer) = self.answer(Question::Members(access))? else { return None };
         Some(answer.as_ref().map_err(String::as_str))
     }
 
     /// Returns the log directories of a broker, or the error. Returns `None` while the question is open.
     pub(crate) fn directories(&self, access: Access) -> Option<Result<&'a [ObservedDirectory], &'a str>> {
-        let question = Question::Directories(access);
-        let Some(Answer::Directories(answer)) = self.world.answer(&question) else {
-            self.ask(question);
-            return None;
-        };
+        let Answer::Directories(answer) = self.answer(Question::Directories(access))? else { return None };
         Some(answer.as_deref().map_err(String::as_str))
     }
 
     /// Returns the default quotas of users, or the error. Returns `None` while the question is open.
     pub(crate) fn default_quotas(&self, access: Access) -> Option<Result<&'a Quotas, &'a str>> {
-        let question = Question::DefaultQuotas(access);
-        let Some(Answer::DefaultQuotas(answer)) = self.world.answer(&question) else {
-            self.ask(question);
-            return None;
-        };
+        let Answer::DefaultQuotas(answer) = self.answer(Question::DefaultQuotas(access))? else { return None };
         Some(answer.as_ref().map_err(String::as_str))
     }
 
@@ -339,21 +319,13 @@ impl<'a> Inquiry<'a> {
         name: &'static str,
         with_rules: bool,
     ) -> Option<Result<&'a ObservedLogin, &'a str>> {
-        let question = Question::Login { access, name, with_rules };
-        let Some(Answer::Login(answer)) = self.world.answer(&question) else {
-            self.ask(question);
-            return None;
-        };
+        let Answer::Login(answer) = self.answer(Question::Login { access, name, with_rules })? else { return None };
         Some(answer.as_ref().map_err(String::as_str))
     }
 
     /// Returns a new password, or `None` while the question is open.
     pub(crate) fn password(&self, purpose: &str) -> Option<Secret> {
-        let question = Question::Password(purpose.to_owned());
-        let Some(Answer::Password(password)) = self.world.answer(&question) else {
-            self.ask(question);
-            return None;
-        };
+        let Answer::Password(password) = self.answer(Question::Password(purpose.to_owned()))? else { return None };
         Some(password.clone())
     }
 
@@ -364,19 +336,15 @@ impl<'a> Inquiry<'a> {
         access: Access,
         keys: BTreeSet<String>,
     ) -> Option<Result<&'a BTreeMap<String, Setting>, &'a str>> {
-        let question = Question::Settings { broker, access, keys };
-        let Some(Answer::Settings(answer)) = self.world.answer(&question) else {
-            self.ask(question);
-            return None;
-        };
+        let Answer::Settings(answer) = self.answer(Question::Settings { broker, access, keys })? else { return None };
         Some(answer.as_ref().map_err(String::as_str))
     }
 
     /// Returns a machine's label if it has one, or the error. Returns `None` while the question is open.
     pub(crate) fn machine_label(&self, machine: &str, key: &str) -> Option<Result<Option<&'a str>, &'a str>> {
-        let question = Question::MachineLabel { machine: machine.to_owned(), key: key.to_owned() };
-        let Some(Answer::MachineLabel(answer)) = self.world.answer(&question) else {
-            self.ask(question);
+        let Answer::MachineLabel(answer) =
+            self.answer(Question::MachineLabel { machine: machine.to_owned(), key: key.to_owned() })?
+        else {
             return None;
         };
         Some(answer.as_ref().map(Option::as_deref).map_err(String::as_str))
@@ -384,9 +352,7 @@ impl<'a> Inquiry<'a> {
 
     /// Returns a machine's addresses by type, or the error. Returns `None` while the question is open.
     pub(crate) fn machine_addresses(&self, machine: &str) -> Option<Result<&'a BTreeMap<String, String>, &'a str>> {
-        let question = Question::MachineAddresses(machine.to_owned());
-        let Some(Answer::MachineAddresses(answer)) = self.world.answer(&question) else {
-            self.ask(question);
+        let Answer::MachineAddresses(answer) = self.answer(Question::MachineAddresses(machine.to_owned()))? else {
             return None;
         };
         Some(answer.as_ref().map_err(String::as_str))
@@ -395,9 +361,7 @@ impl<'a> Inquiry<'a> {
     /// Returns the deleted machine that a volume is tied to, if any, or the error. Returns `None` while the question is
     /// open.
     pub(crate) fn missing_machine(&self, volume: &str) -> Option<Result<Option<&'a str>, &'a str>> {
-        let question = Question::MissingMachine(volume.to_owned());
-        let Some(Answer::MissingMachine(answer)) = self.world.answer(&question) else {
-            self.ask(question);
+        let Answer::MissingMachine(answer) = self.answer(Question::MissingMachine(volume.to_owned()))? else {
             return None;
         };
         Some(answer.as_ref().map(Option::as_deref).map_err(String::as_str))
@@ -412,9 +376,7 @@ impl<'a> Inquiry<'a> {
 
     /// Returns a new private key for `holder`, or `None` while the question is open.
     pub(crate) fn private_key(&self, holder: &str, size: KeySize) -> Option<PrivateKey> {
-        let question = Question::PrivateKey { holder: holder.to_owned(), size };
-        let Some(Answer::PrivateKey(key)) = self.world.answer(&question) else {
-            self.ask(question);
+        let Answer::PrivateKey(key) = self.answer(Question::PrivateKey { holder: holder.to_owned(), size })? else {
             return None;
         };
         Some(key.clone())
@@ -435,7 +397,16 @@ impl<'a> Inquiry<'a> {
         open.into_iter().collect()
     }
 
-    pub(crate) fn ask(&self, question: Question) {
+    /// Returns the answer to a question, or `None` while it is open.
+    pub(crate) fn answer(&self, question: Question) -> Option<&'a Answer> {
+        let answer = self.world.answer(&question);
+        if answer.is_none() {
+            self.ask(question);
+        }
+        answer
+    }
+
+    fn ask(&self, question: Question) {
         self.open.borrow_mut().insert(question);
     }
 }

@@ -7,11 +7,8 @@ use serde_json::Value;
 use super::restarts::NextRestart;
 use super::{Call, RestError};
 use crate::model::{Connector, State};
+use crate::status::{CREATING, UPDATING};
 
-/// The reason of a connector that has not started yet.
-pub(super) const CREATING: &str = "Creating";
-/// The reason of a connector that is on its way to the wanted state.
-const UPDATING: &str = "Updating";
 /// The reason for a failed call. Strimzi uses the same name.
 pub(super) const REST_ERROR: &str = "ConnectRestException";
 

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::diagnosis::{self, REST_ERROR, Warning};
 use super::{Report, RestError, requests};
 use crate::model::Connector;
+use crate::status::CREATING;
 
 /// The bounds of the time between two passes. Connect has no way to watch a connector, so a failure is noticed within
 /// the upper bound. At that rate, 500 connectors cause 50 calls per second.
@@ -94,7 +95,7 @@ pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now
     }
     let all = |status: &Value| status["conditions"].as_array().cloned().unwrap_or_default();
     let (conditions, entries) = match connectors {
-        Value::Null => (condition::underway(diagnosis::CREATING, "waiting for the connectors"), old),
+        Value::Null => (condition::underway(CREATING, "waiting for the connectors"), old),
         known => (all(known), known),
     };
     let (warnings, state): (Vec<Value>, Vec<Value>) = conditions.into_iter().partition(|one| one["type"] == "Warning");

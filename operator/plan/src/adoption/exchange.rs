@@ -29,9 +29,9 @@ impl Adoption<'_> {
             !fits(member.entry, *wanted) || member.pod.is_some_and(|pod| !fits(pod, *wanted))
         });
         // A node that is down comes first: it holds back all others, and replacing it may cure it.
-        let Some((member, wanted)) = due.min_by_key(|(member, _)| outage(member).is_none()) else {
+        let Some((member, wanted)) = due.min_by_key(|(member, _)| member.pod.is_some_and(Pod::is_up)) else {
             // Strimzi knows best how to repair its own pods.
-            let wait = self.members.iter().find_map(outage).filter(|_| !ours.is_empty())?;
+            let wait = self.outage().filter(|_| !ours.is_empty())?;
             return Some(Step { text: wait.to_string(), action: None });
         };
         Some(match self.advance(member, wanted) {
@@ -64,6 +64,11 @@ impl Adoption<'_> {
         Ok(Action::RestartPod { pod, uid: running.uid().to_owned(), reasons: vec![RestartReason::Adoption] })
     }
 
+    /// Returns the wait for the first node that does not serve.
+    fn outage(&self) -> Option<Wait> {
+        self.members.iter().find_map(|member| roll::outage(member.name, self.pass.world))
+    }
+
     /// Checks that the cluster can spare a node.
     ///
     /// One of Apache's nodes is replaced only in a perfectly healthy cluster, so that an Ottla node that does not
@@ -74,7 +79,7 @@ impl Adoption<'_> {
         if is_failing && ours.is_some_and(Pod::is_stuck) {
             return Ok(());
         }
-        if let Some(wait) = self.members.iter().find_map(outage).filter(|_| !is_failing) {
+        if let Some(wait) = self.outage().filter(|_| !is_failing) {
             return Err(wait.to_string());
         }
         let (pod, access) = (
@@ -113,11 +118,4 @@ impl Adoption<'_> {
 fn fits(pod: Pod<'_>, wanted: Option<Pod<'_>>) -> bool {
     let revision = pod.annotation(names::REVISION).filter(|_| is_ottla(pod));
     revision == wanted.and_then(|wanted| wanted.annotation(names::REVISION))
-}
-
-fn outage(member: &Member<'_>) -> Option<Wait> {
-    match member.pod {
-        Some(pod) => roll::outage_of(member.name, pod),
-        None => Some(Wait::PodCreated(member.name.to_owned())),
-    }
 }

@@ -10,7 +10,6 @@ use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::{Value, json};
 
 use crate::model::{Node, Nodes, Spec};
-use crate::plan::Wait;
 use crate::rules::{Pass, Steps, roll};
 use crate::upkeep::{self, Broker, EMPTIED_KEY, Upkeep, WARNINGS_KEY};
 use crate::world::World;
@@ -56,7 +55,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, nodes: &Nodes, findings: &mut
             warnings.push(format!("pod {name} has long been down, and the quorum misses its controller. {remedy}"));
         }
         if is_emptied && pool.is_controller {
-            waits.extend(pod.map_or_else(|| Some(Wait::PodCreated(name.clone())), |pod| roll::outage_of(name, pod)));
+            waits.extend(roll::outage(name, world));
         }
     }
     warnings.into_iter().for_each(|message| findings.warn(&Subject::Kafka, Reason::Healing, message));

@@ -158,9 +158,7 @@ fn rules(
     inquiry: &Inquiry<'_>,
     warn: &mut impl FnMut(Reason, String),
 ) -> Result<Spelling, (Reason, String)> {
-    let question = Question::MetricsRules(text.to_owned());
-    let Some(Answer::MetricsRules(checked)) = inquiry.world.answer(&question) else {
-        inquiry.ask(question);
+    let Some(Answer::MetricsRules(checked)) = inquiry.answer(Question::MetricsRules(text.to_owned())) else {
         return Ok(in_force(&spec.name, inquiry.world));
     };
     let rules = checked.as_ref().map_err(|why| (Reason::Configuration, format!("{place}{why}; correct it")))?;

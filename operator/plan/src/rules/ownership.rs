@@ -83,9 +83,7 @@ pub(crate) fn foreign(spec: &Spec, nodes: &Nodes, objects: &[Object], inquiry: &
 /// Returns whether this operator has already created an object for the Kafka resource. Strimzi's earlier objects, such
 /// as the CA Secrets, are leftovers then.
 fn has_begun(spec: &Spec, world: &World) -> bool {
-    let is_of_resource =
-        |body| Meta::of(body).has_our_labels(&spec.name) && Meta::of(body).is_owned_by(&spec.owner.uid);
-    world.iter().any(|(_, body)| is_of_resource(body))
+    world.iter().any(|(_, body)| spec.owns(Meta::of(body)))
 }
 
 fn is_ours(spec: &Spec, succeeds_strimzi: bool, key: &ObjectKey, body: &Value) -> bool {

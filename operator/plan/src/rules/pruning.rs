@@ -2,7 +2,6 @@
 
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind};
-use serde_json::Value;
 
 use crate::model::Spec;
 use crate::rules::{Pass, Steps};
@@ -18,7 +17,6 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, objects: &[Object], earlier: 
             || earlier.held.contains(key)
             || cruise_control::is_of_balancer(key, &spec.name)
     };
-    let is_ours =
-        |body: &Value| Meta::of(body).has_our_labels(&spec.name) && Meta::of(body).is_owned_by(&spec.owner.uid);
-    Steps::of(difference::prune(objects, is_ours, pass.world).into_iter().filter(|action| !is_held(&action.target())))
+    let unwanted = difference::prune(objects, |body| spec.owns(Meta::of(body)), pass.world);
+    Steps::of(unwanted.into_iter().filter(|action| !is_held(&action.target())))
 }

@@ -9,7 +9,7 @@ mod drain;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_model::finding::Findings;
-use ottla_model::view::{Claim, Meta, Pod};
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::json;
@@ -211,18 +211,17 @@ fn take_from_pools(
     world: &World,
     steps: &mut Steps,
 ) {
-    let (name, owner) = (&spec.name, &spec.owner.uid);
     for pool in pools {
         let last = pool.nodes.iter().rposition(|node| needed.contains(&node.id)).map_or(0, |last| last + 1);
         pool.started = pool.started.min(last.max(pool.wanted));
-        let set = names::pool(name, &pool.name);
-        let config = ObjectKind::ConfigMap.named(names::pool_config(name, &pool.name));
+        let set = names::pool(&spec.name, &pool.name);
+        let config = ObjectKind::ConfigMap.named(names::pool_config(&spec.name, &pool.name));
         while let Some(node) = pool.nodes.get(pool.started.max(pool.wanted)..).and_then(<[Node]>::last) {
             if !has_stopped(&set, node, world) {
                 steps.waits.push(Wait::Removal(node.pod.clone(), "it has stopped".to_owned()));
                 break;
             }
-            if delete_claims(name, owner, node, world, steps) {
+            if delete_claims(spec, node, world, steps) {
                 break;
             }
             let Some(access) = access else {
@@ -282,7 +281,7 @@ fn release(
         steps.held.insert(config);
         return;
     }
-    let has_claims = |node: &&Node| delete_claims(&spec.name, &spec.owner.uid, node, world, steps);
+    let has_claims = |node: &&Node| delete_claims(spec, node, world, steps);
     // Unlike `any`, `count` visits every node.
     if 0 < nodes.iter().filter(has_claims).count() {
         steps.held.insert(config);
@@ -311,9 +310,8 @@ fn has_stopped(set: &str, node: &Node, world: &World) -> bool {
 
 /// Deletes a node's claims that have `deleteClaim`. Returns whether there are any. The node stays recorded until then,
 /// because nothing else refers to them.
-fn delete_claims(cluster: &str, owner: &str, node: &Node, world: &World, steps: &mut Steps) -> bool {
-    let goes = |claim: Claim<'_>| claim.has_our_labels(cluster) && claim.is_owned_by(owner);
-    let claims = new_disks::delete_claims(node, world, goes);
+fn delete_claims(spec: &Spec, node: &Node, world: &World, steps: &mut Steps) -> bool {
+    let claims = new_disks::delete_claims(node, world, |claim| spec.owns(*claim));
     let has_any = !claims.is_empty();
     if has_any {
         steps.waits.push(Wait::Removal(node.pod.clone(), "its claims are deleted".to_owned()));

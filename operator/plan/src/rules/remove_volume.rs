@@ -195,7 +195,7 @@ fn take_leaving(pool: &mut Pool, world: &World) -> BTreeSet<Option<i64>> {
 /// Deletes the claims of a removed volume if they have `deleteClaim`, and marks the others as empty. Each claim waits
 /// until its pod no longer uses it. Returns whether any claims remain to be handled.
 fn settle_claims(spec: &Spec, pool: &Pool, volume: Option<i64>, world: &World, actions: &mut Vec<Action>) -> bool {
-    let goes = |claim: Claim<'_>| claim.has_our_labels(&spec.name) && claim.is_owned_by(&spec.owner.uid);
+    let goes = |claim: Claim<'_>| spec.owns(*claim);
     let mut is_left = false;
     for node in &pool.nodes {
         let name = names::claim(&names::volume(volume), &node.pod);

@@ -203,7 +203,8 @@ fn examine_pool<'a>(
             roll.waits.push(Wait::StatefulSetObserved(wanted.key.name.clone()));
         } else {
             // A node that is down holds back restarts in other pools, also while its StatefulSet is being replaced.
-            roll.waits.extend(pool.nodes.iter().take(pool.started).filter_map(|node| outage(node, world)));
+            let existing = pool.nodes.iter().take(pool.started).filter(|node| world.pod(&node.pod).is_some());
+            roll.waits.extend(existing.filter_map(|node| outage(&node.pod, world)));
         }
         return Vec::new();
     }
@@ -214,14 +215,8 @@ fn examine_pool<'a>(
     // `add_volume`.
     let mut is_behind = pool.storage_now != pool.storage;
     for node in pool.nodes.iter().take(pool.started) {
-        let Some(pod) = world.pod(&node.pod) else {
-            roll.waits.push(Wait::PodCreated(node.pod.clone()));
-            continue;
-        };
-        roll.waits.extend(outage(node, world));
-        if pod.is_terminating() {
-            continue;
-        }
+        roll.waits.extend(outage(&node.pod, world));
+        let Some(pod) = world.pod(&node.pod).filter(|pod| !pod.is_terminating()) else { continue };
         let is_lacking = add_volume::lacks_volume(pool, pod);
         let is_next = !(is_lacking && is_behind);
         is_behind |= is_lacking;
@@ -249,13 +244,9 @@ fn examine_pool<'a>(
     due
 }
 
-/// Returns the wait for a pod that exists and does not serve.
-fn outage(node: &Node, world: &World) -> Option<Wait> {
-    outage_of(&node.pod, world.pod(&node.pod)?)
-}
-
 /// Returns the wait for a pod, unless it serves.
-pub(crate) fn outage_of(name: &str, pod: Pod<'_>) -> Option<Wait> {
+pub(crate) fn outage(name: &str, world: &World) -> Option<Wait> {
+    let Some(pod) = world.pod(name) else { return Some(Wait::PodCreated(name.to_owned())) };
     if pod.is_terminating() {
         return Some(Wait::PodGone(name.to_owned()));
     }

@@ -30,7 +30,7 @@ pub(crate) fn inspect(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Finding
         return;
     }
     let question = Question::TieredTopics(access::to_cluster(&cluster.name, &cluster.namespace, inquiry));
-    let Some(Answer::TieredTopics(answer)) = world.answer(&question) else { return inquiry.ask(question) };
+    let Some(Answer::TieredTopics(answer)) = inquiry.answer(question) else { return };
     let why = match answer.as_deref() {
         Ok([]) => return,
         Ok(topics) => format!(

@@ -9,7 +9,7 @@ use super::Obstacle;
 use crate::access;
 use crate::model::{Nodes, Spec};
 use crate::question::{Inquiry, Members, ObservedPartition};
-use crate::rules::roll::{self, spare};
+use crate::rules::roll::spare;
 use crate::rules::{Pass, settling};
 
 /// A node that the budget covers.
@@ -47,7 +47,7 @@ pub(super) fn all(
 
 /// Checks that all pods are up. One that runs may still replicate and vote, although it is not ready.
 fn check_up<'a>(nodes: &[Covered<'_>], ask: impl Fn() -> Result<Reported<'a>, Obstacle>) -> Result<(), Obstacle> {
-    let mut down = nodes.iter().filter(|node| node.pod.is_none_or(|pod| roll::outage_of(node.name, pod).is_some()));
+    let mut down = nodes.iter().filter(|node| !node.pod.is_some_and(Pod::is_up));
     let Some(first) = down.next() else { return Ok(()) };
     let is_running = first.pod.is_some_and(|pod| !pod.is_terminating() && !pod.is_stuck());
     // If no broker answers, no client is being served either.

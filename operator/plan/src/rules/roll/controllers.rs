@@ -36,10 +36,6 @@ pub(super) fn quorum<'a>(cluster: &Cluster, inquiry: &Inquiry<'a>) -> Option<Res
     let each =
         controllers.iter().map(|node| access::to_port(name, namespace, &node.pod, names::CONTROL_PLANE_PORT, inquiry));
     let all = each.reduce(|all, one| Access { address: format!("{all},{one}"), ..all })?;
-    let question = Question::Quorum(all);
-    let Some(Answer::Members(answer)) = world.answer(&question) else {
-        inquiry.ask(question);
-        return None;
-    };
+    let Answer::Members(answer) = inquiry.answer(Question::Quorum(all))? else { return None };
     Some(answer.as_ref().map_err(String::as_str))
 }
