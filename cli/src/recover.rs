@@ -9,9 +9,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use ottla_model::names;
-use ottla_model::view::{Pod, Status};
+use ottla_model::view::{Meta, Pod, Status};
 use ottla_plan::recovery::{self, Candidate, Contents, READER_PATH, RECOVERING, ReaderSettings, Recovery};
-use ottla_plan::world;
 use serde_json::{Value, json};
 
 use crate::help::Examples;
@@ -184,7 +183,7 @@ fn check(kubectl: &Kubectl<'_>, arguments: &Arguments, recovery: &Recovery) -> R
         "the manifests were too large to keep on the volumes; add --claims-only, and apply your own"
     );
     for pool in kubectl.list(&["kafkanodepools.kafka.strimzi.io"])? {
-        let (name, owner) = (text(&pool["metadata"]["name"]), world::label(&pool, names::CLUSTER));
+        let (name, owner) = (text(&pool["metadata"]["name"]), Meta::of(&pool).label(names::CLUSTER));
         let is_needed =
             recovery.manifests.iter().any(|one| one["kind"] == pool["kind"] && one["metadata"]["name"] == name);
         if let Some(owner) = owner.filter(|owner| is_needed && *owner != arguments.cluster) {

@@ -4,11 +4,12 @@ use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, bail, ensure};
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::adoption::{self, ADOPT, Preview};
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::rules::metrics;
-use ottla_plan::{Answer, Question, Settings, World, world};
+use ottla_plan::{Answer, Question, Settings, World};
 use ottla_vocabulary::Timestamp;
 use serde_json::json;
 
@@ -44,7 +45,7 @@ fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<Pre
     let kinds = Vec::from_iter(ObjectKind::ALL.into_iter().filter(|kind| !kind.is_asked_for()).map(resource));
     let listed = kubectl.list(&[&kinds.join(","), &selector]).context("list Strimzi's objects")?;
     let mut world = World::partial();
-    let listed = listed.into_iter().filter(|body| !world::is_of_other_kind(body));
+    let listed = listed.into_iter().filter(|body| !Meta::of(body).is_of_other_kind());
     listed.filter_map(Object::observed).for_each(|object| world.insert(object));
     let now = Timestamp(UNIX_EPOCH.elapsed()?.as_millis().try_into()?);
     for _ in 0..ROUNDS_MAX {

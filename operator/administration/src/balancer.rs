@@ -13,8 +13,9 @@ use ottla_client::Admin;
 use ottla_crds::KafkaRebalance;
 use ottla_model::Object;
 use ottla_model::names::Keys;
+use ottla_model::view::Meta;
 use ottla_plan::cruise_control::Emptied;
-use ottla_plan::{cruise_control, upkeep, world};
+use ottla_plan::{cruise_control, upkeep};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -244,7 +245,7 @@ async fn read_memories<S: Store>(cluster: &Cluster, store: &mut S) -> Result<Mem
         healing = store.config_map(&upkeep::config_map(&cluster.name)).await?;
     }
     // An earlier cluster of the same name may have left them.
-    let [jobs, healing] = [jobs, healing].map(|map| map.filter(|map| world::is_owned_by(map, &cluster.owner.uid)));
+    let [jobs, healing] = [jobs, healing].map(|map| map.filter(|map| Meta::of(map).is_owned_by(&cluster.owner.uid)));
     let healing = automatic::Memory::read(healing.as_ref());
     Ok(Memories {
         jobs: Memory::read(jobs.as_ref()),
@@ -312,7 +313,7 @@ async fn store_memory<S: Store>(
     foreign: &mut BTreeSet<String>,
 ) -> Result<(), S::Error> {
     let is_ours =
-        |map: Value| world::is_owned_by(&map, &cluster.owner.uid) || world::has_our_labels(&map, &cluster.name);
+        |map: Value| Meta::of(&map).is_owned_by(&cluster.owner.uid) || Meta::of(&map).has_our_labels(&cluster.name);
     if store.config_map(&name).await?.is_none_or(is_ours) {
         return store.write(Write::ConfigMap(&cluster.render_config_map(&name, data))).await;
     }

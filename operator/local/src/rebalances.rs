@@ -10,8 +10,9 @@ use ottla_administration::balancer::{Balancer, Store, Write};
 use ottla_balancing::automatic::Purpose;
 use ottla_balancing::{ANNOTATION, Cluster};
 use ottla_crds::{KafkaRebalance, Kind};
+use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
-use ottla_plan::{Action, world};
+use ottla_plan::Action;
 use serde_json::Value;
 use tokio::time::Instant;
 
@@ -103,7 +104,7 @@ impl Store for FolderStore<'_> {
             Write::ConfigMap(object) => {
                 let objects = &mut state.namespaces.entry((*namespace).to_owned()).or_default().objects;
                 objects.execute(&Action::Apply(object.clone()))?;
-                self.has_written |= world::label(&object.body, names::CLUSTER).is_some();
+                self.has_written |= Meta::of(&object.body).label(names::CLUSTER).is_some();
             }
             Write::Create(resource) => {
                 let mut resource = resource.clone();

@@ -8,9 +8,10 @@ use ottla_connect_plan::WantedWorker;
 use ottla_connect_plan::connector::still_answered;
 use ottla_crds::{CustomResource, KafkaRebalance, Kind, WorkerResource, resource::Marker};
 use ottla_model::names::{self, Keys};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_plan::platform::Socket;
-use ottla_plan::{WantedNode, World, world};
+use ottla_plan::{WantedNode, World};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -192,7 +193,7 @@ impl Namespace {
     /// Drops everything except the claims that outlive their cluster, and returns their names.
     pub(crate) fn release(&mut self) -> Vec<String> {
         let claims = self.objects.of_kind(ObjectKind::PersistentVolumeClaim).into_iter();
-        let kept = claims.filter(|claim| world::annotation(&claim.body, names::DELETE_CLAIM) != Some("true"));
+        let kept = claims.filter(|claim| Meta::of(&claim.body).annotation(names::DELETE_CLAIM) != Some("true"));
         let kept: Vec<String> = kept.map(|claim| claim.key.name).collect();
         self.objects.retain(|key| key.kind == ObjectKind::PersistentVolumeClaim && kept.contains(&key.name));
         (self.nodes, self.workers, self.ports) = (BTreeMap::new(), BTreeMap::new(), Vec::new());

@@ -19,12 +19,12 @@ use std::time::Duration;
 
 use ottla_balancing::Cluster;
 use ottla_crds::Kafka;
-use ottla_model::view::Status;
+use ottla_model::view::{Meta, Status};
 use ottla_model::{ObjectKind, names};
 use ottla_pki::{CryptoError, KeySize, PrivateKey};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Action, Answer, Plan, Progress, Question, Settings, World, plan_kafka, world};
+use ottla_plan::{Action, Answer, Plan, Progress, Question, Settings, World, plan_kafka};
 use serde_json::Value;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -178,7 +178,7 @@ impl Supervisor {
                 let node = namespace.nodes.get(&object.key.name);
                 let is_lost_with_pod =
                     node.is_some_and(|node| node.volumes.iter().any(|volume| volume.claim.is_none()));
-                match is_lost_with_pod && !world::is_terminating(&object.body) {
+                match is_lost_with_pod && !Meta::of(&object.body).is_terminating() {
                     true => namespace.objects.update(&object.key, |body| body["status"] = Value::Null),
                     false => namespace.objects.remove(&object.key),
                 }

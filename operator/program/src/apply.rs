@@ -9,9 +9,10 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, PostParams, Preconditions};
 use kube::runtime::events::EventType;
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_plan::rules::roll::RestartReason;
-use ottla_plan::{Action, Plan, Progress, World, admitted, first_difference, is_up_to_date, with_additions, world};
+use ottla_plan::{Action, Plan, Progress, World, admitted, first_difference, is_up_to_date, with_additions};
 use serde_json::{Value, json};
 
 use crate::context::Context;
@@ -210,13 +211,13 @@ async fn write(context: &Context, namespace: &str, object: &Object, world: &Worl
         return api.patch(&object.key.name, &params, &Patch::Apply(&object.body)).await.map(drop).attempt(attempt);
     };
     let name = format!("{namespace}/{}", object.key);
-    let wanted = world::annotation(&object.body, names::APPLIED).unwrap_or_default();
+    let wanted = Meta::of(&object.body).annotation(names::APPLIED).unwrap_or_default();
     let rewritten = |field| Error::Rewritten { object: object.key.to_string(), field };
     if let Some(field) = context.rewrites.field(&name, wanted, Instant::now()) {
         return Err(rewritten(field));
     }
     let mut body = object.body.clone();
-    body["metadata"]["uid"] = Value::from(world::uid(seen));
+    body["metadata"]["uid"] = Value::from(Meta::of(seen).uid());
     let params = params.force();
     let mut unchanged = body.clone();
     if object.key.kind == ObjectKind::Secret {
@@ -312,7 +313,7 @@ async fn patch(
     mut patch: Value,
     world: &World,
 ) -> Result<(), Error> {
-    patch["metadata"]["uid"] = world.get(key).map(world::uid).into();
+    patch["metadata"]["uid"] = world.get(key).map(|seen| Meta::of(seen).uid()).into();
     let params = kubernetes::patch_params();
     let done = api(context, namespace, key.kind).patch(&key.name, &params, &Patch::Merge(&patch)).await;
     done.map(drop).attempt(|| format!("patch {key}"))

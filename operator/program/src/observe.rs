@@ -11,9 +11,10 @@ use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use kube::Client;
 use kube::api::{Api, DynamicObject, ListParams};
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_plan::rules::lost_disks::{self, MachineSelector};
-use ottla_plan::{Answer, Question, World, world};
+use ottla_plan::{Answer, Question, World};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -75,7 +76,7 @@ pub(crate) async fn world(client: &Client, owner: Owner<'_>) -> Result<World, Er
     if is_label_value(owner.name()) {
         let kinds = ObjectKind::ALL.into_iter().filter(|kind| !kind.is_asked_for());
         let lists = kinds.map(|kind| list(client, owner.namespace(), kind, owner.name()));
-        let is_its = |object: &Object| owner::kind_of(world::label(&object.body, names::KIND)) == owner.kind;
+        let is_its = |object: &Object| owner::kind_of(Meta::of(&object.body).label(names::KIND)) == owner.kind;
         try_join_all(lists).await?.into_iter().flatten().filter(is_its).for_each(|object| world.insert(object));
     }
     Ok(world)

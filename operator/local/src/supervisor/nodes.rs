@@ -6,8 +6,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_crds::Kafka;
+use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
-use ottla_plan::{Plan, WantedNode, hibernation, world};
+use ottla_plan::{Plan, WantedNode, hibernation};
 
 use super::{LocalError, NodeKey, Supervisor, WORKERS, is_free};
 use crate::files;
@@ -40,7 +41,7 @@ impl Supervisor {
         for (home, namespace) in &mut self.state.namespaces {
             for pod in namespace.objects.of_kind(ObjectKind::Pod) {
                 let is_running = self.processes.contains_key(&(home.clone(), pod.key.name.clone()));
-                if world::is_terminating(&pod.body) && !is_running {
+                if Meta::of(&pod.body).is_terminating() && !is_running {
                     namespace.objects.remove(&pod.key);
                     if !namespace.nodes.contains_key(&pod.key.name) && !namespace.workers.contains_key(&pod.key.name) {
                         let of_worker = self.folder.path().join(home).join(WORKERS).join(&pod.key.name);
@@ -51,8 +52,8 @@ impl Supervisor {
             }
             let pods = namespace.objects.of_kind(ObjectKind::Pod);
             for claim in namespace.objects.of_kind(ObjectKind::PersistentVolumeClaim) {
-                let is_used = pods.iter().any(|pod| world::claims_of(&pod.body).any(|used| used == claim.key.name));
-                if world::is_terminating(&claim.body) && !is_used {
+                let is_used = pods.iter().any(|pod| Pod::of(&pod.body).claims().any(|used| used == claim.key.name));
+                if Meta::of(&claim.body).is_terminating() && !is_used {
                     let folder = self.folder.path().join(home).join("volumes").join(&claim.key.name);
                     files::remove_folder(&folder).map_err(refused(&folder))?;
                     namespace.objects.remove(&claim.key);
@@ -106,7 +107,7 @@ impl Supervisor {
     fn keep_running(&mut self, home: &str, node: WantedNode) -> Result<(), LocalError> {
         let objects = self.state.namespaces.get(home).map(|namespace| &namespace.objects);
         let pod = objects.and_then(|objects| objects.get(&ObjectKind::Pod.named(&node.pod)));
-        let Some(pod) = pod.filter(|pod| !world::is_terminating(pod)) else { return Ok(()) };
+        let Some(pod) = pod.filter(|pod| !Meta::of(pod).is_terminating()) else { return Ok(()) };
         let folder = self.folder.path().join(home).join("nodes").join(&node.pod);
         let (key, recipe) =
             ((home.to_owned(), node.pod.clone()), Recipe::Node { rack: node.rack(&pod), node: Box::new(node) });

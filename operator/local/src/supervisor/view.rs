@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka};
-use ottla_model::view::{Condition, Status};
+use ottla_model::view::{Condition, Meta, Status};
 use ottla_model::{ObjectKind, condition, names};
-use ottla_plan::world;
 use serde_json::Value;
 
 use super::{NodeKey, Supervisor};
@@ -29,14 +28,14 @@ impl Supervisor {
             let node = self.state.namespaces.get(namespace)?;
             let body = node.objects.get(&ObjectKind::Pod.named(name))?;
             let roles = [("controller", names::CONTROLLER_ROLE), ("broker", names::BROKER_ROLE)];
-            let roles = roles.into_iter().filter(|(_, label)| world::label(&body, label) == Some("true"));
+            let roles = roles.into_iter().filter(|(_, label)| Meta::of(&body).label(label) == Some("true"));
             let roles = roles
                 .map(|(role, _)| role)
                 .chain(node.workers.get(name).map(|one| if one.is_server() { "server" } else { "worker" }));
             let node_state = process.node_state();
             Some(Node {
                 namespace: namespace.clone(),
-                cluster: world::label(&body, names::CLUSTER).unwrap_or_default().to_owned(),
+                cluster: Meta::of(&body).label(names::CLUSTER).unwrap_or_default().to_owned(),
                 name: name.clone(),
                 roles: roles.map(str::to_owned).collect(),
                 is_ready: node_state.is_ready,

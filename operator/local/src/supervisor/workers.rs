@@ -9,8 +9,9 @@ use ottla_connect_plan::{Inputs, WantedWorker, WorkersPlan, plan_workers};
 use ottla_crds::{Kind, WorkerResource};
 use ottla_model::ObjectKind;
 use ottla_model::condition::{dated, underway};
+use ottla_model::view::Meta;
+use ottla_plan::Question;
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::{Question, world};
 use serde_json::{Value, json};
 
 use super::nodes::{refused, terminate};
@@ -117,7 +118,7 @@ impl Supervisor {
         for worker in namespace.workers.values().filter(is_own) {
             let pod = worker.pod();
             match namespace.objects.get(&pod.key) {
-                Some(present) if world::is_terminating(&present) => continue,
+                Some(present) if Meta::of(&present).is_terminating() => continue,
                 Some(_) => {}
                 None => namespace.objects.create(pod.key, pod.body)?,
             }
