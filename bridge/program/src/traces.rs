@@ -5,8 +5,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ottla_bridge_api::route::{Operation, Route};
 use ottla_config::broker::service::ServiceUrl;
-use ottla_external::traces::{Attribute, Collector, Span, read_traceparent};
 use ottla_http::{HeaderValue, Request, Response};
+use ottla_traces::{Attribute, Collector, Span, read_traceparent};
 use tokio::time::Instant;
 
 use crate::replicas::Hop;
@@ -55,11 +55,7 @@ impl Tracer {
             ("service.name", Attribute::Text(variable("OTEL_SERVICE_NAME").unwrap_or_else(|| bridge_id.to_owned()))),
             ("service.version", Attribute::Text(VERSION.to_owned())),
         ];
-        let collector = Collector::start(
-            ServiceUrl { url, setting: ENDPOINT.to_owned() },
-            &resource,
-            ottla_keystores::services::for_service,
-        );
+        let collector = Collector::start(ServiceUrl { url, setting: ENDPOINT.to_owned() }, &resource);
         collector.inspect_err(|error| tracing::warn!("requests are not traced: {error:#}")).ok().map(Tracer)
     }
 

@@ -32,6 +32,7 @@
 mod accepted;
 mod access;
 pub mod adoption;
+pub mod allow_list;
 pub mod binding;
 pub mod cruise_control;
 pub mod difference;

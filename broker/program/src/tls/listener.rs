@@ -11,7 +11,6 @@ use ottla_config::broker::tls::{
     ClientAuth, KEYSTORE_FINGERPRINT, Store, TRUSTSTORE_FINGERPRINTS, TlsConfig, TlsVersion,
 };
 use ottla_keystores::distinguished_name;
-use ottla_keystores::services::AnyHost;
 use ottla_keystores::store::{self, Identity};
 use parking_lot::Mutex;
 use rustls::client::{Resumption, WebPkiServerVerifier, verify_server_cert_signed_by_trust_anchor};
@@ -23,6 +22,7 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig, SignatureAlgorithm, Supp
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
+use super::version_1::ClientVerifier;
 use crate::host;
 
 /// The TLS of one listener.
@@ -309,10 +309,8 @@ fn server(
         asked => {
             // The configuration was validated to have a trust store. If it is missing anyway, fail closed.
             let authorities = authorities.context("clients are asked for certificates, and there is no trust store")?;
-            let verifier = WebPkiClientVerifier::builder_with_provider(authorities, Arc::clone(provider));
-            let verifier =
-                if asked == ClientAuth::Requested { verifier.allow_unauthenticated() } else { verifier }.build();
-            builder.with_client_cert_verifier(verifier.context("use the trust store for clients")?)
+            let verifier = ClientVerifier::new(&authorities, provider, asked != ClientAuth::Requested);
+            builder.with_client_cert_verifier(Arc::new(verifier.context("use the trust store for clients")?))
         }
     };
     let mut config = builder.with_cert_resolver(resolver(tls, provider, identity)?);
@@ -336,8 +334,7 @@ fn client(
     let builder = if tls.host_verification {
         builder.with_webpki_verifier(verifier)
     } else {
-        let any_host = AnyHost { authorities: Arc::clone(authorities), signatures: verifier };
-        builder.dangerous().with_custom_certificate_verifier(Arc::new(any_host))
+        ottla_keystores::TrustRule::AnyHost(Arc::clone(authorities)).apply(builder)
     };
     let mut config = match identity {
         Some(identity) => builder.with_client_cert_resolver(resolver(tls, provider, identity)?),

@@ -5,7 +5,7 @@
 //! connecting to other nodes (`peers`).
 //!
 //! Reading order: [`Stores`] holds all listeners, and `listener` is one of them. `explain` turns TLS errors into advice.
-//! The stores themselves are read by `ottla_keystores`.
+//! `version_1` verifies old client certificates. The stores themselves are read by `ottla_keystores`.
 
 mod explain;
 mod listener;
@@ -15,6 +15,7 @@ mod store_tests;
 #[cfg(test)]
 pub(crate) mod tests;
 mod turns;
+mod version_1;
 #[cfg(test)]
 mod version_tests;
 
@@ -35,7 +36,6 @@ pub(crate) use explain::{explain, is_departure};
 pub(crate) use listener::{ActiveTls, Tls};
 pub(crate) use node_ids::node_ids;
 pub use ottla_keystores::distinguished_name;
-pub(crate) use ottla_keystores::services::for_service;
 
 /// Interval between checks for changed stores. Kubernetes itself takes up to a minute to update a mounted Secret.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);

@@ -1,0 +1,136 @@
+//! The state that all requests to a node share. The entry point, [`Apis::handle`], is in `dispatch`.
+//!
+//! A request that has to wait becomes a future, which owns its data and takes a fresh view of the broker's state after
+//! waiting.
+
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_config::BrokerConfig;
+use ottla_metadata::Image;
+use ottla_node::Node;
+use ottla_vocabulary::Now;
+use ottla_waiting::MaybeReady;
+use ottla_waiting::backlog::Backlog;
+
+use super::answer::{Answer, Answered, DescriptorOf, now};
+use super::context::{Context, OwnedContext, View};
+use super::creations::{CreationFailures, InFlight};
+use super::hooks::Hooks;
+use super::peer::{ListenerRole, Peer};
+use super::response::{Encoded, Failure};
+
+/// Serves requests with a node.
+pub struct Apis<F: Files> {
+    pub(crate) node: Arc<Node<F>>,
+    pub(crate) hooks: Hooks,
+    /// The requests that may have to be handled again once the policy has ruled.
+    pub(crate) undecided: Arc<Backlog>,
+    /// The topics that are being created automatically.
+    pub(crate) creating: Arc<InFlight>,
+    /// The internal topics of streams groups that could not be created.
+    pub(crate) creation_failures: CreationFailures,
+}
+
+/// The entry point, as an argument of the handlers that send a request in a client's name. Such a request is authorized
+/// and charged like the client's own.
+pub(crate) trait Submit<F: Files>:
+    FnOnce(&Arc<Apis<F>>, Now, &Peer, &[u8]) -> MaybeReady<Answer<DescriptorOf<F>>> + Send + 'static
+{
+}
+
+impl<F: Files, T> Submit<F> for T where
+    T: FnOnce(&Arc<Apis<F>>, Now, &Peer, &[u8]) -> MaybeReady<Answer<DescriptorOf<F>>> + Send + 'static
+{
+}
+
+impl<F: Files> core::fmt::Debug for Apis<F> {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("Apis").field("node", &self.node).finish_non_exhaustive()
+    }
+}
+
+/// A snapshot of the broker's metadata and configuration. A request sees newer state only after it has waited.
+pub(crate) struct BrokerState {
+    pub(crate) image: Arc<Image>,
+    config: Arc<BrokerConfig>,
+}
+
+impl BrokerState {
+    pub(crate) fn view<'a, F: Files>(&'a self, apis: &'a Apis<F>) -> View<'a> {
+        let identity = apis.node.identity();
+        View {
+            image: &self.image,
+            config: &self.config,
+            authorizer: apis.hooks.authorizer.as_ref(),
+            audit: apis.hooks.audit.as_ref(),
+            usage: &apis.node.usage,
+            throttle_ms_min: apis.hooks.throttle_ms_min,
+            loggers: apis.hooks.loggers.as_ref(),
+            reports: apis.hooks.reports.as_deref(),
+            cluster_id: &identity.cluster_id,
+            node_id: identity.node_id,
+        }
+    }
+}
+
+impl<F: Files> Apis<F> {
+    /// Creates the APIs of a node.
+    pub fn new(node: Arc<Node<F>>, hooks: Hooks) -> Arc<Apis<F>> {
+        Arc::new(Apis {
+            node,
+            hooks,
+            undecided: Arc::default(),
+            creating: Arc::default(),
+            creation_failures: CreationFailures::default(),
+        })
+    }
+
+    /// Returns the node.
+    pub fn node(&self) -> &Arc<Node<F>> {
+        &self.node
+    }
+
+    pub(crate) fn known(&self) -> BrokerState {
+        BrokerState { image: self.node.image(), config: self.node.config() }
+    }
+
+    /// Handles a closed connection. A broker that sent heartbeats over it may have died, and its share sessions end.
+    pub fn on_closed(&self, peer: &Peer) {
+        if peer.listener.role == ListenerRole::Controller {
+            let way = peer.address;
+            drop(self.node.controller.submit(move |controller, _, now| controller.on_connection_closed(way, now)));
+        } else {
+            self.node.queues.on_closed(&peer.connection());
+        }
+    }
+
+    /// Builds the response from `result`, immediately if the result is available.
+    pub(crate) fn answer_with<T: Send + 'static>(
+        self: &Arc<Self>,
+        context: &Context<'_>,
+        result: MaybeReady<T>,
+        answer: impl FnOnce(&Context<'_>, T) -> Result<Encoded, Failure> + Send + 'static,
+    ) -> Answered<F> {
+        match result {
+            MaybeReady::Now(result) => answer(context, result).map(now::<F>),
+            MaybeReady::Later(result) => Ok(self.answer_later(context, result, answer)),
+        }
+    }
+
+    /// Builds the response once `result` completes. `answer` sees the broker's state at that time.
+    pub(crate) fn answer_later<T: Send + 'static>(
+        self: &Arc<Self>,
+        context: &Context<'_>,
+        result: impl Future<Output = T> + Send + 'static,
+        answer: impl FnOnce(&Context<'_>, T) -> Result<Encoded, Failure> + Send + 'static,
+    ) -> MaybeReady<Answer<DescriptorOf<F>>> {
+        let (this, late) = (Arc::clone(self), OwnedContext::of(context));
+        MaybeReady::Later(Box::pin(async move {
+            let result = result.await;
+            let known = this.known();
+            let context = late.context(this.node.runtime().now(), known.view(&this));
+            answer(&context, result).map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::from)
+        }))
+    }
+}

@@ -1,0 +1,80 @@
+//! Charges requests to their clients' quotas. The throttle time is sent in the response, and the shell mutes the
+//! connection for that long afterwards (KIP-219).
+//!
+//! Request time and produced bytes are charged here, around every API. `fetch` and the APIs that change topics charge
+//! their own quotas, because these decide what the response contains. See docs/internals/design/broker.md#quotas.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+
+use ottla_commit_log::Files;
+use ottla_quotas::Kind;
+use ottla_waiting::{Account, MaybeReady};
+use ottla_wire::{ApiKey, FetchRequest, Message, Reader};
+
+use crate::call::{Apis, Body, Context, DescriptorOf, Handled};
+use crate::handlers::{fetch, produce};
+
+/// Passes a request to `handle`, and charges it. Only a cluster with at least one quota needs this.
+pub(super) fn charged<'a, F: Files>(
+    apis: &Apis<F>,
+    mut context: Context<'a>,
+    body: Body<'a>,
+    handle: impl FnOnce(&Context<'a>, Body<'a>) -> Handled<DescriptorOf<F>>,
+) -> Handled<DescriptorOf<F>> {
+    let arrival = context.now.instant;
+    if context.head.api == ApiKey::Produce
+        && let Some(quota) = context.quota(Kind::Produce)
+    {
+        context.head = context.head.throttled(quota.charge(body.frame.len() as f64, arrival));
+    }
+    let Some(quota) = context.quota(Kind::Request).filter(|_| !is_exempt(&context, &body)) else {
+        return handle(&context, body);
+    };
+    context.head = context.head.throttled(quota.charge(0.0, arrival));
+    let account = account(apis, &context);
+    let Handled { answer, may_overlap } = Account::within(Some(&account), || handle(&context, body));
+    account.charge(arrival);
+    let MaybeReady::Later(mut answer) = answer else { return Handled { answer, may_overlap } };
+    let runtime = Arc::clone(apis.node.runtime());
+    // Only running time is charged, not waiting time.
+    let answer = MaybeReady::Later(Box::pin(poll_fn(move |task| {
+        let resumed = runtime.now().instant;
+        let polled = Account::within(Some(&account), || answer.as_mut().poll(task));
+        account.charge(resumed);
+        polled
+    })));
+    Handled { answer, may_overlap }
+}
+
+/// Returns the account that charges time to the client's request quota, in percent of a second.
+fn account<F: Files>(apis: &Apis<F>, context: &Context<'_>) -> Account {
+    let (node, principal) = (Arc::clone(&apis.node), context.peer.principal.clone());
+    let client_id = context.client_id.unwrap_or_default().to_owned();
+    Account::new(move |start| {
+        if let Some(quota) = node.usage.quota(&node.image(), Kind::Request, principal.name(), &client_id) {
+            let now = node.runtime().now().instant;
+            quota.add(now.since(start).as_secs_f64() * 100.0, now);
+        }
+    })
+}
+
+/// Returns whether a request is exempt from the request quota: a produce with acks=0 (as in Kafka), and inter-broker
+/// requests. A default quota must not be able to stop replication.
+fn is_exempt(context: &Context<'_>, body: &Body<'_>) -> bool {
+    match context.head.api {
+        ApiKey::Produce => produce::expects_no_response(body.frame),
+        _ if !context.is_between_nodes() => false,
+        ApiKey::ApiVersions | ApiKey::WriteTxnMarkers => true,
+        ApiKey::InitializeShareGroupState
+        | ApiKey::ReadShareGroupState
+        | ApiKey::WriteShareGroupState
+        | ApiKey::DeleteShareGroupState
+        | ApiKey::ReadShareGroupStateSummary => true,
+        // From version 4 on, only brokers send it.
+        ApiKey::AddPartitionsToTxn => 4 <= context.version(),
+        ApiKey::Fetch => FetchRequest::read(&mut Reader::new(&body.frame[body.begin()..]), context.version())
+            .is_ok_and(|request| 0 <= fetch::replica_id(context.version(), &request)),
+        _ => false,
+    }
+}

@@ -1,0 +1,64 @@
+//! The parts of a Kubernetes watch that the operator and the console share: its scope, and the delay before it starts
+//! again after a failure.
+
+use std::time::Duration;
+
+use kube::core::DynamicResourceScope;
+use kube::runtime::utils::Backoff;
+use kube::runtime::watcher::DefaultBackoff;
+use kube::{Api, Client, Resource};
+use tokio::time::Instant;
+
+/// A watch that has run this long without an error counts as healthy, and its next delay is the shortest again.
+const HEALTHY: Duration = Duration::from_secs(30);
+
+/// Returns the API of a kind that is known only at run time, in one namespace or in all.
+pub fn api<K>(client: &Client, namespace: Option<&str>, kind: &K::DynamicType) -> Api<K>
+where
+    K: Resource<Scope = DynamicResourceScope>,
+{
+    match namespace {
+        Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
+        None => Api::all_with(client.clone(), kind),
+    }
+}
+
+/// kube's default backoff, reset by time instead of by events. A watch emits an event before every list, even one that
+/// fails, so the default never grows.
+#[derive(Default)]
+pub struct Growing {
+    delays: DefaultBackoff,
+    resumed_at: Option<Instant>,
+}
+
+impl Iterator for Growing {
+    type Item = Duration;
+
+    fn next(&mut self) -> Option<Duration> {
+        if self.resumed_at.is_some_and(|at| HEALTHY <= at.elapsed()) {
+            self.delays.reset();
+        }
+        let delay = self.delays.next()?;
+        self.resumed_at = Some(Instant::now() + delay);
+        Some(delay)
+    }
+}
+
+impl Backoff for Growing {
+    fn reset(&mut self) {}
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_event_between_two_failures_does_not_shorten_the_delay() {
+        let mut backoff = Growing::default();
+        let delays = (0..5).map(|_| {
+            backoff.reset();
+            backoff.next().unwrap()
+        });
+        assert!(Duration::from_secs(20) < delays.sum::<Duration>());
+    }
+}
