@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
+use ottla_model::names;
+use ottla_model::view::{Meta, Pod, Status};
 use ottla_plan::recovery::{self, Candidate, Contents, READER_PATH, RECOVERING, ReaderSettings, Recovery};
-use ottla_plan::status::condition;
-use ottla_plan::{names, roll, world};
 use serde_json::{Value, json};
 
 use crate::help::Examples;
@@ -147,7 +147,8 @@ fn read(
         let reader = candidate.reader();
         let started = wait(|| {
             let pod = kubectl.get(&["pod", &reader])?;
-            Ok((!world::is_ready(&pod)).then(|| format!("pod {reader} is not ready {}", roll::why_not_ready(&pod))))
+            let pod = Pod::of(&pod);
+            Ok((!pod.is_ready()).then(|| format!("pod {reader} is not ready {}", pod.why_not_ready())))
         });
         let command = ["exec", &reader, "--container", names::CONTAINER, "--", "/ottla-broker", "volume", READER_PATH];
         let output = started.and_then(|()| kubectl.run(&command));
@@ -182,7 +183,7 @@ fn check(kubectl: &Kubectl<'_>, arguments: &Arguments, recovery: &Recovery) -> R
         "the manifests were too large to keep on the volumes; add --claims-only, and apply your own"
     );
     for pool in kubectl.list(&["kafkanodepools.kafka.strimzi.io"])? {
-        let (name, owner) = (text(&pool["metadata"]["name"]), world::label(&pool, names::CLUSTER));
+        let (name, owner) = (text(&pool["metadata"]["name"]), Meta::of(&pool).label(names::CLUSTER));
         let is_needed =
             recovery.manifests.iter().any(|one| one["kind"] == pool["kind"] && one["metadata"]["name"] == name);
         if let Some(owner) = owner.filter(|owner| is_needed && *owner != arguments.cluster) {
@@ -250,8 +251,10 @@ fn start(kubectl: &Kubectl<'_>, cluster: &str, recovery: &Recovery) -> Result<()
         if status["phase"] == "Rejected" {
             bail!("{}", text(&status["conditions"][0]["message"]));
         }
-        let why = condition(status, "NotReady").map_or("no operator has seen it", |found| text(&found["message"]));
-        Ok(condition(status, "Ready").is_none().then(|| why.to_owned()))
+        let why = Status::of(status)
+            .condition("NotReady")
+            .map_or("no operator has seen it", |found| found.message().unwrap_or_default());
+        Ok(Status::of(status).condition("Ready").is_none().then(|| why.to_owned()))
     });
     started.with_context(|| format!("Kafka {cluster} is restored, but not ready; the operator keeps trying"))?;
     print_line(&format!("{cluster} is ready"));

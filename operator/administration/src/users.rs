@@ -11,9 +11,10 @@ use std::sync::Arc;
 use futures::{StreamExt, stream};
 use ottla_client::{Admin, ClientError};
 use ottla_crds::KafkaUser;
+use ottla_model::Object;
+use ottla_plan::Settings;
 use ottla_plan::model::UserController;
 use ottla_plan::users::{ClientsCa, Fresh, Inputs, ObservedUser, UserChange, UserPlan, plan_user};
-use ottla_plan::{Object, Settings};
 use ottla_vocabulary::Timestamp;
 
 use self::brokers::COMPUTED_MAX;

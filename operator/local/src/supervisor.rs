@@ -19,11 +19,12 @@ use std::time::Duration;
 
 use ottla_balancing::Cluster;
 use ottla_crds::Kafka;
+use ottla_model::view::{Meta, Status};
+use ottla_model::{ObjectKind, names};
 use ottla_pki::{CryptoError, KeySize, PrivateKey};
 use ottla_plan::platform::{LOOPBACK, Machine, Platform, Socket};
 use ottla_plan::question::ROUNDS_MAX;
-use ottla_plan::status::condition;
-use ottla_plan::{Action, Answer, ObjectKind, Plan, Progress, Question, Settings, World, names, plan_kafka, world};
+use ottla_plan::{Action, Answer, Plan, Progress, Question, Settings, World, plan_kafka};
 use serde_json::Value;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -177,7 +178,7 @@ impl Supervisor {
                 let node = namespace.nodes.get(&object.key.name);
                 let is_lost_with_pod =
                     node.is_some_and(|node| node.volumes.iter().any(|volume| volume.claim.is_none()));
-                match is_lost_with_pod && !world::is_terminating(&object.body) {
+                match is_lost_with_pod && !Meta::of(&object.body).is_terminating() {
                     true => namespace.objects.update(&object.key, |body| body["status"] = Value::Null),
                     false => namespace.objects.remove(&object.key),
                 }
@@ -276,7 +277,9 @@ impl Supervisor {
             }
         }
         self.settle_nodes(&kafka, &plan)?;
-        if condition(&kafka.status, "Ready").is_none() && condition(&plan.status, "Ready").is_some() {
+        if Status::of(&kafka.status).condition("Ready").is_none()
+            && Status::of(&plan.status).condition("Ready").is_some()
+        {
             // Topics and users that found no broker need not wait for their retry.
             if self.topics.are_behind() {
                 self.topics.make_due();
@@ -351,7 +354,7 @@ impl Supervisor {
             Question::MachineLabel { machine, .. } => {
                 Answer::MachineLabel(Ok(Some(self.options.racks.get(machine).unwrap_or(machine).clone())))
             }
-            Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::metrics::check_rules(text)),
+            Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::rules::metrics::check_rules(text)),
             asked => unreachable!("the world has all objects, and brokers answer the rest: {asked}"),
         })
     }

@@ -5,25 +5,16 @@
 //!
 //! Reading order:
 //!
-//! - [`kafka`] is the whole pipeline on one page.
-//! - [`document`], [`validate`] and [`model`] read the resources. `layout`, `outdated` and [`image`] interpret those
-//!   that were written for ZooKeeper, Kafka 3 or Strimzi's images.
-//! - [`names`], [`parts`], [`surroundings`], `render` and [`inspect`] build and check the objects.
-//! - `ownership`, `difference` and [`roll`] decide what to apply and restart now.
-//! - [`evictions`] holds drains to the checks of a roll, and [`settling`] spaces both.
-//! - `failure_domains` warns of nodes that fail together, and `resizing` follows claims that grow.
-//! - `founding`, `removal`, `add_volume` and `remove_volume` handle the changes whose order matters most.
-//! - [`lost_disks`] replaces volumes that are gone, and [`upkeep`] lists the facts for healing and automatic rebalances.
-//!   `absences` handles nodes that stay down, and `refused_healing` heals a cluster whose resource is refused.
-//! - [`hibernation`] stops and wakes a whole cluster, and [`recovery`] brings a deleted one back from its volumes.
-//! - [`cruise_control`] holds the settings for rebalances.
-//! - [`console`] prepares a cluster for the web console.
-//! - `reconfigure`, `relabel` and `racks` handle changes that need no restart.
-//! - `addresses` finds the addresses for clients, and `hosts` those of machines for node ports.
-//! - `guards` keeps a listener from opening wider before the brokers protect it.
-//! - `certificates` issues certificates, and [`window`] decides when they may be renewed.
-//! - `status` builds the statuses. [`plan`] is the output, [`question`] lists the facts that it may need first, and
+//! - [`kafka`] chooses the part that plans for a cluster: [`adoption`], [`hibernation`], `suspended` or `running`.
+//! - [`validate`] reads the resources into the [`model`]. `layout`, `outdated` and [`image`] interpret those that were
+//!   written for ZooKeeper, Kafka 3 or Strimzi's images.
+//! - `running` is the whole pipeline on one page. It calls the [`rules`].
+//! - `render`, [`parts`], [`surroundings`] and [`inspect`] build and check the objects, and [`difference`] compares
+//!   them with the [`world`].
+//! - [`status`] builds the statuses. [`plan`] is the output, [`question`] lists the facts that it may need first, and
 //!   [`progress`] tracks its execution.
+//! - [`upkeep`] and [`cruise_control`] hold the facts and the settings for the balancer.
+//! - [`recovery`] brings a deleted cluster back from its volumes.
 //! - [`topics`], [`users`] and [`binding`] plan for one KafkaTopic, KafkaUser and KafkaAccess.
 //!
 //! ```
@@ -38,86 +29,48 @@
 //! assert_eq!(plan.status["conditions"][0]["reason"], "Creating");
 //! ```
 
-mod absences;
 mod accepted;
 mod access;
-mod add_volume;
-mod addresses;
 pub mod adoption;
 pub mod allow_list;
-pub mod backup;
 pub mod binding;
-mod certificates;
-pub mod console;
 pub mod cruise_control;
 pub mod difference;
-pub mod document;
 mod effect;
-pub mod evictions;
-mod failure_domains;
-pub mod finding;
-pub mod fingerprint;
-mod founding;
-mod guards;
 pub mod hibernation;
-mod hosts;
 pub mod image;
 pub mod inspect;
-mod internal_topics;
 pub mod kafka;
 mod layout;
-pub mod logging;
-pub mod lost_disks;
-mod metadata_version;
-pub mod metrics;
 pub mod model;
-pub mod names;
-mod new_disks;
-pub mod object;
-mod orphans;
 mod outdated;
-mod ownership;
 pub mod parts;
 pub mod plan;
 pub mod platform;
-mod pool_size;
 pub mod progress;
-pub mod quantity;
 pub mod question;
 pub mod quotas;
-pub mod racks;
-mod reconfigure;
 pub mod recovery;
-mod refused_healing;
-pub mod relabel;
-mod removal;
-mod remove_volume;
 mod render;
-mod resizing;
-pub mod roll;
-mod services;
+pub mod rules;
+mod running;
 pub mod settings;
-pub mod settling;
 pub mod status;
 pub mod surroundings;
 mod suspended;
-mod tiered;
 pub mod topics;
-mod upgrade;
 pub mod upkeep;
 pub mod users;
 pub mod validate;
-pub mod window;
 pub mod world;
 
 pub use access::{Access, Credentials};
 pub use difference::{admitted, first_difference, is_up_to_date, with_additions};
 pub use kafka::plan_kafka;
-pub use object::{Object, ObjectKey, ObjectKind};
 pub use plan::{Action, Plan, Wait};
 pub use progress::{Failure, Progress};
 pub use question::{Answer, Question};
 pub use render::{Liveness, NodeState, WantedNode, WantedVolume};
 pub use settings::Settings;
-pub use status::{REFUSED, not_ready};
+pub use status::REFUSED;
 pub use world::World;

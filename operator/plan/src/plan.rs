@@ -9,16 +9,16 @@ mod display;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_vocabulary::{NodeId, Timestamp, Uuid};
 use serde_json::Value;
 
 use crate::access::Access;
 use crate::hibernation::Scaling;
-use crate::object::{Object, ObjectKey, ObjectKind};
 use crate::progress::Progress;
 use crate::question::Question;
 use crate::render::WantedNode;
-use crate::roll::RestartReason;
+use crate::rules::roll::RestartReason;
 use crate::status;
 
 /// The plan for one Kafka resource and its pools.
@@ -38,7 +38,7 @@ pub struct Plan {
     /// The certificates that the actions issue, with the reasons.
     pub issued: Vec<String>,
     /// The refusals of a Kafka resource and its pools. The statuses have them too, but joined.
-    pub refusals: Vec<crate::finding::Finding>,
+    pub refusals: Vec<ottla_model::finding::Finding>,
     /// Messages about settings that are not needed.
     pub notes: Vec<String>,
     /// The time of restarts that are deferred after an operator upgrade.
@@ -58,14 +58,14 @@ pub struct Plan {
     /// The user controller, if enabled.
     pub users: Option<crate::model::UserController>,
     /// The levels at which the operator logs its work for this cluster.
-    pub log_levels: crate::logging::OperatorLevels,
+    pub log_levels: crate::rules::logging::OperatorLevels,
     /// The facts for healing and automatic rebalances. `None` for a paused cluster, or a refused one without an
     /// accepted spec.
     pub upkeep: Option<crate::upkeep::Upkeep>,
     /// The settings for rebalances.
     pub balancing: crate::cruise_control::Balancing,
     /// The step for the resource's entry in the Secret of the web console.
-    pub console: crate::console::Publishing,
+    pub console: ottla_model::console::Publishing,
     /// The annotations of a resource that Strimzi runs, or whose adoption is unfinished.
     pub adoption: Option<crate::adoption::Report>,
 }
@@ -330,12 +330,12 @@ impl Action {
         )
     }
 
-    /// Returns whether the action only [opens or closes the disruption budget](crate::evictions), which changes nothing
-    /// for clients.
+    /// Returns whether the action only [opens or closes the disruption budget](crate::rules::evictions), which changes
+    /// nothing for clients.
     pub(crate) fn is_for_budget(&self) -> bool {
         match self {
             Action::Apply(object) => object.key.kind == ObjectKind::PodDisruptionBudget,
-            Action::Relabel { labels, .. } => labels.contains_key(crate::names::CAUGHT_UP),
+            Action::Relabel { labels, .. } => labels.contains_key(ottla_model::names::CAUGHT_UP),
             _ => false,
         }
     }

@@ -6,17 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use ottla_model::window::{self, Window};
 use ottla_vocabulary::{NodeId, Timestamp};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::finding::{Findings, Reason, Subject};
-use crate::model::Cluster;
-use crate::object::ObjectKind;
-use crate::plan::Wait;
-use crate::roll::RestartReason;
-use crate::status;
-use crate::window::{self, Window};
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Annotation that users set on a cluster: `automatic`, `propose` or `off`.
 pub const HEALING: &str = "ottla.io/healing";
@@ -31,7 +25,7 @@ pub const EMPTIED_KEY: &str = "emptied.json";
 
 /// The topics that brokers and the console create. No resource describes them, so they lose replicas when the cluster shrinks.
 pub const INTERNAL_TOPICS: [&str; 4] =
-    ["__consumer_offsets", "__transaction_state", "__share_group_state", crate::console::JOURNAL];
+    ["__consumer_offsets", "__transaction_state", "__share_group_state", ottla_model::console::JOURNAL];
 
 const MINUTE_MS: i64 = 60_000;
 
@@ -198,57 +192,11 @@ pub fn outage<'a>(brokers: impl Iterator<Item = (Option<&'a str>, bool)>) -> Opt
     Some(format!("all brokers of rack {whole} are down"))
 }
 
-/// Lists the brokers of a cluster, and repeats the warnings of healing.
-pub(crate) fn observe(cluster: &mut Cluster, world: &World, findings: &mut Findings) {
-    let pools = cluster.pools.iter().filter(|pool| pool.is_broker);
-    let of_pools = pools.flat_map(|pool| {
-        pool.nodes.iter().enumerate().map(move |(place, node)| (node.id, &node.pod, pool.wanted <= place))
-    });
-    let departing = cluster.departing.iter().filter(|node| node.is_broker).map(|node| (node.id, &node.pod, true));
-    let broker = |(id, pod, is_leaving): (NodeId, &String, bool)| {
-        let found = world.named(ObjectKind::Pod, pod);
-        let is_ready = found.is_some_and(|pod| world::is_ready(pod) && !world::is_terminating(pod));
-        (id, Broker { pod: pod.clone(), is_ready, is_leaving, ..Broker::default() })
-    };
-    cluster.upkeep.brokers = of_pools.chain(departing).map(broker).collect();
-    cluster.upkeep.maintenance.clone_from(&cluster.maintenance);
-    cluster.upkeep.shares_disk = cluster.platform.machine().is_some();
-    let warnings = entry(&cluster.upkeep, WARNINGS_KEY, world).unwrap_or_default();
-    for message in warnings.as_array().into_iter().flatten().filter_map(Value::as_str) {
-        findings.warn(&Subject::Kafka, Reason::Healing, message.to_owned());
-    }
-}
-
-/// Adds `autoRebalance` to a cluster's new status, and the restart that is running or waiting to `upkeep`.
-pub(crate) fn conclude(
-    mut upkeep: Upkeep,
-    status: &mut Value,
-    waits: &[Wait],
-    world: &World,
-    now: Timestamp,
-) -> Upkeep {
-    upkeep.awaited_partition = waits
-        .iter()
-        .find_map(|wait| if let Wait::InSync(_, partition) = wait { Some(partition.clone()) } else { None });
-    let restart = status::condition(status, status::RESTARTING);
-    let restart = restart.filter(|condition| condition["reason"] != RestartReason::VolumeLost.name());
-    let pod = restart.and_then(status::restarted_pod);
-    upkeep.is_rolling = restart.is_some() || waits.iter().any(|wait| matches!(wait, Wait::Settling(..)));
-    upkeep.restarting = upkeep.brokers.iter().find(|(_, broker)| Some(broker.pod.as_str()) == pod).map(|(id, _)| *id);
-    upkeep.has_been_ready = status["operatorLastSuccessfulVersion"].is_string();
-    let before = status.as_object_mut().and_then(|status| status.remove("autoRebalance"));
-    if !upkeep.modes.is_empty() {
-        let idle = || json!({"state": "Idle", "lastTransitionTime": status::text_of(now)});
-        status["autoRebalance"] = entry(&upkeep, STATUS_KEY, world).or(before).unwrap_or_else(idle);
-    }
-    upkeep
-}
-
 /// Returns an entry of the healing ConfigMap, unless that is left over from an earlier cluster of the same name.
 pub(crate) fn entry(upkeep: &Upkeep, key: &str, world: &World) -> Option<Value> {
-    let config = world.named(ObjectKind::ConfigMap, &config_map(&upkeep.cluster));
-    let config = config.filter(|config| world::is_owned_by(config, &upkeep.owner.uid))?;
-    serde_json::from_str(config["data"][key].as_str()?).ok()
+    let config = world.config_map(&config_map(&upkeep.cluster));
+    let config = config.filter(|config| config.is_owned_by(&upkeep.owner.uid))?;
+    serde_json::from_str(config.entry(key)?).ok()
 }
 
 #[cfg(test)]

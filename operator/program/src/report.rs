@@ -11,8 +11,8 @@ use kube::runtime::events::{Event, EventType};
 use kube::{Client, Resource, ResourceExt};
 use ottla_connect_plan::connector::still_answered;
 use ottla_crds::{KafkaNodePool, Kind};
-use ottla_plan::names::Keys;
-pub(crate) use ottla_plan::not_ready;
+pub(crate) use ottla_model::condition::not_ready;
+use ottla_model::names::Keys;
 use ottla_plan::{Plan, REFUSED};
 use serde_json::{Map, Value, json};
 

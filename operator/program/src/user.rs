@@ -15,9 +15,10 @@ use ottla_administration::users::{self, Common, KnownUsers, Reconciled};
 use ottla_client::ClientError;
 use ottla_crds::resource::OfKafkaUser;
 use ottla_crds::{KafkaUser, Kind};
+use ottla_model::{Object, ObjectKey, ObjectKind};
+use ottla_plan::REFUSED;
 use ottla_plan::model::UserController;
 use ottla_plan::users::{ClientsCa, UserPlan, secrets, user_failed, user_unserved, user_waiting};
-use ottla_plan::{Object, ObjectKey, ObjectKind, REFUSED};
 use serde_json::Value;
 
 use crate::clusters::{Clusters, Key, Link, Part};

@@ -1,7 +1,7 @@
 //! The properties of a worker, by Apache's keys. Both runtimes read them.
 
+use ottla_model::names::METRICS_PORT;
 use ottla_plan::allow_list::{self, Process};
-use ottla_plan::names::METRICS_PORT;
 use ottla_plan::platform::LOOPBACK;
 
 use crate::client;

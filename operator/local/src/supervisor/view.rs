@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka};
-use ottla_plan::status::condition;
-use ottla_plan::{ObjectKind, names, world};
+use ottla_model::view::{Condition, Meta, Status};
+use ottla_model::{ObjectKind, condition, names};
 use serde_json::Value;
 
 use super::{NodeKey, Supervisor};
@@ -28,14 +28,14 @@ impl Supervisor {
             let node = self.state.namespaces.get(namespace)?;
             let body = node.objects.get(&ObjectKind::Pod.named(name))?;
             let roles = [("controller", names::CONTROLLER_ROLE), ("broker", names::BROKER_ROLE)];
-            let roles = roles.into_iter().filter(|(_, label)| world::label(&body, label) == Some("true"));
+            let roles = roles.into_iter().filter(|(_, label)| Meta::of(&body).label(label) == Some("true"));
             let roles = roles
                 .map(|(role, _)| role)
                 .chain(node.workers.get(name).map(|one| if one.is_server() { "server" } else { "worker" }));
             let node_state = process.node_state();
             Some(Node {
                 namespace: namespace.clone(),
-                cluster: world::label(&body, names::CLUSTER).unwrap_or_default().to_owned(),
+                cluster: Meta::of(&body).label(names::CLUSTER).unwrap_or_default().to_owned(),
                 name: name.clone(),
                 roles: roles.map(str::to_owned).collect(),
                 is_ready: node_state.is_ready,
@@ -76,7 +76,7 @@ impl Supervisor {
     fn places(&self) -> BTreeMap<String, String> {
         let (manifests, mut places) = (&self.manifests, BTreeMap::new());
         let mut add = |(kind, metadata, status): (&str, &ObjectMeta, &Value)| {
-            let Some(message) = condition(status, "Stalled").and_then(|stalled| stalled["message"].as_str()) else {
+            let Some(message) = Status::of(status).condition(condition::STALLED).and_then(Condition::message) else {
                 return;
             };
             let [namespace, name] =

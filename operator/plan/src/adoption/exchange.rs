@@ -1,15 +1,18 @@
 //! Replaces one node at a time, in either direction: first its entry, and then its pod. Every step follows from the
 //! StrimziPodSets and the pods alone, so the operator may stop, and the user may turn around, at any point.
 
+use ottla_model::finding::Findings;
+use ottla_model::names;
+use ottla_model::view::Pod;
 use serde_json::Value;
 
 use super::Adoption;
 use super::members::{Member, ORIGINAL, is_ottla};
-use crate::finding::Findings;
+use crate::access;
 use crate::plan::{Action, Wait};
 use crate::question::ObservedPartition;
-use crate::roll::{self, RestartReason};
-use crate::{access, names, settling, world};
+use crate::rules::roll::{self, RestartReason};
+use crate::rules::settling;
 
 /// The next step, or the reason to wait.
 pub(super) struct Step {
@@ -21,14 +24,14 @@ impl Adoption<'_> {
     /// Decides the next step towards a cluster whose first members run `ours`, and whose others run Strimzi's pods.
     /// Returns `None` once they all do, and are ready.
     pub(super) fn exchange(&self, ours: &[Value]) -> Option<Step> {
-        let wanted = self.members.iter().enumerate().map(|(place, member)| (member, ours.get(place)));
+        let wanted = self.members.iter().enumerate().map(|(place, member)| (member, ours.get(place).map(Pod::of)));
         let due = wanted.filter(|(member, wanted)| {
             !fits(member.entry, *wanted) || member.pod.is_some_and(|pod| !fits(pod, *wanted))
         });
         // A node that is down comes first: it holds back all others, and replacing it may cure it.
-        let Some((member, wanted)) = due.min_by_key(|(member, _)| outage(member).is_none()) else {
+        let Some((member, wanted)) = due.min_by_key(|(member, _)| member.pod.is_some_and(Pod::is_up)) else {
             // Strimzi knows best how to repair its own pods.
-            let wait = self.members.iter().find_map(outage).filter(|_| !ours.is_empty())?;
+            let wait = self.outage().filter(|_| !ours.is_empty())?;
             return Some(Step { text: wait.to_string(), action: None });
         };
         Some(match self.advance(member, wanted) {
@@ -37,7 +40,7 @@ impl Adoption<'_> {
         })
     }
 
-    fn advance(&self, member: &Member<'_>, wanted: Option<&Value>) -> Result<Action, String> {
+    fn advance(&self, member: &Member<'_>, wanted: Option<Pod<'_>>) -> Result<Action, String> {
         let pod = member.name.to_owned();
         if !fits(member.entry, wanted) {
             let Some(wanted) = wanted else {
@@ -47,18 +50,23 @@ impl Adoption<'_> {
             if !member.involves_ottla() {
                 self.check_spare(member)?;
             }
-            return Ok(member.replace(wanted));
+            return Ok(member.replace(wanted.body()));
         }
         // This also proves that someone is there to create the new pod.
-        if !roll::is_observed(member.set) {
+        if !member.set.is_observed() {
             return Err(format!(
                 "waiting for Strimzi's operator to see the new entry of pod {pod}; it must be running"
             ));
         }
-        let running = member.pod.filter(|running| !world::is_terminating(running));
+        let running = member.pod.filter(|running| !running.is_terminating());
         let running = running.ok_or_else(|| Wait::PodGone(pod.clone()).to_string())?;
         self.check_spare(member)?;
-        Ok(Action::RestartPod { pod, uid: world::uid(running).to_owned(), reasons: vec![RestartReason::Adoption] })
+        Ok(Action::RestartPod { pod, uid: running.uid().to_owned(), reasons: vec![RestartReason::Adoption] })
+    }
+
+    /// Returns the wait for the first node that does not serve.
+    fn outage(&self) -> Option<Wait> {
+        self.members.iter().find_map(|member| roll::outage(member.name, self.pass.world))
     }
 
     /// Checks that the cluster can spare a node.
@@ -66,17 +74,19 @@ impl Adoption<'_> {
     /// One of Apache's nodes is replaced only in a perfectly healthy cluster, so that an Ottla node that does not
     /// replicate stops the adoption. One of Ottla's is replaced whenever that makes nothing worse.
     fn check_spare(&self, member: &Member<'_>) -> Result<(), String> {
-        let ours = member.pod.filter(|pod| is_ottla(pod));
-        let is_failing = ours.is_some_and(|pod| !world::is_ready(pod));
-        if is_failing && ours.is_some_and(roll::is_stuck) {
+        let ours = member.pod.filter(|pod| is_ottla(*pod));
+        let is_failing = ours.is_some_and(|pod| !pod.is_ready());
+        if is_failing && ours.is_some_and(Pod::is_stuck) {
             return Ok(());
         }
-        if let Some(wait) = self.members.iter().find_map(outage).filter(|_| !is_failing) {
+        if let Some(wait) = self.outage().filter(|_| !is_failing) {
             return Err(wait.to_string());
         }
-        let (pod, access) =
-            (member.name.to_owned(), access::to_cluster(self.kafka.name(), self.kafka.namespace(), self.inquiry));
-        let answers = self.inquiry.members(access.clone()).zip(self.inquiry.partitions(access));
+        let (pod, access) = (
+            member.name.to_owned(),
+            access::to_cluster(self.pass.kafka.name(), self.pass.kafka.namespace(), self.pass.inquiry),
+        );
+        let answers = self.pass.inquiry.members(access.clone()).zip(self.pass.inquiry.partitions(access));
         let (quorum, partitions) = match answers.ok_or("asking the brokers")? {
             (Ok(quorum), Ok(partitions)) => (quorum, partitions),
             _ if is_failing => return Ok(()),
@@ -96,22 +106,16 @@ impl Adoption<'_> {
         if let Some(partition) = partitions.iter().find(|partition| !is_safe(partition)) {
             return Err(Wait::InSync(pod, partition.name.clone()).to_string());
         }
-        let settling_ms = settling::read_ms(self.kafka, self.inquiry.world, self.settings, &mut Findings::default());
+        let settling_ms =
+            settling::read_ms(self.pass.kafka, self.pass.world, self.pass.settings, &mut Findings::default());
         let others = self.members.iter().filter(|other| other.id != member.id && !is_failing);
-        let ends = others.filter_map(|other| Some((settling::ends_at(other.pod?, settling_ms, self.now)?, other.name)));
-        ends.max().map_or(Ok(()), |(end, other)| Err(Wait::Settling(pod, other.to_owned(), end).to_string()))
+        let last = settling::last_to_settle(others.map(|other| other.name), settling_ms, &self.pass);
+        last.map_or(Ok(()), |(end, other)| Err(Wait::Settling(pod, other.to_owned(), end).to_string()))
     }
 }
 
 /// Returns whether a pod or an entry is the wanted one of Ottla's or, if none is wanted, one of Strimzi's.
-fn fits(pod: &Value, wanted: Option<&Value>) -> bool {
-    let revision = world::annotation(pod, names::REVISION).filter(|_| is_ottla(pod));
-    revision == wanted.and_then(|wanted| world::annotation(wanted, names::REVISION))
-}
-
-fn outage(member: &Member<'_>) -> Option<Wait> {
-    match member.pod {
-        Some(pod) => roll::outage_of(member.name, pod),
-        None => Some(Wait::PodCreated(member.name.to_owned())),
-    }
+fn fits(pod: Pod<'_>, wanted: Option<Pod<'_>>) -> bool {
+    let revision = pod.annotation(names::REVISION).filter(|_| is_ottla(pod));
+    revision == wanted.and_then(|wanted| wanted.annotation(names::REVISION))
 }

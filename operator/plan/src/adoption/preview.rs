@@ -1,14 +1,15 @@
 //! Lists what an adoption would change, and what stands in its way. It uses the rules that the operator follows.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Meta;
+use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
 use super::{Adoption, members};
-use crate::finding::{Findings, Reason, Subject};
 use crate::layout::Layout;
-use crate::names;
-use crate::object::ObjectKind;
 use crate::question::{Inquiry, Question};
+use crate::rules::Pass;
 use crate::settings::Settings;
 use crate::world::World;
 
@@ -45,7 +46,7 @@ pub fn preview(
     let layout = Layout::decide(kafka, pools, world);
     let (inquiry, pools) = (Inquiry::new(world), layout.pools());
     let members = Some(members::of(kafka.name(), world)).filter(|members| !members.is_empty())?;
-    let adoption = Adoption { kafka, pools: &pools, members, inquiry: &inquiry, settings, now };
+    let adoption = Adoption { pass: Pass { kafka, pools: &pools, world, inquiry: &inquiry, settings, now }, members };
     let (rendered, mut findings) = adoption.render();
     if !adoption.has_paused() {
         adoption.check_rest(&mut findings);
@@ -66,7 +67,7 @@ pub fn preview(
     superseded.iter().for_each(|(key, _)| add(true, key, "deleted"));
     let kept = world
         .iter()
-        .filter(|(key, body)| super::world::is_strimzis(body) && superseded.iter().all(|(gone, _)| gone != *key));
+        .filter(|(key, body)| Meta::of(body).is_strimzis() && superseded.iter().all(|(gone, _)| gone != *key));
     for (key, _) in kept {
         match key.kind {
             ObjectKind::Pod => {}

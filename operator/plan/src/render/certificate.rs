@@ -1,15 +1,15 @@
 //! The cert-manager Certificate of a node or of the operator.
 
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use ottla_pki::{Name, ORGANIZATION, Wanted};
 use serde_json::json;
 
 use super::metadata;
-use crate::model::{CertManager, Cluster, KeyAlgorithm, Metadata};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
+use crate::model::{CertManager, KeyAlgorithm, Metadata, Spec};
 
 /// Renders the Certificate of one holder, after which it is named.
-pub(crate) fn render(cluster: &Cluster, manager: &CertManager, holder: &str, wanted: &Wanted) -> Object {
+pub(crate) fn render(cluster: &Spec, manager: &CertManager, holder: &str, wanted: &Wanted) -> Object {
     let (hosts, addresses): (Vec<&Name>, Vec<&Name>) =
         wanted.names.iter().partition(|name| matches!(name, Name::Dns(_)));
     let texts = |names: Vec<&Name>| names.iter().map(ToString::to_string).collect::<Vec<_>>();

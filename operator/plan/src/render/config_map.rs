@@ -4,20 +4,20 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ConfigMap;
+use ottla_model::names::{self, Keys};
+use ottla_model::view::{Meta, StatefulSet};
+use ottla_model::{Object, ObjectKind};
 use serde_json::{Value, json};
 
-use super::{mark, metadata, pod, properties};
-use crate::add_volume;
+use super::{Records, mark, metadata, pod, properties};
 use crate::model::{Cluster, Metadata, Node, Pool};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
-use crate::reconfigure;
-use crate::upgrade::Origin;
+use crate::rules::upgrade::Origin;
+use crate::rules::{add_volume, reconfigure};
 use crate::validate::METADATA_VERSION;
-use crate::world::{self, World};
+use crate::world::World;
 
 /// Renders the ConfigMap of a pool.
-pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &World) -> Object {
+pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, records: &Records, world: &World) -> Object {
     let ids: serde_json::Map<String, Value> =
         pool.nodes.iter().map(|node| (node.pod.clone(), node.id.0.into())).collect();
     let bound = Value::Object(ids).to_string();
@@ -33,18 +33,18 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         annotations.insert(names::OUTDATED_FOUNDER.to_owned(), pod.clone());
     }
     if pool.is_broker {
-        annotations.insert(names::OFFSETS_COPIES.to_owned(), cluster.offsets_copies.to_string());
-        let others =
-            [(names::TRANSACTIONS_COPIES, cluster.transactions_copies), (names::SHARE_COPIES, cluster.share_copies)];
-        for (name, copies) in others.into_iter().filter(|(_, copies)| *copies != cluster.offsets_copies) {
+        let [offsets, transactions, share] = records.copies;
+        annotations.insert(names::OFFSETS_COPIES.to_owned(), offsets.to_string());
+        let others = [(names::TRANSACTIONS_COPIES, transactions), (names::SHARE_COPIES, share)];
+        for (name, copies) in others.into_iter().filter(|(_, copies)| *copies != offsets) {
             annotations.insert(name.to_owned(), copies.to_string());
         }
     }
-    if cluster.may_have_default_quotas {
+    if records.may_have_default_quotas {
         annotations.insert(names::DEFAULT_QUOTAS.to_owned(), "true".to_owned());
     }
-    if cluster.may_have_console_user {
-        annotations.insert(names::CONSOLE_USER.to_owned(), cluster.console_record().to_owned());
+    if let Some(record) = records.console_user {
+        annotations.insert(names::CONSOLE_USER.to_owned(), record.to_owned());
     }
     if !pool.removed.is_empty() {
         annotations.insert(names::REMOVED_VOLUMES.to_owned(), json!(pool.removed).to_string());
@@ -67,7 +67,7 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, world: &Wo
         _ => names::NO_INITIAL_CONTROLLERS.to_owned(),
     };
     data.insert(names::QUORUM_KEY.to_owned(), quorum);
-    data.extend(cluster.metrics.rules.clone().map(|rules| (crate::metrics::RULES_FILE.to_owned(), rules)));
+    data.extend(cluster.metrics_rules.clone().map(|rules| (crate::rules::metrics::RULES_FILE.to_owned(), rules)));
     let map = ConfigMap {
         metadata: metadata(cluster, &names::pool_config(&cluster.name, &pool.name), &labels, &template),
         data: Some(data),
@@ -86,7 +86,7 @@ pub(crate) fn without_founding(observed: &Value, founded_on: Option<String>) -> 
         }
     }
     body["data"][names::QUORUM_KEY] = names::NO_INITIAL_CONTROLLERS.into();
-    if let Some(record) = founded_on.filter(|_| world::annotation(observed, names::FOUNDED_ON).is_none()) {
+    if let Some(record) = founded_on.filter(|_| Meta::of(observed).annotation(names::FOUNDED_ON).is_none()) {
         body["metadata"]["annotations"][names::FOUNDED_ON] = record.into();
     }
     let mut object = Object::new(ObjectKind::ConfigMap, &body);
@@ -97,7 +97,7 @@ pub(crate) fn without_founding(observed: &Value, founded_on: Option<String>) -> 
 /// Returns the configuration files of a node: for the wanted storage, for the storage of a pod created now, and for the
 /// storage of the running pod, whose container can restart at any time.
 fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeMap<String, String> {
-    let running = world.named(ObjectKind::Pod, &node.pod);
+    let running = world.pod(&node.pod);
     let outdated = outdated(cluster, pool, node, world);
     let running = running.filter(|_| outdated.is_none());
     let running =
@@ -121,10 +121,10 @@ fn entries(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> BTreeM
 /// Returns the existing configuration of a pod without certificates, unchanged. Such a pod was, or is about to be,
 /// created from the template of a release without TLS.
 fn outdated(cluster: &Cluster, pool: &Pool, node: &Node, world: &World) -> Option<(String, String)> {
-    let set = world.named(ObjectKind::StatefulSet, &names::pool(&cluster.name, &pool.name));
-    let made_from = world.named(ObjectKind::Pod, &node.pod).or_else(|| set.map(|set| &set["spec"]["template"]));
-    let file = pod::config_of(made_from.filter(|pod| !pod::has_certificates(pod))?, &node.pod)?;
-    let config = world.named(ObjectKind::ConfigMap, &names::pool_config(&cluster.name, &pool.name))?;
-    let text = config["data"][&file].as_str()?.to_owned();
+    let set = world.stateful_set(&names::pool(&cluster.name, &pool.name));
+    let made_from = world.pod(&node.pod).or_else(|| set.map(StatefulSet::template));
+    let file = pod::config_of(made_from.filter(|pod| !pod::has_certificates(*pod))?, &node.pod)?;
+    let config = world.pool_config(&cluster.name, &pool.name)?;
+    let text = config.entry(&file)?.to_owned();
     Some((file, text))
 }

@@ -7,12 +7,12 @@ use k8s_openapi::api::networking::v1::{
     IngressTLS, ServiceBackendPort,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use serde_json::json;
 
 use super::metadata;
 use crate::model::{Cluster, Entrance, Exposure, Listener, ListenerType, Metadata, Node, Pool};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::parts;
 
 /// The annotations that make Ingress controllers pass TLS through.
@@ -44,9 +44,9 @@ struct Way<'a> {
 
 /// Renders the Services and routes of all listeners that need them.
 pub(super) fn objects(cluster: &Cluster) -> Vec<Object> {
-    let listeners = cluster.listeners.iter().chain(&cluster.awaited);
+    let listeners = cluster.listeners.open.iter().chain(&cluster.listeners.awaited);
     let ways = listeners.filter(|listener| listener.kind != ListenerType::Internal).flat_map(|listener| {
-        let brokers = cluster.pools.iter().filter(|pool| pool.is_broker);
+        let brokers = cluster.nodes.pools.iter().filter(|pool| pool.is_broker);
         let brokers =
             brokers.flat_map(|pool| pool.nodes.iter().map(move |node| to_broker(cluster, listener, pool, node)));
         let bootstrap = listener.exposure.has_bootstrap.then(|| to_any(cluster, listener));

@@ -2,13 +2,13 @@
 //! the operator sets.
 
 use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, EnvVar, EnvVarSource, ObjectFieldSelector};
-use serde_json::Value;
+use ottla_model::names;
+use ottla_model::view::Pod;
 
 use super::rack::POD_PATH;
-use crate::hosts;
 use crate::model::{Cluster, Listener, ListenerType, Node, Pool};
-use crate::names;
 use crate::parts::POD_VOLUME;
+use crate::rules::hosts;
 
 /// The environment variable with the pod's `status.hostIP`.
 const HOST: &str = "OTTLA_MACHINE_ADDRESS";
@@ -20,7 +20,7 @@ fn listeners<'a>(cluster: &'a Cluster, pool: &'a Pool) -> impl Iterator<Item = &
             |node: &Node| listener.advertised.get(&node.id).is_some_and(|announced| announced.host.is_some());
         listener.kind == ListenerType::NodePort && pool.is_broker && !pool.nodes.iter().all(is_advertised)
     };
-    cluster.listeners.iter().filter(needs_host)
+    cluster.listeners.open.iter().filter(needs_host)
 }
 
 /// Returns the options from which a broker learns its machine's address. Without the annotation it falls back to the
@@ -67,9 +67,8 @@ fn file(annotation: &str) -> &str {
 }
 
 /// Returns the address annotations that a pod waits for.
-pub(crate) fn awaited(pod: &Value) -> impl Iterator<Item = &str> {
-    let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
-    let files = volumes.filter(|volume| volume["name"] == POD_VOLUME);
+pub(crate) fn awaited(pod: Pod<'_>) -> impl Iterator<Item = &str> {
+    let files = pod.volumes().filter(|volume| volume["name"] == POD_VOLUME);
     let files = files.filter_map(|volume| volume["downwardAPI"]["items"].as_array()).flatten();
     let paths = files.filter_map(|file| file["fieldRef"]["fieldPath"].as_str());
     paths.filter_map(|path| path.strip_prefix("metadata.annotations['")?.strip_suffix("']"))

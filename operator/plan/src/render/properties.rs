@@ -6,16 +6,14 @@ use std::fmt::Write;
 
 use ottla_config::ottla::{RESERVED_PRINCIPALS, UNBOUND_NODES};
 use ottla_config::providers::Providers;
+use ottla_model::names;
+use ottla_model::view::Pod;
 use ottla_vocabulary::NodeId;
-use serde_json::Value;
 
 use super::security;
-use crate::addresses;
-use crate::hosts;
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
-use crate::names;
 use crate::platform;
-use crate::reconfigure;
+use crate::rules::{addresses, hosts, reconfigure};
 
 /// The controllers that a node contacts at startup.
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
@@ -89,10 +87,11 @@ fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<Stri
     let for_clients = for_clients.flat_map(|listener| security::for_clients(&cluster.platform, listener, pod));
     among_nodes.chain(for_clients).chain(cluster.listener_settings()).for_each(|(key, value)| set(&key, value));
     let authorization = cluster
+        .listeners
         .authorization
         .iter()
         .flat_map(|rules| security::authorization(&cluster.platform, &cluster.name, rules, pod));
-    authorization.chain(crate::console::token_settings(cluster, pod)).for_each(|(key, value)| set(&key, value));
+    authorization.chain(crate::rules::console::token_settings(cluster, pod)).for_each(|(key, value)| set(&key, value));
     set(RESERVED_PRINCIPALS, security::own_principals(&cluster.name).join(";"));
     set(UNBOUND_NODES, security::unbound_nodes(&cluster.name));
     let directory = |place: usize| cluster.platform.log_directory(pod, pool.storage.volumes[place].id, id);
@@ -113,7 +112,7 @@ fn quorum(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> Vec<(&'static 
         return entries;
     }
     // Controllers of a deleted pool may be the only voters that a starting node can find.
-    let departing = cluster.departing.iter().filter(|node| node.is_controller);
+    let departing = cluster.nodes.departing.iter().filter(|node| node.is_controller);
     let departing = departing.map(|node| control_plane(cluster, &node.pod));
     entries.push((BOOTSTRAP, controllers(cluster).chain(departing).collect::<Vec<_>>().join(",")));
     if pool.is_controller {
@@ -178,11 +177,11 @@ fn advertised(cluster: &Cluster, listener: &Listener, id: &str, pod: &str) -> Op
 
 /// Returns the wanted `advertised.listeners` of a running broker, with its machine's address filled in for node ports.
 /// Returns `None` until the pod is annotated with that address.
-pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running: &Value) -> Option<String> {
+pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running: Pod<'_>) -> Option<String> {
     let announced = sockets(cluster, pool, &node.id.to_string(), &node.pod).into_iter().map(|socket| {
         let Socket { name, mut advertised, .. } = socket;
         if advertised.starts_with(':') {
-            let listener = cluster.listeners.iter().find(|listener| listener.identifier() == name)?;
+            let listener = cluster.listeners.open.iter().find(|listener| listener.identifier() == name)?;
             advertised.insert_str(0, &platform::host_text(hosts::of_pod(listener, running)?));
         }
         Some(format!("{name}://{advertised}"))
@@ -192,7 +191,7 @@ pub(crate) fn advertised_by(cluster: &Cluster, pool: &Pool, node: &Node, running
 
 /// Returns the addresses of all controllers.
 fn controllers(cluster: &Cluster) -> impl Iterator<Item = String> {
-    let pools = cluster.pools.iter().filter(|pool| pool.is_controller);
+    let pools = cluster.nodes.pools.iter().filter(|pool| pool.is_controller);
     pools.flat_map(|pool| &pool.nodes).map(|node| control_plane(cluster, &node.pod))
 }
 

@@ -2,12 +2,12 @@
 //! bootstrap Service, which selects only brokers.
 
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
+use ottla_model::names::{self, Keys};
+use ottla_model::{Object, ObjectKind};
 use serde_json::json;
 
 use super::metadata;
 use crate::model::{Cluster, Listener, ListenerType};
-use crate::names::{self, Keys};
-use crate::object::{Object, ObjectKind};
 use crate::parts::{service_port, service_spec};
 
 /// Renders the headless Service.
@@ -46,8 +46,8 @@ pub(super) fn bootstrap(cluster: &Cluster) -> Object {
         })
         .collect();
     template.metadata.annotations.insert(names::DISCOVERY.to_owned(), json!(found).to_string());
-    if !cluster.routes.is_empty() {
-        let routes: Vec<String> = cluster.routes.iter().map(ToString::to_string).collect();
+    if !cluster.listeners.routes.is_empty() {
+        let routes: Vec<String> = cluster.listeners.routes.iter().map(ToString::to_string).collect();
         template.metadata.annotations.insert(names::ROUTES.to_owned(), json!(routes).to_string());
     }
     let labels = names::keys([(names::DISCOVERY, "true")]);
@@ -58,7 +58,7 @@ pub(super) fn bootstrap(cluster: &Cluster) -> Object {
 
 /// Returns the internal listeners. The others have their own Services.
 fn for_pods(cluster: &Cluster) -> impl Iterator<Item = &Listener> {
-    cluster.listeners.iter().filter(|listener| listener.kind == ListenerType::Internal)
+    cluster.listeners.open.iter().filter(|listener| listener.kind == ListenerType::Internal)
 }
 
 fn of_listener(listener: &Listener) -> ServicePort {

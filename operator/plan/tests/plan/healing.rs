@@ -1,10 +1,10 @@
 //! Lost volumes are replaced without a person, but never too early, during an outage, or at the cost of the only copy.
 
 use ottla_crds::{Kafka, KafkaNodePool};
-use ottla_plan::names::MANUAL_ROLLING_UPDATE;
+use ottla_model::names::MANUAL_ROLLING_UPDATE;
+use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
 use ottla_plan::upkeep::{self, Healing, Mode};
-use ottla_plan::{Object, ObjectKind};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
@@ -36,7 +36,7 @@ impl Cluster {
     fn unschedule(&mut self, id: i32) {
         let key = ObjectKind::Pod.named(format!("my-cluster-a-{id}"));
         let mut body = self.namespace.world.remove(&key).unwrap();
-        body["metadata"]["creationTimestamp"] = json!(ottla_plan::status::text_of(self.namespace.now()));
+        body["metadata"]["creationTimestamp"] = json!(ottla_model::time::text_of(self.namespace.now()));
         body["spec"]["nodeName"] = json!(null);
         body["status"] =
             json!({"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]});
@@ -193,7 +193,7 @@ fn a_controller_that_stays_down_and_a_pod_that_does_not_stop_keep_their_volumes_
     cluster.assert_says("the quorum misses its controller. Repair it, or give it new disks");
 
     let mut cluster = Cluster::new(&[1]);
-    let deadline = ottla_plan::status::text_of(cluster.namespace.now());
+    let deadline = ottla_model::time::text_of(cluster.namespace.now());
     cluster.change_pod("my-cluster-a-0", |metadata| metadata["deletionTimestamp"] = json!(deadline));
     assert!(!cluster.is_replaced_after(GRACE_MS));
     cluster.assert_says("pod my-cluster-a-0 does not stop, so node machine-0 is most likely unreachable");
@@ -204,7 +204,7 @@ fn a_refused_cluster_is_healed_by_its_last_accepted_spec_and_a_paused_one_is_not
     for (annotation, is_replaced) in [
         ((upkeep::HEALING, "automatic"), true),
         ((upkeep::HEALING, "off"), false),
-        ((ottla_plan::names::PAUSE, "true"), false),
+        ((ottla_model::names::PAUSE, "true"), false),
     ] {
         let mut cluster = Cluster::new(&[1]);
         cluster.pools[0].spec["replicas"] = json!("many");

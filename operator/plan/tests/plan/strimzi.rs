@@ -1,7 +1,9 @@
 //! A running Strimzi cluster is adopted and returned. The operator is interrupted after every write.
 
+use ottla_model::ObjectKind;
+use ottla_model::view::Meta;
+use ottla_plan::adoption;
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{ObjectKind, adoption, world};
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
@@ -51,7 +53,7 @@ fn a_number_holds_the_cluster_mixed_and_brokers_go_first() {
     cluster.ask("1");
     assert_eq!(cluster.adopted(), ["my-cluster-b-3"]);
     let pod = cluster.namespace.world.named(ObjectKind::Pod, "my-cluster-b-3").unwrap();
-    assert_eq!(world::label(pod, "strimzi.io/pod-name"), Some("my-cluster-b-3"), "its Service selects it");
+    assert_eq!(Meta::of(pod).label("strimzi.io/pod-name"), Some("my-cluster-b-3"), "its Service selects it");
     assert!(pod["spec"]["containers"][0]["ports"].to_string().contains("tcp-theirs"), "its Service finds the port");
     assert!(!configuration(&cluster).contains("broker.session.timeout.ms"), "Apache's brokers need the default");
 
@@ -65,7 +67,7 @@ fn a_confirmed_cluster_keeps_its_id_authorities_claims_and_user() {
     let mut cluster = Strimzi::new();
     let kept = |cluster: &Strimzi| {
         let claims = cluster.namespace.world.of_kind(ObjectKind::PersistentVolumeClaim);
-        let claims = Vec::from_iter(claims.map(|(_, claim)| world::uid(claim).to_owned()));
+        let claims = Vec::from_iter(claims.map(|(_, claim)| Meta::of(claim).uid().to_owned()));
         let authorities = ["cluster", "clients"].map(|ca| cluster.namespace.data(&format!("my-cluster-{ca}-ca")));
         (cluster.kafka.status["clusterId"].clone(), claims, authorities)
     };
@@ -83,7 +85,7 @@ fn a_confirmed_cluster_keeps_its_id_authorities_claims_and_user() {
     assert_eq!((state(&cluster.kafka.status).as_str(), kept(&cluster)), ("Ready", before));
     assert!(!configuration(&cluster).contains(VOTERS) && !configuration(&cluster).contains("entity-user-operator"));
     for (key, body) in cluster.namespace.world.iter() {
-        assert!(world::has_our_labels(body, "my-cluster") && !world::is_owned_by(body, "pool"), "{key}");
+        assert!(Meta::of(body).has_our_labels("my-cluster") && !Meta::of(body).is_owned_by("pool"), "{key}");
         assert!(key.kind != ObjectKind::Pod || body["spec"]["securityContext"]["runAsUser"] == 1001, "{key}");
     }
 }
@@ -201,7 +203,7 @@ fn an_obstacle_is_named_by_the_check_and_by_the_operator_and_nothing_changes() {
     refuses(|it| it.kafka.spec["entityOperator"] = json!({"userOperator": {"watchedNamespace": "x"}}), "namespace x");
     let own_budget = |it: &mut Strimzi| {
         let key = ObjectKind::PodDisruptionBudget.named("my-cluster-kafka");
-        it.namespace.world.insert(ottla_plan::Object { key, body: json!({}) });
+        it.namespace.world.insert(ottla_model::Object { key, body: json!({}) });
     };
     refuses(own_budget, "PodDisruptionBudget my-cluster-kafka is not Strimzi's");
     refuses(|it| it.annotate(PAUSE, "true"), "remove it");
@@ -219,7 +221,7 @@ fn a_pod_gets_its_rack_at_every_step() {
         let mut evicted = cluster.namespace.clone();
         let mut body = evicted.world.get(&key).unwrap().clone();
         body["spec"]["nodeName"] = json!("machine-0");
-        evicted.world.insert(ottla_plan::Object { key: key.clone(), body });
+        evicted.world.insert(ottla_model::Object { key: key.clone(), body });
         let plan = evicted.plan(&cluster.kafka, &cluster.pools);
         assert!(plan.actions.iter().any(|action| action.target() == key), "{plan}");
     }
@@ -237,7 +239,7 @@ fn an_adoption_does_not_begin_without_the_racks_and_addresses_of_the_machines() 
         ("machine-1", json!(null), "Adopted 1 of 5"),
     ] {
         body["spec"]["nodeName"] = json!(machine);
-        start.namespace.world.insert(ottla_plan::Object { key: key.clone(), body: body.clone() });
+        start.namespace.world.insert(ottla_model::Object { key: key.clone(), body: body.clone() });
         start.kafka.spec["kafka"]["rack"] = rack;
         let progress = start.ask("1");
         assert!(progress.contains(expected), "{progress}");
@@ -252,7 +254,7 @@ fn an_adopted_pool_grows_onto_a_claim_that_strimzi_has_left() {
     let key = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-b-5");
     let mut body = cluster.namespace.world.named(key.kind, "data-my-cluster-b-4").unwrap().clone();
     (body["metadata"]["name"], body["metadata"]["uid"]) = (json!(key.name), json!("left"));
-    cluster.namespace.world.insert(ottla_plan::Object { key, body });
+    cluster.namespace.world.insert(ottla_model::Object { key, body });
     cluster.namespace.has_static_quorum = false;
     assert!(cluster.ask("confirm").starts_with("Confirmed"));
     cluster.is_running = false;

@@ -1,8 +1,8 @@
 //! Pods in a real cloud: machines of several architectures, proxies, cloud identities, and slow load balancers.
 
 use ottla_crds::Kafka;
-use ottla_plan::ObjectKind;
-use ottla_plan::status::text_of;
+use ottla_model::ObjectKind;
+use ottla_model::time::text_of;
 use serde_json::{Value, json};
 
 use crate::support::{Namespace, built, reasons, restarted, smallest, with};

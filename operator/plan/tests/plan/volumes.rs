@@ -2,8 +2,10 @@
 //! simulated namespace panics if a pod starts without a volume that holds one of its replicas.
 
 use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_model::ObjectKind;
+use ottla_model::view::Pod;
+use ottla_plan::Action;
 use ottla_plan::question::ObservedPartition;
-use ottla_plan::{Action, ObjectKind};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
@@ -103,10 +105,7 @@ fn a_volume_for_which_there_is_no_disk_can_be_taken_back() {
         let plan = namespace.reconcile(&mut kafka, &mut pools);
         assert!(!plan.is_settled());
     }
-    assert!(
-        !ottla_plan::world::is_ready(namespace.world.named(ObjectKind::Pod, PODS[0]).unwrap()),
-        "it waits for a disk"
-    );
+    assert!(!Pod::of(namespace.world.named(ObjectKind::Pod, PODS[0]).unwrap()).is_ready(), "it waits for a disk");
     pools[0].spec["storage"] = jbod(&[0, 1, 2]);
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(state(&kafka.status), "Ready");
@@ -131,7 +130,7 @@ fn a_volume_stays_while_brokers_are_silent_or_others_lack_what_a_broken_pod_has(
     let mut body = namespace.world.get(&key).unwrap().clone();
     let waiting = json!([{"state": {"waiting": {"reason": "ContainerCreating", "message": "cannot mount data-1"}}}]);
     body["status"] = json!({"conditions": [{"type": "Ready", "status": "False"}], "containerStatuses": waiting});
-    namespace.world.insert(ottla_plan::Object { key, body });
+    namespace.world.insert(ottla_model::Object { key, body });
     for _ in 0..4 {
         let plan = namespace.plan(&kafka, &pools);
         assert!(plan.to_string().contains("partition orders-3 is in sync on another broker"), "{plan}");

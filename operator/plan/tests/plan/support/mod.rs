@@ -17,6 +17,7 @@ use std::path::Path as FilePath;
 
 use k8s_openapi::ByteString;
 use ottla_crds::{Kafka, KafkaNodePool, KafkaTopic, KafkaUser, Step};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_plan::plan::Scope;
 use ottla_plan::question::{
@@ -24,7 +25,7 @@ use ottla_plan::question::{
     ROUNDS_MAX, Setting,
 };
 use ottla_plan::quotas::{QuotaChanges, Quotas};
-use ottla_plan::{Action, Object, ObjectKey, ObjectKind, Plan, Progress, Question, Settings, World};
+use ottla_plan::{Action, Plan, Progress, Question, Settings, World};
 use ottla_plan::{admitted, is_up_to_date, plan_kafka};
 use ottla_vocabulary::{NodeId, Secret, Timestamp, Uuid};
 use serde::Deserialize;
@@ -201,7 +202,7 @@ impl Namespace {
             Question::Assignments(_) => Answer::Assignments(self.silence.clone().map_or(Ok(self.assignments()), Err)),
             Question::Members(_) => Answer::Members(self.silence.clone().map_or_else(|| Ok(self.members()), Err)),
             Question::Quorum(_) => Answer::Members(Ok(self.members())),
-            Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::metrics::check_rules(text)),
+            Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::rules::metrics::check_rules(text)),
             Question::DefaultQuotas(_) => {
                 Answer::DefaultQuotas(self.silence.clone().map_or(Ok(self.default_quotas.clone()), Err))
             }
