@@ -1,7 +1,8 @@
 //! Turns the placeholders of [`crate::names`] into placeholders for files, and collects the content of those files.
 //!
 //! The files are copies of the user's Secrets, in one Secret that the operator owns. So workers need no rights in the
-//! Kubernetes API, and can restart even if the user's Secret has been deleted. See decision 0055.
+//! Kubernetes API, and can restart even if the user's Secret has been deleted. See
+//! docs/internals/design/connect.md#copies-of-secrets.
 
 use ottla_model::ObjectKind;
 use ottla_plan::model::Rack;

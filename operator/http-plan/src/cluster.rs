@@ -1,5 +1,5 @@
 //! Connects a registry to the Kafka that its label names: chooses a listener, trusts its certificates, and renders the
-//! KafkaUser that the registry logs in as. See decision 0078.
+//! KafkaUser that the registry logs in as. See docs/internals/design/http.md#in-the-operator.
 
 mod doubt;
 

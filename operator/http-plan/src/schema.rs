@@ -1,7 +1,7 @@
 //! One Schema: validates it, decides the calls to the registry one at a time, and builds its status.
 //!
 //! No call ever deletes a schema. Records in topics carry its id for as long as they are kept, and no manifest knows
-//! about them. See decision 0078.
+//! about them. See docs/internals/design/http.md#in-the-operator.
 
 use ottla_connect_plan::connector::RestError;
 use ottla_connect_plan::references::References;

@@ -90,7 +90,8 @@ pub const CONSOLE_USER: &str = "ottla.io/console-user";
 pub const TOPICS_OF: &str = "ottla.io/topics-of";
 /// Annotation of that record: the Kafka resource and the KafkaTopic CRD under which it was created.
 pub const TOPICS_ORIGIN: &str = "ottla.io/topics-origin";
-/// The finalizer that Strimzi puts on topics. This operator removes it: see `docs/decisions/0013`.
+/// The finalizer that Strimzi puts on topics. This operator removes it: see
+/// docs/internals/design/planning.md#topics-have-no-finalizer.
 pub const TOPIC_FINALIZER: &str = "strimzi.io/topic-operator";
 
 /// Annotation of pods: fingerprint of the configuration that the node was started with.

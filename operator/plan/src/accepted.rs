@@ -1,7 +1,8 @@
 //! The last accepted version of a Kafka resource and its pools. Certificates, topics and users follow it while a later
 //! version is refused.
 //!
-//! It is an entry of the operator's Secret, because a spec may contain passwords. See decision 0040.
+//! It is an entry of the operator's Secret, because a spec may contain passwords. See
+//! docs/internals/design/planning.md#the-last-accepted-spec.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! One KafkaAccess: a Secret with the address of a cluster, the certificates to trust, and the credentials of a user.
 //!
 //! [`Binding::read`] names the resources to read, and [`Binding::plan`] turns them into actions and a status. A resource in another
-//! namespace is used only if its owner consents (`docs/decisions/0031-access-needs-consent.md`).
+//! namespace is used only if its owner consents (docs/internals/design/security.md#access-across-namespaces).
 
 mod listener;
 mod secret;

@@ -1,7 +1,7 @@
 //! Stops all pods of a cluster while its resource has the annotation [`HIBERNATE`], and starts them again afterwards.
 //!
 //! Only the sizes of the StatefulSets change, and each remembers its own. The other rules run again once all sizes are
-//! restored, so they never mistake a sleeping node for one that has left. See decision 0086.
+//! restored, so they never mistake a sleeping node for one that has left. See docs/internals/design/lifecycle.md#hibernation.
 
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::condition::{self, RECONCILING};

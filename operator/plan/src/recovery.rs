@@ -1,5 +1,5 @@
 //! Decides how a cluster is recovered from its PersistentVolumes, after its resources or its whole namespace were
-//! deleted. `ottla recover` carries the steps out. See decision 0087.
+//! deleted. `ottla recover` carries the steps out. See docs/internals/design/lifecycle.md#recovery-from-volumes.
 //!
 //! While a cluster runs, each node keeps a `record` of it on its volume. `volumes` finds the volumes and renders the
 //! objects through which they are read. [`plan`] turns their [`Contents`] into claims and manifests.

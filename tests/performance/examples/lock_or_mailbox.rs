@@ -1,6 +1,6 @@
 //! The measurement behind docs/internals/design/broker.md#a-partition-is-a-lock: a partition behind a lock, against one
-//! behind a mailbox. Eight tasks append to
-//! a real log, each waiting for its result. One round takes the lock in the task; the other sends to an actor.
+//! behind a mailbox. Eight tasks append to a real log, each waiting for its result.
+//! One round takes the lock in the task; the other sends to an actor.
 //!
 //! `cargo run --release --package ottla-performance --example lock_or_mailbox`
 

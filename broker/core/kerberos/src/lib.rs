@@ -2,8 +2,7 @@
 //!
 //! Bytes in, bytes out; the time and random numbers are arguments. A server never talks to the KDC. Deliberately not
 //! here: reading files, and mapping Kerberos names to principals (`config`).
-//! docs/internals/design/dependencies.md#kerberos explains why no library is
-//! used.
+//! docs/internals/design/dependencies.md#kerberos explains why no library is used.
 //!
 //! Reading order: `login` has the steps of a login, and `ticket` checks its first message, using `replay` and `keytab`.
 //! `key` and `der` are the layers below.

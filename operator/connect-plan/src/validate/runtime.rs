@@ -1,5 +1,5 @@
 //! Chooses the program that the workers run: the native mirror if it can honour the whole resource, and otherwise
-//! Apache's worker. `docs/decisions/0054-two-runtimes-for-connect.md` has the reasoning.
+//! Apache's worker. docs/internals/design/connect.md#two-runtimes has the reasoning.
 
 use ottla_crds::WorkerResource;
 use ottla_mirroring::IDENTICAL_OFFSETS;

@@ -1,5 +1,5 @@
 //! Prepares a cluster for the web console: a listener, a key for delegation tokens, and the console's own user. Unless
-//! the console is enabled, nothing here changes a plan. See decision 0084.
+//! the console is enabled, nothing here changes a plan. See docs/internals/design/console.md#on-kubernetes.
 //!
 //! The console reads no Secret of a cluster's namespace. The shell copies [`Publication`] into the console's own Secret.
 

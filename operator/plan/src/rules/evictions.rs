@@ -3,7 +3,7 @@
 //! Kubernetes counts ready pods, and a broker is ready long before its replicas are in sync. So the open budget counts
 //! only pods with the label [`names::CAUGHT_UP`], which a new pod lacks: after one eviction, the next is refused even
 //! if the operator is slow or is being evicted itself. Such a budget does not protect the new pod, so the operator then
-//! closes it for all pods. Decision 0100 has the alternatives.
+//! closes it for all pods. docs/internals/design/lifecycle.md#drains has the alternatives.
 
 mod check;
 

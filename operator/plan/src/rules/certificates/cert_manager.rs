@@ -1,7 +1,8 @@
 //! Certificates signed by a cert-manager issuer. The operator requests them, verifies them, and copies them into its
 //! own Secrets.
 //!
-//! Nodes never mount cert-manager's Secrets, so a certificate reaches them only when all of them trust its CA. See decision 0030.
+//! Nodes never mount cert-manager's Secrets, so a certificate reaches them only when all of them trust its CA. See
+//! docs/internals/design/security.md#cert-manager-and-ecdsa.
 
 use std::collections::BTreeSet;
 

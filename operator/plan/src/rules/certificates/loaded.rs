@@ -2,7 +2,8 @@
 //! reported theirs.
 //!
 //! A node is asked only while its pod carries older generations than its Secret. Once it reports the fingerprints of
-//! that Secret, the pod is annotated, and `ottla-pki` derives the next step from the annotations. See decision 0029.
+//! that Secret, the pod is annotated, and `ottla-pki` derives the next step from the annotations. See
+//! docs/internals/design/security.md#nodes-report-their-certificates.
 
 use std::collections::{BTreeMap, BTreeSet};
 
