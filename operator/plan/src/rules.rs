@@ -5,8 +5,8 @@
 //! ```
 //!
 //! A rule changes none of its inputs, and leaves out the parts that it does not need. Its parameters name the rules
-//! that must run before it. If it completes an earlier result, it takes that by value, so that no later rule can read
-//! the outdated one. A rule that only adds findings is called `inspect`.
+//! that must run before it. If it completes an earlier result, it takes that by value. A rule that only adds findings is
+//! called `inspect`. The exception is `founding::decide`: validation calls it, and it limits the pools' started nodes.
 //!
 //! Findings are reported in the order in which the rules run. Steps are returned instead, because the order of a plan's
 //! actions is another one.

@@ -27,7 +27,9 @@ pub(super) fn decide(pass: &Pass<'_>, findings: &mut Findings) -> Option<Healing
     if is_contested || !is_deployed(pass) {
         return None;
     }
-    let (_, spec, mut found) = accepted::revalidate(pass).filter(|(_, _, found)| found.refusals.is_empty())?;
+    let (accepted, spec, mut found) = accepted::revalidate(pass).filter(|(_, _, found)| found.refusals.is_empty())?;
+    // These rules delete claims, so they must not see the rejected resource.
+    let pass = &Pass { kafka: &accepted, ..*pass };
     let (nodes, _) = removal::decide(pass, &spec, &mut found);
     let (upkeep, _) = absences::decide(pass, &spec, &nodes, &mut found);
     let balancing = capacities::decide(pass, &spec, &nodes, &mut found);
