@@ -2,7 +2,7 @@
 //!
 //! A broker measures the groups that it coordinates, in rounds. A [`Tracker`] takes their committed offsets, says which
 //! offsets to look up at the partitions' leaders, takes the answers, and returns a [`Report`]. Deliberately not here:
-//! sending the lookups (`node`) and naming the metrics (`server`).
+//! sending the lookups (`node`) and naming the metrics (`program`).
 //!
 //! Reading order: `report`, `tracker`, `room` (which groups fit), `trend` (the status).
 

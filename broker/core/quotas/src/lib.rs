@@ -2,7 +2,7 @@
 //!
 //! [`Quotas`] holds the configured limits and is part of the metadata image. [`Meters`] holds the usage of clients on
 //! one node. Deliberately not here: the cost of a request and which requests are exempt (`api`), and muting a
-//! connection (`server`).
+//! connection (`program`).
 //!
 //! Reading order: `kind` and `entity` define a quota, `table` finds the limit that applies, and `filter` selects quotas
 //! for administrators. `meters` tracks the usage of all clients with `rate` and `bucket`.

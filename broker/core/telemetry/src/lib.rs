@@ -1,7 +1,7 @@
 //! Client telemetry (KIP-714): which metrics a client should push, whether a push is accepted, and what is kept of it.
 //!
 //! Any client may push without an ACL, so everything here is bounded. Deliberately not here: locks (`node`), the two
-//! requests (`api`), and the page that Prometheus scrapes (`server`). See
+//! requests (`api`), and the page that Prometheus scrapes (`program`). See
 //! docs/internals/design/observability.md#client-telemetry.
 //!
 //! Reading order: `subscription` decides which metrics a client pushes, and `instances` holds the protocol state of

@@ -5,7 +5,7 @@
 //! ten thousand.
 //!
 //! Deliberately not here: the records that store rules (`metadata`), the operations that each request needs (`api`),
-//! and authentication (`server`).
+//! and authentication (`broker/program`).
 //!
 //! Reading order: [`codes`] has Kafka's enums and [`resource`] the protected resources. [`rule`] is one rule, with its
 //! [`host`], and [`rules`] is the indexed set. [`judge`] computes the verdict, [`filter`] selects rules for

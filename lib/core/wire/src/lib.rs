@@ -6,7 +6,7 @@
 //! frame, and their arrays ([`Array`]) stay there until they are collected and charged to a [`Budget`]. Untrusted input
 //! therefore never causes a panic or an unbounded allocation.
 //!
-//! Record batches are in `records`, sockets in `server`, and the list of served APIs in `api`.
+//! Record batches are in `records`, sockets in `broker/program`, and the list of served APIs in `api`.
 //!
 //! Reading order: [`Message`] (the interface of every message); [`api`], [`frame`] and [`union`] (their framing);
 //! [`exchange`] (the client side of a connection); [`reader`], [`writer`], [`array`](mod@array) and [`budget`] (safe
