@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::http::Url;
+use crate::http::{SILENCE_MAX, TRANSFER_MAX, Url};
 
 /// Parses an `ftp://` URL, and returns it without its login. Returns `None` for other schemes.
 pub(crate) fn shown(url: &str) -> Option<Result<String>> {
@@ -15,10 +15,10 @@ pub(crate) fn shown(url: &str) -> Option<Result<String>> {
 
 /// Writes the file to `sink`, unless it is larger than `bytes_max`.
 pub(crate) fn copy(url: &str, sink: &mut impl Write, bytes_max: u64) -> Result<()> {
+    let [silence, transfer] = [SILENCE_MAX, TRANSFER_MAX].map(|limit| limit.as_secs().to_string());
     let mut curl = Command::new("curl")
         .args(["--disable", "--silent", "--show-error", "--globoff", "--proto", "=ftp", "--config", "-"])
-        // These are the limits of downloads over HTTP.
-        .args(["--connect-timeout", "90", "--speed-limit", "1", "--speed-time", "90", "--max-time", "1800"])
+        .args(["--connect-timeout", &silence, "--speed-limit", "1", "--speed-time", &silence, "--max-time", &transfer])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())

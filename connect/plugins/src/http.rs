@@ -28,9 +28,9 @@ pub(crate) use self::tls::authorities;
 pub(crate) use self::url::Url;
 
 /// How long a server may stay silent. A repository manager may first have to fetch the file itself.
-const SILENCE_MAX: Duration = Duration::from_secs(90);
+pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(90);
 /// The longest transfer of one file: 200 MB at 1 Mbit/s.
-const TRANSFER_MAX: Duration = Duration::from_secs(30 * 60);
+pub(crate) const TRANSFER_MAX: Duration = Duration::from_secs(30 * 60);
 /// Download links commonly redirect two or three times; more than this is a loop.
 const REDIRECTS_MAX: usize = 10;
 /// The pauses between attempts. Longer outages are left to Kubernetes, which restarts the container.
