@@ -20,7 +20,7 @@ pub trait Probes: Send + Sync + 'static {
     /// Returns whether the process can serve requests. It must not block.
     ///
     /// # Errors
-    /// What the process is waiting for.
+    /// If it cannot. The message names the step that the process is waiting for.
     fn readiness(&self) -> Result<(), String>;
 
     /// Returns the page of metrics, or `None` if metrics are off. It runs on a thread that may block.

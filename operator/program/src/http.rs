@@ -17,7 +17,7 @@ use crate::metrics::Metrics;
 /// The limits are enough for probes and a few scrapers.
 const SERVER: Server = Server { connections_max: 32, idle_time_max: Duration::from_secs(10), log };
 
-/// Whether the process is ready: reconciling, or on standby.
+/// The readiness of the process. It is ready while it reconciles or is on standby.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Readiness(Arc<AtomicBool>);
 

@@ -76,7 +76,7 @@ fn two_emptied_controllers_elect_the_third_once_all_run() {
     assert!(cluster.image(0).unwrap().topics.by_text("kept").is_some());
 }
 
-/// How the log of an emptied controller relates to that of a broker.
+/// The log of an emptied controller, compared with that of a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum NewLog {
     Shorter,

@@ -26,7 +26,7 @@ const RULES_MAX: usize = 1000;
 /// The most user names whose quotas one request changes. Each takes up to four records of the same batch.
 const QUOTAS_MAX: usize = RULES_MAX / 4;
 
-/// How many users of a cluster have their credentials computed concurrently. Each takes milliseconds on a thread that
+/// The most users of a cluster whose credentials are computed concurrently. Each takes milliseconds on a thread that
 /// also does DNS lookups, so the queue has to stay short.
 pub(super) const COMPUTED_MAX: usize = 4;
 

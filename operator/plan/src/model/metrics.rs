@@ -1,9 +1,9 @@
 //! The `metricsConfig` of a Kafka, as it writes it.
 
-/// How a cluster's metrics are named.
+/// The naming of a cluster's metrics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Naming {
-    /// What the resource asks for, with the path of that field.
+    /// The path of the field that selects the names, and its content.
     pub(crate) source: Option<(String, Source)>,
 }
 

@@ -14,7 +14,7 @@ use crate::rules::{Pass, Steps, roll};
 use crate::upkeep::{self, Broker, EMPTIED_KEY, Upkeep, WARNINGS_KEY};
 use crate::world::World;
 
-/// How long a pod may outlast its termination grace period. A kubelet that runs removes it within seconds.
+/// The time by which a pod may outlast its termination grace period. A kubelet that runs removes it within seconds.
 const STOPPING_MS_MAX: i64 = 300_000;
 
 /// Lists the brokers for healing, marks those that are overdue or emptied, and warns of the nodes that need a person.

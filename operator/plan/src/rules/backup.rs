@@ -34,7 +34,7 @@ const RESTORED: &str = "Restored";
 pub(crate) const RESTORE_ENDED: &str = "ottla.io/restored";
 /// The field of the status that tells a cluster that has served from a new one.
 const HAS_SERVED: &str = "operatorLastSuccessfulVersion";
-/// How long a failed Job stays, with its logs.
+/// The time for which a failed Job stays, with its logs.
 const RETRY_MS: i64 = 300_000;
 /// The number of intervals after which a successful backup no longer counts.
 const OVERDUE_INTERVALS: i64 = 3;

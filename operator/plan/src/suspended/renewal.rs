@@ -13,7 +13,7 @@ use crate::rules::certificates::{self, Certificates};
 use crate::rules::{Pass, Steps, addresses, console, founding, ownership, removal};
 use crate::{accepted, difference, parts, status};
 
-/// How long before expiry a refused cluster reports its certificates: the default of `renewalDays`.
+/// The time before expiry at which a refused cluster reports its certificates: the default of `renewalDays`.
 const NOTICE_MS: i64 = 30 * 24 * 60 * 60 * 1000;
 
 /// The certificates of a cluster, as its last accepted spec asks for them.

@@ -13,7 +13,7 @@ use super::response::Head;
 /// The controller mutation quota during one request (KIP-599).
 pub(crate) struct Mutations<'a> {
     quota: Option<Quota<'a>>,
-    /// Whether the client knows THROTTLING_QUOTA_EXCEEDED. An older client's request succeeds, and the client is muted
+    /// True if the client knows THROTTLING_QUOTA_EXCEEDED. An older client's request succeeds, and the client is muted
     /// afterwards.
     is_strict: bool,
     now: Instant,

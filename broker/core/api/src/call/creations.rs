@@ -12,7 +12,7 @@ use ottla_wire::{CreateTopicsResponse, ErrorCode};
 /// The maximum number of topics being created at once, not counting internal ones. Clients retry for the others.
 const IN_FLIGHT_MAX: usize = 2000;
 
-/// How long a failure is reported. It must exceed the heartbeat interval.
+/// The time for which a failure is reported. It must exceed the heartbeat interval.
 const KEEP_FOR: Duration = Duration::from_secs(60);
 /// The limits on remembered failures, for about 2 MB. Further failures are retried, but not explained.
 const FAILURES_MAX: usize = 2000;

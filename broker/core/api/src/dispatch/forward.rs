@@ -11,10 +11,10 @@ use super::controller::decide_here;
 use crate::call::{Answer, Apis, Close, Context, DescriptorOf, OwnedContext};
 use crate::handlers::envelope::{unwrap_response, wrap};
 
-/// How long a broker waits before it retries.
+/// The pause before a broker retries.
 const BACKOFF: Duration = Duration::from_millis(50);
 
-/// How long a broker still waits for a controller that has lost its leadership. One that is alive answers well within
+/// The longest wait for a controller that has lost its leadership. One that is alive answers well within
 /// this time, so its request is not repeated; one that is frozen or cut off never does.
 const DEPOSED_GRACE: Duration = Duration::from_secs(1);
 

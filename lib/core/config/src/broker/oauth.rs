@@ -48,7 +48,7 @@ pub enum Method {
     Jwks(JwksConfig),
     /// By asking the provider (RFC 7662).
     Introspection(IntrospectionConfig),
-    /// Not at all: clients write their own tokens, as in Kafka's set-up for development.
+    /// No signature is checked. Clients write their own tokens, as in Kafka's set-up for development.
     Unsigned(ScopeRule),
 }
 

@@ -43,11 +43,11 @@ impl Default for State {
     }
 }
 
-/// How the messages of a mechanism are exchanged.
+/// The framing of a mechanism's messages.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Exchange {
     pub(super) mechanism: SaslMechanism,
-    /// Whether messages are sent without Kafka request headers, as they are after SaslHandshake version 0.
+    /// True if messages are sent without Kafka request headers, as they are after SaslHandshake version 0.
     pub(super) is_bare: bool,
 }
 
