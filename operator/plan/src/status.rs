@@ -212,18 +212,18 @@ fn updating_certificates(report: &Report<'_>) -> Option<Value> {
 /// Returns the condition for a planned restart that begins now, or whose pod is not back yet. After [`RESTART_MS_MAX`]
 /// the restart counts as an ordinary outage.
 fn restarting(report: &Report<'_>) -> Option<Value> {
-    let begins = report.actions.iter().find_map(|action| match action {
-        Action::RestartPod { pod, reasons, .. } => Some((pod, reasons)),
+    let begins = report.actions.iter().filter_map(|action| match action {
+        Action::RestartPod { pod, reasons, .. } => Some((pod.as_str(), reasons)),
         _ => None,
     });
-    if let Some((pod, reasons)) = begins {
+    let (pods, reasons): (Vec<_>, Vec<_>) = begins.unzip();
+    let reasons = BTreeSet::from_iter(reasons.into_iter().flatten());
+    if let Some(reason) = reasons.first() {
         let why = reasons.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
-        let reason = reasons.first().map_or("", |reason| reason.name());
-        return Some(condition::holding(RESTARTING, reason, &format!("{pod}: {why}")));
+        return Some(condition::holding(RESTARTING, reason.name(), &format!("{}: {why}", pods.join(", "))));
     }
     let last = Status::of(&report.kafka.status).condition(RESTARTING)?;
-    let is_awaited =
-        report.waits.iter().any(|wait| wait.is_outage() && wait.pod() == last.message().and_then(restarted_pod));
+    let is_awaited = report.waits.iter().any(|wait| wait.is_outage() && names_pod(last.message(), wait.pod()));
     let is_late = restart_deadline(&report.kafka.status).is_none_or(|deadline| deadline <= report.now);
     (is_awaited && !is_late).then(|| last.to_value())
 }
@@ -251,9 +251,10 @@ pub(crate) fn restart_deadline(status: &Value) -> Option<Timestamp> {
     Some(Timestamp(Status::of(status).since(RESTARTING)?.0 + RESTART_MS_MAX))
 }
 
-/// Returns the pod that the message of a [`RESTARTING`] condition names.
-fn restarted_pod(message: &str) -> Option<&str> {
-    message.split(':').next()
+/// Returns whether the message of a [`RESTARTING`] condition names a pod.
+fn names_pod(message: Option<&str>, pod: Option<&str>) -> bool {
+    let pods = message.and_then(|message| message.split(':').next());
+    pods.is_some_and(|pods| pods.split(", ").any(|named| Some(named) == pod))
 }
 
 /// Builds the statuses of the pools, by name.
@@ -344,9 +345,8 @@ fn trouble(report: &Report<'_>) -> Option<Trouble> {
     let old = &report.kafka.status;
     let is_serving = Status::of(old).holds("Ready") || (was_serving(old) && report.are_nodes_up);
     let restarting = restarting(report);
-    let is_planned = |wait: &Wait| {
-        restarting.as_ref().is_some_and(|new| wait.pod() == new["message"].as_str().and_then(restarted_pod))
-    };
+    let is_planned =
+        |wait: &Wait| restarting.as_ref().is_some_and(|new| names_pod(new["message"].as_str(), wait.pod()));
     // A serving cluster stays ready during changes. A new cluster becomes ready only when it is complete.
     let is_ready = match is_serving {
         true => !report.waits.iter().any(|wait| wait.is_outage() && !is_planned(wait) && !is_of_joining(report, wait)),

@@ -47,8 +47,8 @@ pub struct Upkeep {
     /// True while the operator restarts a node, or lets one settle before the next. A dead node or a restart that waits
     /// for replicas is not a roll.
     pub is_rolling: bool,
-    /// The broker that the operator is restarting.
-    pub restarting: Option<NodeId>,
+    /// The brokers that the operator is restarting.
+    pub restarting: BTreeSet<NodeId>,
     /// The partition that the next restart waits for, because it has no replica to spare.
     pub awaited_partition: Option<String>,
     /// Whether the cluster has been ready at least once.

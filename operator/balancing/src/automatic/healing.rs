@@ -93,8 +93,8 @@ fn note_restarted(inputs: &Inputs<'_>, memory: &mut Memory) {
     // A roll also restarts a pod that has long been down, and is not the cause then.
     let was_up =
         |id: &NodeId| memory.since(&format!("broker/{id}")).is_none_or(|since| now.0 - RESTART_NOTICE_MS < since);
-    let restarting = upkeep.restarting.filter(was_up);
-    memory.restarted.extend(restarting.map(|id| id.0));
+    let restarting = Vec::from_iter(upkeep.restarting.iter().copied().filter(was_up));
+    memory.restarted.extend(restarting.iter().map(|id| id.0));
 }
 
 fn lost_brokers(

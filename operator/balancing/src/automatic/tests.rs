@@ -197,10 +197,10 @@ fn neither_an_outage_nor_a_restart_by_the_operator_is_a_loss() {
     assert_eq!(cluster.wait(1), [LOST]);
 
     let mut cluster = Cluster::new(4);
-    (cluster.upkeep.is_rolling, cluster.upkeep.restarting) = (true, Some(NodeId(1)));
+    (cluster.upkeep.is_rolling, cluster.upkeep.restarting) = (true, [NodeId(1)].into());
     cluster.set_up(1, false);
     cluster.wait(5);
-    (cluster.upkeep.is_rolling, cluster.upkeep.restarting) = (false, None);
+    (cluster.upkeep.is_rolling, cluster.upkeep.restarting) = (false, [].into());
     cluster.restart_operator();
     assert_eq!(cluster.wait(180), NONE);
     assert!(cluster.warnings().starts_with("broker 1 has not come back from its restart"));

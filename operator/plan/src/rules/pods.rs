@@ -38,7 +38,8 @@ pub(crate) fn decide(
         pass.world.pod(&founding.founder).is_some_and(|pod| Some(pod.uid()) == founding.outdated.as_deref());
     let outdated = is_outdated.then(|| founding.founder.clone());
     restarts.extend(outdated.clone());
-    let causes = roll::Inputs { pending, restarts, occupied: emptying.occupied, new_keys, outdated };
+    let is_by_rack = roll::rack::is_requested(pass, cluster, findings);
+    let causes = roll::Inputs { pending, restarts, occupied: emptying.occupied, new_keys, outdated, is_by_rack };
     let (restart_at, rolling) = roll::decide(pass, cluster, inputs.objects, inputs.upkeep, &causes);
     let mut steps = Steps::from_iter([
         relabel::decide(pass, cluster),
@@ -51,9 +52,9 @@ pub(crate) fn decide(
         configuring,
     ]);
     // A pod that restarts gets all of these changes at its next start.
-    let restarted =
-        rolling.actions.iter().find(|action| matches!(action, Action::RestartPod { .. })).map(Action::target);
-    steps.actions.retain(|action| Some(action.target()) != restarted);
+    let restarts = rolling.actions.iter().filter(|action| matches!(action, Action::RestartPod { .. }));
+    let restarted: BTreeSet<ObjectKey> = restarts.map(Action::target).collect();
+    steps.actions.retain(|action| !restarted.contains(&action.target()));
     steps.append(rolling);
     steps.waits.extend(loading.waits);
     (restart_at, steps)

@@ -1,10 +1,11 @@
 //! Rolling restarts: which pods need a restart and why, and whether one may be restarted now.
 //!
-//! Takes the validated cluster and the world, and returns at most one restart, or else the conditions to wait for. The
-//! StatefulSets use `OnDelete`, so a pod gets the current template only after it is deleted.
+//! Takes the validated cluster and the world, and returns the restart of one pod or one rack, or else the conditions to
+//! wait for. The StatefulSets use `OnDelete`, so a pod gets the current template only after it is deleted.
 
 mod controllers;
 mod crashes;
+pub(crate) mod rack;
 pub(crate) mod spare;
 
 use core::fmt;
@@ -15,6 +16,7 @@ use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::Value;
 
+pub use self::rack::RESTART_BY;
 use crate::model::{Cluster, Node, Pool};
 use crate::plan::{Action, Wait};
 use crate::progress::needs;
@@ -95,6 +97,8 @@ pub(crate) struct Inputs {
     pub(crate) new_keys: BTreeMap<String, RestartReason>,
     /// The founder's pod, if it is waiting to join a cluster that does not exist.
     pub(crate) outdated: Option<String>,
+    /// Whether the brokers of a rack may restart together.
+    pub(crate) is_by_rack: bool,
 }
 
 /// How long a running but unready pod is left alone: it may be recovering its logs, or only appear to be down. This is
@@ -107,6 +111,12 @@ struct Due<'a> {
     node: &'a Node,
     pod: Pod<'a>,
     reasons: Vec<RestartReason>,
+}
+
+impl Due<'_> {
+    fn restart(&self) -> Action {
+        Action::RestartPod { pod: self.node.pod.clone(), uid: self.pod.uid().to_owned(), reasons: self.reasons.clone() }
+    }
 }
 
 /// Decides the next restart. A pool is skipped if its StatefulSet or one of its dependencies is in `pending`, because
@@ -129,8 +139,8 @@ pub(crate) fn decide(
         }
     }
     roll.waits.retain(|wait| !wait.pod().is_some_and(|pod| upkeep.is_emptied(pod)));
-    // One at a time. Nodes that are down come first, because restarting them costs no availability. Controllers come
-    // before the brokers that depend on them, and the active controller is the last of them.
+    // Nodes that are down come first, because restarting them costs no availability. Controllers come before the
+    // brokers that depend on them, and the active controller is the last of them.
     let active = active_controller(cluster, &due, inquiry);
     let is_active = |due: &Due<'_>| Some(due.node.id) == active;
     due.sort_by_key(|due| (due.pod.is_ready(), !due.pool.is_controller, is_active(due), due.node.id));
@@ -140,7 +150,7 @@ pub(crate) fn decide(
         (restart_at, roll)
     };
     let mut reason_to_wait = None;
-    for next in due {
+    for next in &due {
         let is_running =
             !next.pod.is_ready() && !next.pod.is_stuck() && inputs.outdated.as_deref() != Some(next.node.pod.as_str());
         if let Some(again_at) = idle_since.map(|since| Timestamp(since.0 + RECOVERY_MS)).filter(|_| is_running)
@@ -151,12 +161,12 @@ pub(crate) fn decide(
         }
         let mut waits = roll.waits.clone();
         waits.retain(|wait| !(next.pool.is_controller && controllers::may_cause(cluster, wait, world, now)));
-        let is_available = spare::check_availability(cluster, &next, is_running, &waits, inquiry);
+        let is_available = spare::check_availability(cluster, next, is_running, &waits, inquiry);
         let check_copies = |()| match next.reasons.contains(&RestartReason::VolumeEmpty) {
             true => new_disks::check_dispensable(cluster, next.pool, next.node, inquiry),
             false => new_disks::check_copies(cluster, next.pool, next.node, next.pod, inquiry),
         };
-        let check_settled = |()| spare::check_settled(pass, cluster, &next);
+        let check_settled = |()| spare::check_settled(pass, cluster, next);
         match is_available.and_then(check_copies).and_then(check_settled) {
             Ok(()) => {
                 if new_disks::are_requested(next.pod) {
@@ -168,8 +178,9 @@ pub(crate) fn decide(
                 }
                 // The reason for the restart may be what keeps the pod from being ready, so do not wait for that.
                 roll.waits.retain(|wait| !matches!(wait, Wait::PodReady(name, _) if *name == next.node.pod));
-                let (pod, uid) = (next.node.pod.clone(), next.pod.uid().to_owned());
-                roll.actions.push(Action::RestartPod { pod, uid, reasons: next.reasons });
+                let group = inputs.is_by_rack.then(|| rack::group(pass, cluster, objects, next, &due)).flatten();
+                let group = group.unwrap_or_else(|| [next.node.id].into());
+                roll.actions.extend(due.iter().filter(|due| group.contains(&due.node.id)).map(Due::restart));
                 return finish(roll);
             }
             Err(wait) => reason_to_wait = reason_to_wait.or(wait),
@@ -300,6 +311,14 @@ fn idle_since(cluster: &Cluster, world: &World) -> Option<Timestamp> {
 pub(crate) fn cannot_start(pod: Pod<'_>, now: Timestamp) -> bool {
     let may_be_starting = matches!(pod.why_not_ready().as_str(), "PodInitializing" | "ContainerCreating");
     pod.is_stuck() && !(may_be_starting && now.0 < pod.ready_since().0 + RECOVERY_MS)
+}
+
+/// Returns whether a pod was created from one of the wanted templates.
+pub(crate) fn is_current(pod: Pod<'_>, objects: &[Object]) -> bool {
+    let sets = objects.iter().filter(|object| object.key.kind == ObjectKind::StatefulSet);
+    let mut templates = sets.map(|set| StatefulSet::of(&set.body).template());
+    let marks = [names::REVISION, names::CONFIGURATION_HASH];
+    templates.any(|template| marks.iter().all(|key| template.annotation(key) == pod.annotation(key)))
 }
 
 /// Returns why a pod must be restarted, given the wanted StatefulSet.

@@ -4,7 +4,7 @@ use ottla_model::time::text_of;
 use ottla_model::view::{Condition, Status};
 use serde_json::{Value, json};
 
-use super::{RESTARTING, restarted_pod};
+use super::{RESTARTING, names_pod};
 use crate::plan::Wait;
 use crate::rules::Pass;
 use crate::rules::roll::RestartReason;
@@ -18,9 +18,10 @@ pub(crate) fn with_upkeep(pass: &Pass<'_>, mut status: Value, mut upkeep: Upkeep
         .find_map(|wait| if let Wait::InSync(_, partition) = wait { Some(partition.clone()) } else { None });
     let restart = Status::of(&status).condition(RESTARTING);
     let restart = restart.filter(|condition| condition.reason() != RestartReason::VolumeLost.name());
-    let pod = restart.and_then(Condition::message).and_then(restarted_pod);
+    let message = restart.and_then(Condition::message);
     upkeep.is_rolling = restart.is_some() || waits.iter().any(|wait| matches!(wait, Wait::Settling(..)));
-    upkeep.restarting = upkeep.brokers.iter().find(|(_, broker)| Some(broker.pod.as_str()) == pod).map(|(id, _)| *id);
+    let restarting = upkeep.brokers.iter().filter(|(_, broker)| names_pod(message, Some(&broker.pod)));
+    upkeep.restarting = restarting.map(|(id, _)| *id).collect();
     upkeep.has_been_ready = Status::of(&status).has_been_ready();
     let before = status.as_object_mut().and_then(|status| status.remove("autoRebalance"));
     if !upkeep.modes.is_empty() {

@@ -19,10 +19,10 @@ fn a_broker_without_replicas_is_awaited_for_its_grace_period_and_then_reported_a
     cluster.wait(1);
     assert_eq!(emptied(&cluster), None);
 
-    (cluster.upkeep.restarting, cluster.upkeep.healing) = (Some(NodeId(1)), Healing::Off);
+    (cluster.upkeep.restarting, cluster.upkeep.healing) = ([NodeId(1)].into(), Healing::Off);
     cluster.set_up(1, false);
     cluster.wait(1);
-    cluster.upkeep.restarting = None;
+    cluster.upkeep.restarting.clear();
     cluster.wait(120);
     assert_eq!(emptied(&cluster), None, "the change that has restarted it would break the next broker too");
 }
