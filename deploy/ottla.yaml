@@ -389,6 +389,8 @@ spec:
               value: "true"
             - name: STRIMZI_POD_DISRUPTION_BUDGET_GENERATION
               value: "true"
+            - name: OTTLA_CLUSTER_RELEASE
+              value: follow
             - name: OTTLA_SETTLING_SECONDS
               value: "35"
             - name: KUBERNETES_SERVICE_DNS_DOMAIN

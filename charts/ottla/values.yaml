@@ -133,6 +133,9 @@ operationTimeoutMs: 300000
 # How long a new pod must have been ready before the next one is restarted or evicted: longer than DNS caches and load balancers
 # take to find it. The annotation ottla.io/settling-seconds overrides it for one Kafka.
 settlingSeconds: 35
+# follow upgrades each Kafka together with the operator. hold keeps it at its release until its annotation ottla.io/release names
+# another.
+clusterRelease: follow
 kubernetesServiceDnsDomain: cluster.local
 # A regular expression for label keys that are not copied from a custom resource to its objects.
 labelsExclusionPattern: ""

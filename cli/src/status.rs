@@ -1,6 +1,8 @@
 //! `ottla status`: prints the advice about a cluster. For local clusters, it also prints kubectl-style tables of their
 //! resources, with errors and warnings.
 
+mod kubernetes;
+
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -29,17 +31,23 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Options of `ottla status`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
+    /// List the clusters on Kubernetes and their pending upgrades, with kubectl [default: in all namespaces].
+    #[arg(long, value_name = "NAMESPACE", conflicts_with = "cluster")]
+    kubernetes: Option<Option<String>>,
     #[command(flatten)]
     target: Target,
     #[command(flatten)]
     output: Output,
 }
 
-/// Prints the status of the cluster at an address, or of the clusters in a folder.
+/// Prints the status of the cluster at an address, or of the clusters in a folder or on Kubernetes.
 ///
 /// # Errors
-/// If no broker at the address answers, or no cluster was ever started in the folder.
-pub(crate) fn run(state: &Path, Arguments { target, output }: &Arguments) -> Result<()> {
+/// If no broker at the address answers, no cluster was ever started in the folder, or kubectl fails.
+pub(crate) fn run(state: &Path, Arguments { kubernetes, target, output }: &Arguments) -> Result<()> {
+    if let Some(namespace) = kubernetes {
+        return kubernetes::run(namespace.as_deref(), *output);
+    }
     if target.is_explicit() {
         output.report(&inspect_cluster(&observe(target.connection(state, "")?)?, now()));
         return Ok(());

@@ -128,6 +128,10 @@ spec:
               value: {{ .Values.generateNetworkPolicy | quote }}
             - name: STRIMZI_POD_DISRUPTION_BUDGET_GENERATION
               value: {{ .Values.generatePodDisruptionBudget | quote }}
+            {{- with .Values.clusterRelease }}
+            - name: OTTLA_CLUSTER_RELEASE
+              value: {{ . }}
+            {{- end }}
             {{- if not (kindIs "invalid" .Values.settlingSeconds) }}
             - name: OTTLA_SETTLING_SECONDS
               value: {{ int64 .Values.settlingSeconds | quote }}

@@ -15,6 +15,8 @@ pub fn conditions(status: &Value) -> Vec<Seen<Condition>> {
         let progress = match one.kind() {
             "NotReady" if status.holds(STALLED) => Progress::Blocked,
             "RestartPending" if one.reason() == "Settling" => Progress::Working,
+            "UpgradePending" if one.reason() == "CheckFailed" => Progress::Blocked,
+            "UpgradePending" if matches!(one.reason(), "Upgrading" | "Checking") => Progress::Working,
             "NotReady" | "RestartPending" => Progress::Waiting,
             "Restarting" | "Scaling" | "UpdatingCertificates" => Progress::Working,
             _ => return None,

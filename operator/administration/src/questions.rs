@@ -64,7 +64,12 @@ async fn assignments(access: &Access) -> Result<Assignments, ClientError> {
     let mut admin = connect_for_plan(access).await?;
     let (topics, moving) = topics_and_moves(&mut admin).await?;
     let moving = moving.into_iter().map(|(topic, number)| format!("{topic}-{number}")).collect();
-    Ok(Assignments { partitions: observed_partitions(&mut admin, &topics).await?, moving })
+    let mut leaderless = BTreeSet::new();
+    for topic in &topics {
+        let found = topic.partitions.iter().enumerate().filter(|(_, partition)| partition.leader == NodeId::NONE);
+        leaderless.extend(found.map(|(number, _)| format!("{}-{number}", topic.name)));
+    }
+    Ok(Assignments { partitions: observed_partitions(&mut admin, &topics).await?, moving, leaderless })
 }
 
 /// Returns all topics, and the partitions that may have been moving when they were described. A move can end or begin between two

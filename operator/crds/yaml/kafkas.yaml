@@ -3333,7 +3333,7 @@ spec:
                     type: string
                 type: object
               maintenanceTimeWindows:
-                description: 'when certificates are renewed and optional healing runs: Quartz cron expressions in UTC'
+                description: 'when certificates are renewed, optional healing runs and, on request, nodes are upgraded: Quartz cron expressions in UTC'
                 items:
                   type: string
                 type: array
@@ -3721,6 +3721,9 @@ spec:
                 items:
                   type: integer
                 type: array
+              release:
+                description: the release of Ottla that the nodes run; it changes when an upgrade has ended
+                type: string
             type: object
         type: object
     served: true
@@ -6887,6 +6890,8 @@ spec:
                 items:
                   type: integer
                 type: array
+              release:
+                type: string
             type: object
         type: object
     served: true
@@ -10053,6 +10058,8 @@ spec:
                 items:
                   type: integer
                 type: array
+              release:
+                type: string
             type: object
         type: object
     served: true
@@ -13219,6 +13226,8 @@ spec:
                 items:
                   type: integer
                 type: array
+              release:
+                type: string
             type: object
         type: object
     served: true

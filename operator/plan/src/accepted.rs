@@ -64,6 +64,6 @@ pub(crate) fn recall(kafka: &Kafka, inquiry: &Inquiry<'_>) -> Option<(Kafka, Vec
 /// Returns the resource as it was last accepted, with the result of validating it again.
 pub(crate) fn revalidate(pass: &Pass<'_>) -> Option<(Kafka, Spec, Findings)> {
     let (accepted, pools) = recall(pass.kafka, pass.inquiry)?;
-    let (spec, findings) = validate::validate(&accepted, &Vec::from_iter(&pools), pass.world, pass.settings);
+    let (spec, findings) = validate::validate(&Pass { kafka: &accepted, pools: &Vec::from_iter(&pools), ..*pass });
     Some((accepted, spec?, findings))
 }

@@ -36,7 +36,7 @@ pub(crate) fn plan_own(pass: &Pass<'_>) -> Plan {
     if let Some(plan) = hibernation::plan(pass) {
         return plan;
     }
-    let (spec, mut findings) = validate::validate(pass.kafka, pass.pools, pass.world, pass.settings);
+    let (spec, mut findings) = validate::validate(pass);
     hibernation::inspect(pass, &mut findings);
     backup::inspect(pass, &mut findings);
     // The rules run even after a refusal, so that all errors are reported at once.

@@ -8,6 +8,7 @@
 //! - [`kafka`] chooses the part that plans for a cluster: [`adoption`], [`hibernation`], `suspended` or `running`.
 //! - [`validate`] reads the resources into the [`model`]. `layout`, `outdated` and [`image`] interpret those that were
 //!   written for ZooKeeper, Kafka 3 or Strimzi's images.
+//! - [`release`] chooses the release that the nodes run, and lists how older ones differ.
 //! - `running` is the whole pipeline on one page. It calls the [`rules`].
 //! - `render`, [`parts`], [`surroundings`] and [`inspect`] build and check the objects, and [`difference`] compares
 //!   them with the [`world`].
@@ -51,6 +52,7 @@ pub mod progress;
 pub mod question;
 pub mod quotas;
 pub mod recovery;
+pub mod release;
 mod render;
 pub mod rules;
 mod running;

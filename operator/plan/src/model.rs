@@ -61,6 +61,8 @@ pub(crate) struct Spec {
     pub(crate) default_quotas: crate::quotas::Quotas,
     /// The web console's part, if it is enabled.
     pub(crate) console: Option<Console>,
+    /// The release that its nodes run.
+    pub(crate) release: crate::release::Choice,
     /// The image of every pod.
     pub(crate) image: String,
     /// The user's templates for cluster-wide objects.

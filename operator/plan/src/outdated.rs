@@ -9,6 +9,8 @@ use ottla_config::bounds::Bounds;
 use ottla_config::catalogue;
 use ottla_config::key::Key;
 
+use crate::release::{Change, Release};
+
 type Config = BTreeMap<String, String>;
 
 /// The keys that were converted, each with the text for its warning.
@@ -57,8 +59,11 @@ pub(crate) fn convert_topic(config: &mut Config) -> Conversions {
 
 /// Converts the settings of brokers. Removed keys stay, because brokers ignore them with a warning of their own. So
 /// does Kafka 4, and a manifest that `is_for_kafka_4` gets no successors for them.
-pub(crate) fn convert_broker(config: &mut Config, is_for_kafka_4: bool) -> Conversions {
+pub(crate) fn convert_broker(config: &mut Config, is_for_kafka_4: bool, release: &Release) -> Conversions {
     let mut conversions = Conversions::new();
+    if !release.has(Change::ConvertedSettings) {
+        return conversions;
+    }
     if !is_for_kafka_4 {
         conversions.extend(split_timestamp_limit("log.", config));
     }

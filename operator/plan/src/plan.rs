@@ -266,6 +266,8 @@ pub enum Wait {
     Loaded(String, Option<String>),
     /// cert-manager has not issued a certificate for a pod or for the operator. Includes any known reason.
     Issued(String, String),
+    /// An upgrade cannot go on. The text says why.
+    Upgrade(String),
     /// The Job that builds an image with plugins has not finished. Includes any known reason.
     Build(String, String),
     /// The workers of Kafka Connect start once all earlier ones have stopped, for the given reason.
@@ -288,6 +290,7 @@ impl Wait {
             Wait::StatefulSetObserved(_)
             | Wait::Gone(_)
             | Wait::Issued(..)
+            | Wait::Upgrade(_)
             | Wait::Build(..)
             | Wait::WorkersStopped(_) => None,
         }
@@ -311,6 +314,7 @@ impl Wait {
             | Wait::Disks(..)
             | Wait::Loaded(..)
             | Wait::Issued(..)
+            | Wait::Upgrade(_)
             | Wait::Build(..)
             | Wait::Brokers(..) => false,
         }

@@ -161,6 +161,8 @@ pub struct Assignments {
     pub partitions: Vec<ObservedPartition>,
     /// The names of those that were being reassigned just before or just after they were described.
     pub moving: BTreeSet<String>,
+    /// The names of those that have no leader.
+    pub leaderless: BTreeSet<String>,
 }
 
 /// The nodes of a cluster as the brokers see them.

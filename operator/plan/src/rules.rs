@@ -18,7 +18,7 @@
 //! | healing and rebalances | `absences`, [`lost_disks`], `capacities` |
 //! | access for clients | `addresses`, `hosts`, `certificates`, `guards`, `default_quotas`, [`console`] |
 //! | changes without a restart | `pods`, `reconfigure`, [`relabel`], [`racks`], [`logging`], [`metrics`] |
-//! | restarts and drains | [`roll`], `evictions`, [`settling`], `upgrade` |
+//! | restarts and drains | [`roll`], `evictions`, [`settling`], [`upgrade`] |
 //! | other objects | [`backup`], `controllers`, `pruning` |
 //! | refusals and warnings | `checks`, `ownership`, `pool_size`, `tiered`, `failure_domains`, `services`, `metadata_version` |
 
@@ -58,7 +58,7 @@ pub mod roll;
 pub(crate) mod services;
 pub mod settling;
 pub(crate) mod tiered;
-pub(crate) mod upgrade;
+pub mod upgrade;
 
 use std::collections::BTreeSet;
 

@@ -8,6 +8,7 @@ use crate::recovery::record;
 use crate::rules::certificates::{self, Certificates};
 use crate::rules::evictions::{self, Evictions};
 use crate::rules::logging::{self, OperatorLevels};
+use crate::rules::upgrade::{self, Upgrading};
 use crate::rules::{
     Pass, Steps, absences, addresses, backup, capacities, checks, console, controllers, default_quotas, founding,
     guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning, removal, remove_volume, roll,
@@ -21,6 +22,7 @@ pub(crate) struct Decided {
     pub(crate) cluster: Cluster,
     pub(crate) upkeep: Upkeep,
     pub(crate) evictions: Evictions,
+    pub(crate) upgrading: Upgrading,
     restore: Restore,
 }
 
@@ -46,6 +48,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     let records = render::Records { copies, may_have_default_quotas, console_user: console.record, restore };
     let mut objects = render::objects(pass, &cluster, &certificates, &budget, &records);
     objects.extend(console.secret);
+    let (objects, upgrading, checking) = upgrade::decide(pass, &cluster, &upkeep, objects, findings);
     checks::inspect(pass, &cluster, &objects, findings);
     let (objects, applying) = guards::decide(pass, &cluster, objects);
 
@@ -56,9 +59,16 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     steps.append(pruning::decide(pass, &cluster, &objects, &steps));
     steps.append(roll::propagate_requests(pass, &cluster));
     steps.append(services::decide(pass, &cluster, findings));
-    let inputs = pods::Inputs { objects: &objects, certificates: &certificates, upkeep: &upkeep, earlier: &steps };
+    let inputs = pods::Inputs {
+        objects: &objects,
+        certificates: &certificates,
+        upkeep: &upkeep,
+        upgrading: &upgrading,
+        earlier: &steps,
+    };
     let (restart_at, rolling) = pods::decide(pass, &cluster, &inputs, emptying, findings);
     steps.append(rolling);
+    steps.append(checking);
     steps.append(replacing.unless_restarting(&steps.actions));
     // Labels go before all else, because a setting that a broker refuses holds back the later steps on its pod. Quotas
     // and users go last, so that they hold back no restart.
@@ -72,7 +82,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     let (issued, console) = (certificates.issued, console.publishing);
     let mut plan = Plan { objects, nodes, issued, restart_at, log_levels, balancing, console, ..Plan::default() };
     plan.append(steps);
-    (Decided { cluster, upkeep, evictions: budget.evictions, restore }, plan)
+    (Decided { cluster, upkeep, evictions: budget.evictions, upgrading, restore }, plan)
 }
 
 /// Completes a cluster whose nodes and addresses are known: decides its certificates and its configuration.

@@ -38,6 +38,8 @@ pub struct Settings {
     pub operator_labels: BTreeMap<String, String>,
     /// The version that is recorded after a successful reconciliation.
     pub operator_version: String,
+    /// Whether clusters stay at their release unless an annotation says otherwise.
+    pub holds_clusters: bool,
     /// The domain of the cluster's services.
     pub service_domain: String,
     /// Whether the platform assigns users and groups to pods and refuses others, as OpenShift does.
@@ -94,6 +96,7 @@ impl Default for Settings {
             operator_namespace: "ottla".to_owned(),
             operator_labels: BTreeMap::from([("app.kubernetes.io/name".to_owned(), "ottla-operator".to_owned())]),
             operator_version: env!("CARGO_PKG_VERSION").to_owned(),
+            holds_clusters: false,
             service_domain: "cluster.local".to_owned(),
             assigned_users: false,
             network_policies: true,

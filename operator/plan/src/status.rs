@@ -26,6 +26,7 @@ use crate::model::Cluster;
 use crate::plan::{Action, Plan, Wait};
 use crate::progress::Failure;
 use crate::rules::evictions::Evictions;
+use crate::rules::upgrade::Upgrading;
 use crate::rules::{Pass, metadata_version};
 use crate::running::Decided;
 use crate::world::World;
@@ -48,6 +49,8 @@ struct Report<'a> {
     cluster: Option<&'a Cluster>,
     /// The evictions that it allows.
     evictions: Option<&'a Evictions>,
+    /// The state of its upgrade.
+    upgrading: Option<&'a Upgrading>,
     /// The refusals and warnings.
     findings: &'a Findings,
     /// The plan's actions, except for those that follow the state of the nodes in the disruption budget.
@@ -79,6 +82,7 @@ pub(crate) fn report(pass: &Pass<'_>, decided: Option<&Decided>, plan: Plan, mut
         kafka,
         cluster,
         evictions: decided.map(|decided| &decided.evictions),
+        upgrading: decided.map(|decided| &decided.upgrading),
         findings: &findings,
         actions: plan.actions.iter().filter(|action| !action.is_for_budget()).collect(),
         waits: &plan.waits,
@@ -105,6 +109,7 @@ fn of_kafka(report: &Report<'_>) -> Value {
     let mut conditions = condition::readiness(trouble);
     conditions.extend(restarting(report));
     conditions.extend(postponed(report));
+    conditions.extend(report.upgrading.and_then(|upgrading| upgrading.condition.clone()));
     conditions.extend(scaling(report));
     conditions.extend(report.evictions.and_then(|evictions| evictions.condition(old, report.now)));
     conditions.extend(updating_certificates(report).filter(|_| is_ready));
@@ -347,16 +352,18 @@ fn trouble(report: &Report<'_>) -> Option<Trouble> {
     let restarting = restarting(report);
     let is_planned =
         |wait: &Wait| restarting.as_ref().is_some_and(|new| names_pod(new["message"].as_str(), wait.pod()));
+    // An upgrade may pause for days, and has a condition of its own.
+    let waits = Vec::from_iter(report.waits.iter().filter(|wait| !matches!(wait, Wait::Upgrade(_))));
     // A serving cluster stays ready during changes. A new cluster becomes ready only when it is complete.
     let is_ready = match is_serving {
-        true => !report.waits.iter().any(|wait| wait.is_outage() && !is_planned(wait) && !is_of_joining(report, wait)),
-        false => report.waits.is_empty() && report.actions.iter().all(|action| action.target().kind.is_optional()),
+        true => !waits.iter().any(|wait| wait.is_outage() && !is_planned(wait) && !is_of_joining(report, wait)),
+        false => waits.is_empty() && report.actions.iter().all(|action| action.target().kind.is_optional()),
     };
     if is_ready {
         return None;
     }
     let has_been_ready = Status::of(&report.kafka.status).has_been_ready();
-    let waits: Vec<String> = report.waits.iter().map(ToString::to_string).collect();
+    let waits: Vec<String> = waits.iter().map(ToString::to_string).collect();
     let (reason, what) = match has_been_ready {
         true if hibernation::is_in_phase(old) => (WAKING, "is waking"),
         true => ("Updating", "is being updated"),

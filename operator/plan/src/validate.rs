@@ -51,7 +51,8 @@ pub(crate) use users::read as users;
 use crate::accepted;
 use crate::image::Image;
 use crate::model::{Draft, Listener, Spec, TopicController};
-use crate::rules::{founding, metadata_version, ownership};
+use crate::release::{self, Release};
+use crate::rules::{Pass, founding, metadata_version, ownership};
 use crate::settings::{Settings, WATCHED_NAMESPACES};
 use crate::world::World;
 
@@ -66,12 +67,8 @@ pub(crate) const METADATA_VERSION: &str = "4.4";
 ///
 /// A spec may be returned despite refusals, so that later checks can report further errors. It must not be acted on
 /// then.
-pub(crate) fn validate(
-    kafka: &Kafka,
-    pools: &[&KafkaNodePool],
-    world: &World,
-    settings: &Settings,
-) -> (Option<Spec>, Findings) {
+pub(crate) fn validate(pass: &Pass<'_>) -> (Option<Spec>, Findings) {
+    let Pass { kafka, pools, world, settings, .. } = *pass;
     let mut findings = Findings::default();
     check_schema(kafka, Kind::Kafka, &Subject::Kafka, &mut findings);
     for pool in pools {
@@ -81,7 +78,7 @@ pub(crate) fn validate(
         return (None, findings);
     }
     let document = Document::new("spec", &kafka.spec);
-    let mut spec = read(kafka, pools, &document.place(), world, settings, &mut findings);
+    let mut spec = read(pass, &document.place(), &mut findings);
     // If reading ended early, unread fields mean nothing.
     if let Some(spec) = &mut spec {
         crate::adoption::keep_user(&mut spec.draft.pools, world, settings);
@@ -161,14 +158,8 @@ fn is_about_access(kind: Kind, path: &Path, nearest: Option<&str>) -> bool {
     }
 }
 
-fn read(
-    kafka: &Kafka,
-    pools: &[&KafkaNodePool],
-    spec: &Place<'_>,
-    world: &World,
-    settings: &Settings,
-    findings: &mut Findings,
-) -> Option<Spec> {
+fn read(pass: &Pass<'_>, spec: &Place<'_>, findings: &mut Findings) -> Option<Spec> {
+    let Pass { kafka, pools, world, settings, .. } = *pass;
     let (name, part) = (kafka.name().to_owned(), kafka_part(spec, findings)?);
     let template = part.field("template").enter();
     nodes::check(kafka, pools, &part, findings).then_some(())?;
@@ -179,7 +170,9 @@ fn read(
     founding::await_withdrawal(kafka, &mut pools, world);
     let mut listeners = listeners::read(&part, &pools, world, findings);
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
-    let config = shared_config(&name, spec, broker_count, &mut listeners, world, findings);
+    let maintenance = authority::maintenance(&spec.field("maintenanceTimeWindows"), findings);
+    let release = release::read(pass, &pools, &maintenance, findings);
+    let config = shared_config(&name, spec, &release.wanted, broker_count, &mut listeners, world, findings);
     check_versions(kafka, &part, world, findings);
     Some(Spec {
         namespace: kafka.namespace().to_owned(),
@@ -192,7 +185,8 @@ fn read(
         derived: config::derived(&part.field("config")),
         default_quotas: crate::quotas::read_defaults(&part.field("quotas"), findings),
         console: None,
-        image: image(&part, settings, findings),
+        image: image(&part, &release.wanted, findings),
+        release,
         templates: template::of_cluster(&template, &listeners::types(&part), findings),
         rack: rack::read(&part.field("rack"), &Subject::Kafka, findings),
         nodes_down_max: template::nodes_down_max(&template),
@@ -201,7 +195,7 @@ fn read(
         cluster_ca: authority::read(&spec.field("clusterCa"), findings),
         clients_ca: authority::read(&spec.field("clientsCa"), findings),
         key_algorithm: authority::key_algorithm(kafka, findings),
-        maintenance: authority::maintenance(&spec.field("maintenanceTimeWindows"), findings),
+        maintenance,
         topics: topics(kafka, spec, settings, findings),
         users: users(kafka, spec, settings, findings),
         logging: crate::rules::logging::read(spec),
@@ -226,13 +220,14 @@ fn read(
 fn shared_config(
     name: &str,
     spec: &Place<'_>,
+    release: &Release,
     broker_count: usize,
     listeners: &mut [Listener],
     world: &World,
     findings: &mut Findings,
 ) -> BTreeMap<String, String> {
     let part = spec.field("kafka");
-    let mut config = config::read(&part, broker_count, listeners, findings);
+    let mut config = config::read(&part, release, broker_count, listeners, findings);
     config::move_to_listeners(&part.field("config"), &mut config, listeners, findings);
     exporter::read(&spec.field("kafkaExporter"), name, world, &mut config, findings);
     tiered::read(&part.field("tieredStorage"), &mut config, findings);
@@ -316,20 +311,20 @@ fn cluster_id(kafka: &Kafka, world: &World, findings: &mut Findings) -> Uuid {
 
 /// Returns the broker image. A Strimzi image that a manifest has pinned is ignored, because it contains Apache Kafka
 /// and cannot run in an Ottla pod.
-fn image(part: &Place<'_>, settings: &Settings, findings: &mut Findings) -> String {
+fn image(part: &Place<'_>, release: &Release, findings: &mut Findings) -> String {
     let place = part.field("image");
     match place.text() {
         Some(image) if Image::parse(image).is_strimzis() => {
             let message = format!(
                 "{} names an image of Strimzi, which holds no Ottla broker: {} is used",
                 place.path(),
-                settings.image
+                release.image
             );
             findings.warn(&Subject::Kafka, Reason::UnsupportedFields, message);
-            settings.image.clone()
+            release.image.clone()
         }
         Some(image) => image.to_owned(),
-        None => settings.image.clone(),
+        None => release.image.clone(),
     }
 }
 

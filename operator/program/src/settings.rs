@@ -219,6 +219,7 @@ mod tests {
         assert_eq!(given.proxies, [("https_proxy".to_owned(), "proxy:3128".to_owned())].into());
         for (name, value, rule) in [
             (ARCHITECTURE, "x86_64", "amd64, arm64, ppc64le, s390x, riscv64 or any"),
+            ("OTTLA_CLUSTER_RELEASE", "1.0.0", "follow or hold"),
             ("OTTLA_SETTLING_SECONDS", "35s", "a number of seconds from 0 to 3600"),
         ] {
             assert_eq!(

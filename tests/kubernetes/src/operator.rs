@@ -126,7 +126,12 @@ impl Operator {
         Operator::run(with_hosts(&Command::new(binary()), hosts), kubeconfig, name, environment)
     }
 
-    fn run(mut command: Command, kubeconfig: &Path, name: &str, environment: &[(&str, &str)]) -> Operator {
+    /// Like [`Operator::start`], with a command for any build of the operator.
+    ///
+    /// # Panics
+    /// When it does not become ready.
+    #[must_use]
+    pub fn run(mut command: Command, kubeconfig: &Path, name: &str, environment: &[(&str, &str)]) -> Operator {
         let log = std::env::temp_dir().join(format!("ottla-test-{name}.log"));
         let file = std::fs::File::create(&log).expect("the folder for temporary files can be written");
         command.env("KUBECONFIG", kubeconfig).env("STRIMZI_OPERATOR_NAME", name);

@@ -42,7 +42,7 @@ impl Adoption<'_> {
         // The console needs a listener on every broker.
         let settings = &Settings { console: None, network_policies: true, ..self.pass.settings.clone() };
         let pass = &Pass { kafka: &self.as_adopted(), settings, ..self.pass };
-        let (spec, mut findings) = validate::validate(pass.kafka, pass.pools, pass.world, settings);
+        let (spec, mut findings) = validate::validate(pass);
         let Some(mut spec) = spec else { return (None, findings) };
         self.fit_in(&mut spec);
         let nodes = Nodes { pools: spec.draft.pools.clone(), ..Nodes::default() };

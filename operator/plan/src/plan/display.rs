@@ -41,6 +41,7 @@ impl fmt::Display for Wait {
             Wait::Loaded(pod, None) => write!(f, "waiting for pod {pod} to load its new certificates"),
             Wait::Loaded(pod, Some(why)) => write!(f, "waiting for pod {pod} to report its certificates: {why}"),
             Wait::Issued(name, why) => write!(f, "waiting for cert-manager to issue Certificate {name}: {why}"),
+            Wait::Upgrade(why) => f.write_str(why),
             Wait::Build(job, why) if why.is_empty() => write!(f, "waiting for Job {job} to build the image"),
             Wait::Build(job, why) => write!(f, "waiting for Job {job} to build the image: {why}"),
             Wait::WorkersStopped(why) => {

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{Records, mark, metadata, pod, properties};
 use crate::model::{Cluster, Metadata, Node, Pool};
-use crate::rules::upgrade::Origin;
+use crate::rules::upgrade::origin::Origin;
 use crate::rules::{add_volume, reconfigure};
 use crate::validate::METADATA_VERSION;
 use crate::world::World;

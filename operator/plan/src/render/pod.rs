@@ -21,6 +21,7 @@ use crate::model::{Cluster, ContainerTemplate, Listener, Metadata, Pool, VolumeS
 use crate::parts::{self, TMP_VOLUME, container_port, container_security, mount};
 use crate::platform::{CERTIFICATES_PATH, DATA_PATH};
 use crate::recovery::record;
+use crate::release::{self, Change};
 use crate::rules::relabel;
 use crate::settings::Settings;
 use crate::surroundings;
@@ -62,9 +63,20 @@ pub(super) fn template(cluster: &Cluster, pool: &Pool, settings: &Settings) -> P
         (names::CONTROLLER_ROLE, if pool.is_controller { "true" } else { "false" }),
     ]));
     annotations.insert(names::CONFIGURATION_HASH.to_owned(), configuration_hash(cluster, pool));
+    let release = &cluster.release.wanted;
+    annotations.extend(release.annotation().map(|text| (release::OF_POD.to_owned(), text)));
     PodTemplateSpec {
         metadata: Some(ObjectMeta { labels: Some(labels), annotations: Some(annotations), ..ObjectMeta::default() }),
-        spec: Some(spec(cluster, pool, settings)),
+        spec: Some(spec(cluster, pool, &release.settings(settings))),
+    }
+}
+
+/// Returns the fingerprint of the parts of a rendered template that take effect only in a new pod.
+pub(super) fn fingerprint(cluster: &Cluster, pool: &Pool, template: &Value) -> String {
+    let parts = [&template["spec"], &template["metadata"]["annotations"][names::CONFIGURATION_HASH]];
+    match cluster.release.wanted.has(Change::Surroundings) {
+        true => surroundings::revision(&parts, &relabel::given(cluster, pool), &cluster.templates.service_account),
+        false => fingerprint::of_value(&serde_json::json!(parts)),
     }
 }
 
@@ -83,7 +95,7 @@ pub(crate) fn volumes_of(pod: Pod<'_>) -> Vec<Option<i64>> {
 }
 
 fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
-    let laid = &pool.templates.pod_spec.spec;
+    let (laid, release) = (&pool.templates.pod_spec.spec, &cluster.release.wanted);
     let mut volumes = own_volumes(cluster, pool);
     volumes.extend(laid.volumes.iter().flatten().cloned());
     let mut spec = PodSpec {
@@ -92,12 +104,20 @@ fn spec(cluster: &Cluster, pool: &Pool, settings: &Settings) -> PodSpec {
         volumes: Some(volumes),
         service_account_name: Some(names::component(&cluster.name)),
         // Nodes need the token only if Kubernetes is their OAuth provider.
-        automount_service_account_token: Some(reads_account(cluster, pool)),
-        termination_grace_period_seconds: laid.termination_grace_period_seconds.or(Some(TERMINATION_SECONDS)),
+        automount_service_account_token: Some(release.has(Change::AccountToken) && reads_account(cluster, pool)),
         ..parts::pod_spec(laid, settings)
     };
+    if release.has(Change::LongerGracePeriod) {
+        spec.termination_grace_period_seconds = laid.termination_grace_period_seconds.or(Some(TERMINATION_SECONDS));
+    }
     rack::place(cluster, pool, &mut spec);
-    surroundings::adapt(spec, settings)
+    if release.has(Change::Surroundings) { surroundings::adapt(spec, settings) } else { spec }
+}
+
+/// Returns whether a pool's configuration names a file of the pod's ServiceAccount, and the user has not mounted it.
+pub(crate) fn lacks_account(cluster: &Cluster, pool: &Pool) -> bool {
+    let mut mounts = pool.templates.container.volume_mounts.iter();
+    reads_account(cluster, pool) && !mounts.any(|mount| ACCOUNT_PATH.starts_with(&mount.mount_path))
 }
 
 /// Returns whether a pool's configuration names a file of the pod's ServiceAccount.
@@ -239,7 +259,7 @@ pub(super) fn config_of(pod: Pod<'_>, name: &str) -> Option<String> {
 }
 
 /// Returns the broker container. Webhooks may have added others.
-fn container_of(pod: Pod<'_>) -> Option<&Value> {
+pub(crate) fn container_of(pod: Pod<'_>) -> Option<&Value> {
     pod.body()["spec"]["containers"].as_array()?.iter().find(|container| container["name"] == names::CONTAINER)
 }
 

@@ -13,10 +13,9 @@ use serde_json::Value;
 use super::{claim, metadata, pod};
 use crate::model::{Cluster, Pool};
 use crate::parts;
-use crate::rules::upgrade::{self, Origin};
-use crate::rules::{reconfigure, relabel};
+use crate::rules::reconfigure;
+use crate::rules::upgrade::origin::{self, Origin};
 use crate::settings::Settings;
-use crate::surroundings;
 use crate::world::World;
 
 /// Renders the StatefulSet of a pool. Also returns the origin of its pod template.
@@ -63,13 +62,10 @@ pub(super) fn render(
         status: None,
     };
     let mut object = Object::new(ObjectKind::StatefulSet, &set);
-    let template = &object.body["spec"]["template"];
-    let configuration = &template["metadata"]["annotations"][names::CONFIGURATION_HASH];
-    let (given, account) = (relabel::given(cluster, pool), &cluster.templates.service_account);
-    let revision = surroundings::revision(&[&template["spec"], configuration], &given, account);
-    let origin = upgrade::origin(cluster, pool, &revision, world, settings, now);
+    let fingerprint = pod::fingerprint(cluster, pool, &object.body["spec"]["template"]);
+    let origin = origin::decide(cluster, pool, &fingerprint, world, settings, now);
     let of_pods = &mut object.body["spec"]["template"]["metadata"]["annotations"];
-    of_pods[names::REVISION] = Value::String(revision);
+    of_pods[names::REVISION] = Value::String(origin.revision.clone());
     carried.iter().for_each(|(key, value)| of_pods[key] = value.as_str().into());
     // Not part of the revision, because these settings change without a restart.
     of_pods[names::STARTED_WITH] = reconfigure::text(&reconfigure::changeable(cluster)).into();

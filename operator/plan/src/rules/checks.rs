@@ -6,7 +6,7 @@ use ottla_model::finding::{Findings, Reason, Subject};
 
 use crate::model::Cluster;
 use crate::rules::{Pass, ownership, resizing, tiered};
-use crate::{difference, inspect, render, validate};
+use crate::{difference, inspect, release, render, validate};
 
 /// Checks the rendered objects against each other, against the brokers' configuration rules, and against the world.
 pub(crate) fn inspect(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object], findings: &mut Findings) {
@@ -16,6 +16,7 @@ pub(crate) fn inspect(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object], fi
         findings.refuse_as(&Subject::Kafka, Reason::ForeignObject, message);
     }
     judge_configuration(pass.kafka, cluster, findings);
+    release::inspect(pass, cluster, findings);
     tiered::inspect(pass, cluster, findings);
     resizing::inspect(pass, cluster, findings);
     for fault in inspect::inspect(objects) {

@@ -130,7 +130,7 @@ fn decide_for(topic: &Internal, spec: &Spec, nodes: &Nodes, inquiry: &Inquiry<'_
         (Some(Err(_)), _) | (_, Some(Err(_))) => return (count, Steps { again_at, ..Steps::default() }),
         _ => return known,
     };
-    let Assignments { partitions, moving } = assignments;
+    let Assignments { partitions, moving, .. } = assignments;
     let own: Vec<&ObservedPartition> = partitions.iter().filter(|partition| partition.topic() == topic.name).collect();
     let staying: BTreeSet<NodeId> = nodes.staying_brokers().map(|node| node.id).collect();
     let Some(pod) = nodes.staying_brokers().map(|node| node.pod.clone()).next() else { return known };
@@ -209,7 +209,7 @@ fn recorded(topic: &Internal, spec: &Spec, pools: &[&Pool], wanted: usize, world
 fn resize(
     topic: &str,
     factor: usize,
-    Assignments { partitions, moving }: &Assignments,
+    Assignments { partitions, moving, .. }: &Assignments,
     members: &Members,
     staying: &BTreeSet<NodeId>,
 ) -> Option<BTreeMap<String, Vec<NodeId>>> {

@@ -10,6 +10,7 @@ use crate::model::Cluster;
 use crate::plan::{Action, Wait};
 use crate::rules::certificates::{Certificates, loaded};
 use crate::rules::remove_volume::Emptying;
+use crate::rules::upgrade::Upgrading;
 use crate::rules::{Pass, Steps, failure_domains, hosts, internal_topics, racks, reconfigure, relabel, roll};
 use crate::upkeep::Upkeep;
 
@@ -18,6 +19,7 @@ pub(crate) struct Inputs<'a> {
     pub(crate) objects: &'a [Object],
     pub(crate) certificates: &'a Certificates,
     pub(crate) upkeep: &'a Upkeep,
+    pub(crate) upgrading: &'a Upgrading,
     /// The steps for all other objects. No pod is restarted while they change something that it needs.
     pub(crate) earlier: &'a Steps,
 }
@@ -39,7 +41,8 @@ pub(crate) fn decide(
     let outdated = is_outdated.then(|| founding.founder.clone());
     restarts.extend(outdated.clone());
     let is_by_rack = roll::rack::is_requested(pass, cluster, findings);
-    let causes = roll::Inputs { pending, restarts, occupied: emptying.occupied, new_keys, outdated, is_by_rack };
+    let (occupied, deferred) = (emptying.occupied, inputs.upgrading.deferred.clone());
+    let causes = roll::Inputs { pending, restarts, occupied, new_keys, outdated, deferred, is_by_rack };
     let (restart_at, rolling) = roll::decide(pass, cluster, inputs.objects, inputs.upkeep, &causes);
     let mut steps = Steps::from_iter([
         relabel::decide(pass, cluster),

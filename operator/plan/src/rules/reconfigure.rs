@@ -56,7 +56,8 @@ pub(crate) fn is_changeable(key: &str) -> bool {
 /// Returns the dynamic settings of a cluster.
 pub(crate) fn changeable(cluster: &Cluster) -> Settings {
     let of_listeners = cluster.listener_settings().into_iter();
-    cluster.config.clone().into_iter().chain(of_listeners).filter(|(key, _)| is_changeable(key)).collect()
+    let all = cluster.config.clone().into_iter().chain(of_listeners);
+    all.filter(|(key, _)| is_changeable(key) && !cluster.release.wanted.ignores(key)).collect()
 }
 
 /// Adds a broker's own settings to those of the cluster: its cordoned directories and its advertised listeners.

@@ -97,6 +97,8 @@ pub(crate) struct Inputs {
     pub(crate) new_keys: BTreeMap<String, RestartReason>,
     /// The founder's pod, if it is waiting to join a cluster that does not exist.
     pub(crate) outdated: Option<String>,
+    /// Pods whose [upgrade](super::upgrade) has to wait.
+    pub(crate) deferred: BTreeSet<String>,
     /// Whether the brokers of a rack may restart together.
     pub(crate) is_by_rack: bool,
 }
@@ -239,14 +241,10 @@ fn examine_pool<'a>(
         if reasons.is_empty() || is_changing || !is_next || inputs.occupied.contains(&node.pod) {
             continue;
         }
+        let is_needed = pod.requests_restart() || new_disks::are_requested(pod) || crashes::needs_format(pod);
         match turn {
-            Some(turn)
-                if pod.is_ready()
-                    && !must_restart
-                    && !must_remount
-                    && !pod.requests_restart()
-                    && !new_disks::are_requested(pod) =>
-            {
+            _ if inputs.deferred.contains(&node.pod) && !is_needed => {}
+            Some(turn) if pod.is_ready() && !must_restart && !must_remount && !is_needed => {
                 *restart_at = Some(turn);
             }
             _ => due.push(Due { pool, node, pod, reasons }),

@@ -1,62 +1,206 @@
-//! Spreads out the restarts after an operator upgrade. A new version or setting changes the pod templates of all
-//! clusters at once, so each cluster gets its own restart time. Changes by the user are applied immediately.
+//! Moves the nodes of a cluster to the [release](crate::release) of their templates.
 //!
-//! The origin of a template is recorded on the pool's ConfigMap, because a StatefulSet can be recreated at any time.
+//! The restarts are those of any [roll](super::roll). This rule keeps the record, and defers the pods of the earlier
+//! release while the cluster is less healthy than before, its maintenance window is closed, or its owner holds it.
 
-use ottla_model::{fingerprint, names};
-use ottla_vocabulary::Timestamp;
-use serde::{Deserialize, Serialize};
+mod health;
+pub(crate) mod origin;
 
-use crate::model::{Cluster, Pool};
-use crate::settings::Settings;
-use crate::world::World;
+use std::collections::BTreeSet;
 
-/// The period over which restarts are spread after an upgrade. A hundred clusters are six seconds apart on average.
-const SPREAD_MS: u64 = 600_000;
+use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::view::Pod;
+use ottla_model::{Object, ObjectKind, condition, names};
+use serde_json::{Value, json};
 
-/// The inputs from which a pool's pod template was rendered.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Origin {
-    /// The template's fingerprint.
-    revision: String,
-    /// Fingerprint of the operator's version and all its settings.
-    operator: String,
-    /// Fingerprint of the user's resources.
-    asked_for: String,
-    /// The time before which ready pods are not restarted for this template.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) restart_after: Option<i64>,
+use crate::model::{Cluster, Node};
+use crate::parts;
+use crate::plan::Wait;
+use crate::release::{RECORD, RELEASE, Record, Release, Upgrade};
+use crate::rules::{Pass, Steps, roll};
+use crate::upkeep::Upkeep;
+
+/// Annotation that users set on a cluster: the version to which it is upgraded whatever its health. A plain `true`
+/// would stay in the manifest, and turn off the check of the next upgrade too.
+pub const SKIP_CHECK: &str = "ottla.io/skip-upgrade-check";
+/// The condition of a cluster whose nodes do not all run the operator's release.
+pub const PENDING: &str = "UpgradePending";
+
+/// The state of a cluster's upgrade.
+#[derive(Debug, Default)]
+pub(crate) struct Upgrading {
+    /// The last version that all nodes ran. Local processes have none.
+    pub(crate) completed: Option<String>,
+    /// The condition [`PENDING`].
+    pub(crate) condition: Option<Value>,
+    /// The pods that must not be restarted for their template now.
+    pub(crate) deferred: BTreeSet<String>,
 }
 
-/// Returns the origin of a template, including whether its pods must wait for their turn.
-pub(crate) fn origin(
+/// The cause that keeps an upgrade from going on.
+struct Obstacle<'a> {
+    reason: &'static str,
+    message: String,
+    deferred: Vec<&'a Node>,
+}
+
+/// Decides whether an upgrade may go on, and adds the record to the objects.
+pub(crate) fn decide(
+    pass: &Pass<'_>,
     cluster: &Cluster,
-    pool: &Pool,
-    revision: &str,
-    world: &World,
-    settings: &Settings,
-    now: Timestamp,
-) -> Origin {
-    let mut origin = Origin {
-        revision: revision.to_owned(),
-        // Includes all settings, so that none that affects pods can be forgotten.
-        operator: fingerprint::of_text(&format!("{settings:?}")),
-        asked_for: cluster.asked_for.clone(),
-        restart_after: None,
+    upkeep: &Upkeep,
+    mut objects: Vec<Object>,
+    findings: &mut Findings,
+) -> (Vec<Object>, Upgrading, Steps) {
+    let (mut upgrading, mut steps) = (Upgrading::default(), Steps::default());
+    if cluster.platform.machine().is_some() {
+        return (objects, upgrading, steps);
+    }
+    let (mut record, behind) = (advance(pass, cluster), behind(pass, cluster, &objects));
+    let is_checked = is_checked(pass, &record, findings);
+    let obstacle = record.upgrade.as_ref().and_then(|upgrade| {
+        let unhealthy = is_checked.then(|| check(pass, cluster, upkeep, &record, &behind)).flatten();
+        unhealthy.or_else(|| pause(pass, cluster, &record, upgrade, &behind))
+    });
+    let is_starting = |node: &Node| !pass.world.pod(&node.pod).is_some_and(Pod::is_up) && !upkeep.is_emptied(&node.pod);
+    upgrading.condition = match obstacle {
+        Some(Obstacle { reason, message, deferred }) => {
+            upgrading.deferred = deferred.iter().map(|node| node.pod.clone()).collect();
+            steps.waits.push(Wait::Upgrade(message.clone()));
+            Some(condition::holding(PENDING, reason, &message))
+        }
+        None if record.upgrade.is_some() && (!behind.is_empty() || started(cluster).any(is_starting)) => {
+            let (all, version) = (started(cluster).count(), &record.current.version);
+            let message = format!("{} of {all} nodes have been restarted for release {version}", all - behind.len());
+            Some(condition::holding(PENDING, "Upgrading", &message))
+        }
+        None => {
+            record.upgrade = None;
+            available(pass, cluster)
+        }
     };
-    let config = world.pool_config(&cluster.name, &pool.name);
-    let Some(config) = config.filter(|config| config.has_our_labels(&cluster.name)) else { return origin };
-    let last = config.annotation(names::ORIGIN).and_then(|text| serde_json::from_str::<Origin>(text).ok());
-    let turn = || {
-        let place = fingerprint::number(&cluster.owner.uid) % u128::from(SPREAD_MS);
-        now.0 + i64::try_from(place).unwrap_or(0)
+    upgrading.completed = Some(record.completed().to_owned());
+    let key = ObjectKind::Service.named(names::brokers_service(&cluster.name));
+    let service = objects.iter_mut().find(|object| object.key == key).expect("every cluster has a headless Service");
+    service.body["metadata"]["annotations"][RECORD] = json!(record).to_string().into();
+    parts::mark(service);
+    (objects, upgrading, steps)
+}
+
+/// Returns the record with the wanted release as its current one.
+fn advance(pass: &Pass<'_>, cluster: &Cluster) -> Record {
+    let wanted = cluster.release.wanted.clone();
+    match cluster.release.record.clone() {
+        None => Record::new(wanted),
+        Some(record) if record.current == wanted => record,
+        Some(record) => {
+            let mut pods = pass.world.pods_of(&cluster.name);
+            let is_return = record.upgrade.is_some() && pods.any(|(_, pod)| wanted.runs_in(pod));
+            record.advance(wanted, (!is_return).then(|| health::observe(pass, cluster)))
+        }
+    }
+}
+
+/// Returns the nodes that have yet to restart for the wanted release. With `spec.kafka.image`, two releases can have
+/// the same template.
+fn behind<'a>(pass: &Pass<'_>, cluster: &'a Cluster, objects: &[Object]) -> Vec<&'a Node> {
+    let is_behind = |pod: Pod<'_>| !cluster.release.wanted.runs_in(pod) && !roll::is_current(pod, objects);
+    started(cluster).filter(|node| pass.world.pod(&node.pod).is_some_and(is_behind)).collect()
+}
+
+fn started(cluster: &Cluster) -> impl Iterator<Item = &Node> {
+    cluster.nodes.pools.iter().flat_map(|pool| pool.nodes.iter().take(pool.started))
+}
+
+fn is_checked(pass: &Pass<'_>, record: &Record, findings: &mut Findings) -> bool {
+    let (skipped, version) = (pass.kafka.annotation(SKIP_CHECK), record.current.version.as_str());
+    if let Some(other) = skipped.filter(|skipped| *skipped != version && record.upgrade.is_some()) {
+        let message = format!(
+            "the annotation {SKIP_CHECK} must be the version of this upgrade, {version} (got {other:?}); the check applies"
+        );
+        findings.warn(&Subject::Kafka, Reason::InvalidAnnotation, message);
+    }
+    skipped != Some(version)
+}
+
+/// Checks that the cluster is as healthy as before, once a node has been restarted.
+fn check<'a>(
+    pass: &Pass<'_>,
+    cluster: &Cluster,
+    upkeep: &Upkeep,
+    record: &Record,
+    behind: &[&'a Node],
+) -> Option<Obstacle<'a>> {
+    let before = record.upgrade.as_ref()?.before.as_ref()?;
+    let upgraded = Vec::from_iter(started(cluster).filter(|node| !behind.contains(node)));
+    let created = |node: &&Node| pass.world.pod(&node.pod).map_or(Some(pass.now), |pod| pod.created());
+    let last_start_ms = upgraded.iter().map(created).max()?.unwrap_or_default().0.max(before.time_ms);
+    // A crash stays in the status of its pod, and must not keep the last node's upgrade from ever ending.
+    let crash = upgraded.iter().find_map(|node| health::crash(pass, node, before)).filter(|_| !behind.is_empty());
+    let has_failed = crash.is_some() || last_start_ms + roll::RECOVERY_MS <= pass.now.0;
+    let (why, version) = (crash.or_else(|| health::decline(pass, cluster, upkeep, before))?, &record.current.version);
+    // The new release may be the cure for a node that has been down all along.
+    let is_still_down =
+        |node: &Node| before.down.contains(&node.id.0) && !pass.world.pod(&node.pod).is_some_and(Pod::is_ready);
+    let deferred = behind.iter().copied().filter(|node| !is_still_down(node)).collect();
+    if !has_failed {
+        let message = format!("the upgrade to {version} goes on once the cluster is as healthy as before: {why}");
+        return Some(Obstacle { reason: "Checking", message, deferred });
+    }
+    let message = format!(
+        "the upgrade to {version} has stopped after {} of {} nodes, because {why}; to go on, remove the cause or set the \
+         annotation {SKIP_CHECK} to {version}; {}",
+        upgraded.len(),
+        upgraded.len() + behind.len(),
+        way_back(pass, record)
+    );
+    Some(Obstacle { reason: "CheckFailed", message, deferred })
+}
+
+/// Interrupts an upgrade that the owner holds, or whose window has closed.
+fn pause<'a>(
+    pass: &Pass<'_>,
+    cluster: &Cluster,
+    record: &Record,
+    upgrade: &Upgrade,
+    behind: &[&'a Node],
+) -> Option<Obstacle<'a>> {
+    if behind.is_empty() || upgrade.before.is_none() || record.current.precedes(&upgrade.from) {
+        return None;
+    }
+    let version = &record.current.version;
+    let (reason, until) = match cluster.release.requested {
+        None => ("Held", format!("you set the annotation {RELEASE} to {version}")),
+        Some(_) if cluster.release.is_outside_window => {
+            ("OutsideWindow", "the next of spec.maintenanceTimeWindows".to_owned())
+        }
+        Some(_) => return None,
     };
-    origin.restart_after = match last {
-        Some(last) if last.revision == origin.revision => last.restart_after,
-        Some(last) => (last.operator != origin.operator && last.asked_for == origin.asked_for).then(turn),
-        // An earlier release did not record the origin.
-        None => Some(turn()),
+    let (left, back) = (behind.len(), way_back(pass, record));
+    let message = format!("the upgrade to {version} has {left} node(s) left, and pauses until {until}; {back}");
+    Some(Obstacle { reason, message, deferred: behind.to_vec() })
+}
+
+fn way_back(pass: &Pass<'_>, record: &Record) -> String {
+    match record.way_back(pass.settings) {
+        Some(version) => format!("to go back, set the annotation {RELEASE} to {version}"),
+        None => "to go back, undo the change of the operator".to_owned(),
+    }
+}
+
+/// Returns the condition for an upgrade that has not begun.
+fn available(pass: &Pass<'_>, cluster: &Cluster) -> Option<Value> {
+    let (current, own) = (&cluster.release.wanted, Release::of_operator(pass.settings));
+    let (reason, next, how) = match cluster.release.requested.as_ref().filter(|next| *next != current) {
+        Some(next) => {
+            ("OutsideWindow", next, "the upgrade begins in the next of spec.maintenanceTimeWindows".to_owned())
+        }
+        None if own == *current => return None,
+        None => ("Held", &own, format!("to upgrade, set the annotation {RELEASE} to {}", own.version)),
     };
-    origin
+    let offer = match next.version == current.version {
+        true => "the operator's image, or a setting for it, has changed".to_owned(),
+        false => format!("{} is available", next.version),
+    };
+    Some(condition::holding(PENDING, reason, &format!("the nodes run release {}, and {offer}; {how}", current.version)))
 }

@@ -41,6 +41,7 @@ impl Variables<'_> {
             network_policies: self.flag("STRIMZI_NETWORK_POLICY_GENERATION", true)?,
             disruption_budgets: self.flag("STRIMZI_POD_DISRUPTION_BUDGET_GENERATION", true)?,
             settling_ms: self.settling_ms()?.unwrap_or(defaults.settling_ms),
+            holds_clusters: self.holds_clusters()?,
             architecture: self.architecture()?,
             proxies: self.proxies(),
             watched_namespaces: self.flag(WATCHED_NAMESPACES, false)?,
@@ -100,6 +101,15 @@ impl Variables<'_> {
         self.text(name)
             .map(|text| settling::parse_ms(&text).ok_or_else(|| self.invalid(name, settling::RULE)))
             .transpose()
+    }
+
+    fn holds_clusters(&self) -> Result<bool, InvalidVariable> {
+        let name = "OTTLA_CLUSTER_RELEASE";
+        match self.text(name).as_deref() {
+            None | Some("follow") => Ok(false),
+            Some("hold") => Ok(true),
+            Some(_) => Err(self.invalid(name, "follow or hold")),
+        }
     }
 
     fn architecture(&self) -> Result<Option<String>, InvalidVariable> {

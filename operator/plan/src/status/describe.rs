@@ -30,6 +30,9 @@ pub(super) fn describe(cluster: &Cluster, report: &Report<'_>, status: &mut Map<
     status.insert("listeners".to_owned(), cluster.listeners.open.iter().map(listener).collect());
     status.insert("clusterId".to_owned(), json!(cluster.cluster_id.to_string()));
     status.insert("kafkaVersion".to_owned(), json!(KAFKA_VERSION));
+    if let Some(version) = report.upgrading.and_then(|upgrading| upgrading.completed.as_ref()) {
+        status.insert("release".to_owned(), json!(version));
+    }
     if let Some(version) = report.metadata_version {
         status.insert(metadata_version::FIELD.to_owned(), json!(version));
     }

@@ -15,6 +15,7 @@ use serde_json::Value;
 
 use crate::model::Listener;
 use crate::outdated;
+use crate::release::Release;
 use crate::rules::reconfigure;
 
 /// The prefixes of keys that the operator manages: Strimzi's list, followed by two keys of our own.
@@ -116,6 +117,7 @@ pub(super) fn derived(place: &Place<'_>) -> BTreeSet<String> {
 /// `spec.kafka`.
 pub(super) fn read(
     part: &Place<'_>,
+    release: &Release,
     broker_count: usize,
     listeners: &[Listener],
     findings: &mut Findings,
@@ -132,7 +134,7 @@ pub(super) fn read(
         config.insert(key.to_owned(), text);
     }
     let is_for_kafka_4 = !part.field("version").text().is_some_and(|version| version.starts_with(['2', '3']));
-    for (key, why) in outdated::convert_broker(&mut config, is_for_kafka_4) {
+    for (key, why) in outdated::convert_broker(&mut config, is_for_kafka_4, release) {
         findings.warn(&Subject::Kafka, Reason::Configuration, format!("{} {why}", place.field(&key).path()));
     }
     warn_of_few_copies(place, &config, broker_count, findings);

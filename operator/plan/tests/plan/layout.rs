@@ -6,14 +6,10 @@ use ottla_plan::question::ObservedPartition;
 use ottla_vocabulary::NodeId;
 use serde_json::json;
 
-use crate::support::{Namespace, again, built, messages, pool, pooled, restarted, smallest, state, with};
+use crate::support::{Namespace, again, annotate, built, messages, pool, pooled, restarted, smallest, state, with};
 
 fn with_zookeeper(kafka: &Kafka) -> Kafka {
     with(kafka, "/zookeeper", json!({"replicas": 3, "storage": {"type": "ephemeral"}}))
-}
-
-fn annotate(kafka: &mut Kafka, key: &str, value: &str) {
-    kafka.metadata.annotations.get_or_insert_default().insert(key.to_owned(), value.to_owned());
 }
 
 fn pods(namespace: &Namespace) -> Vec<&str> {

@@ -6,7 +6,7 @@ use ottla_plan::Action;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::support::{Namespace, smallest, state};
+use crate::support::{Namespace, annotate, smallest, state};
 
 #[test]
 fn a_cluster_of_the_first_release_keeps_its_pod_until_its_turn_and_its_data_for_ever() {
@@ -28,6 +28,11 @@ fn a_cluster_of_the_first_release_keeps_its_pod_until_its_turn_and_its_data_for_
     let claim = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-kafka-0");
     let uid = |namespace: &Namespace, key| Meta::of(namespace.world.get(key).unwrap()).uid().to_owned();
     let (first_pod, first_claim) = (uid(&namespace, &pod), uid(&namespace, &claim));
+    let mut held = kafka.clone();
+    annotate(&mut held, "ottla.io/release", "hold");
+    let plan = namespace.plan(&held, &[]);
+    assert!(plan.actions.is_empty() && plan.refusals[0].message.contains("(it runs b1fa8c57)"), "{plan}");
+
     namespace.converge(&mut kafka, &mut []);
     assert_eq!((state(&kafka.status).as_str(), uid(&namespace, &pod)), ("Ready", first_pod.clone()));
 

@@ -1,13 +1,14 @@
 //! The operator against a real API server, with exactly the chart's permissions: watched namespaces, leader election,
 //! foreign objects, pruning, and metrics.
 //!
-//! There are no nodes, so no pod ever runs, except as a stand-in process in `rebalances` and `console`. Other tests that need pods are
+//! There are no nodes, so no pod ever runs, except as a stand-in process in `rebalances`, `hold` and `console`. Other tests that need pods are
 //! in `tests/end-to-end`.
 
 mod admission;
 mod console;
 mod election;
 mod healing;
+mod hold;
 mod ownership;
 mod rebalances;
 mod unserved;

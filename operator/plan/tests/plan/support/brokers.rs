@@ -111,12 +111,15 @@ impl Namespace {
     }
 
     pub(super) fn assignments(&self) -> Assignments {
-        Assignments { partitions: self.partitions.clone(), moving: self.moving.keys().cloned().collect() }
+        let (partitions, leaderless) = (self.partitions.clone(), self.leaderless.clone());
+        Assignments { partitions, moving: self.moving.keys().cloned().collect(), leaderless }
     }
 
     pub(super) fn members(&self) -> Members {
         let is_ready = |pod: &str| self.world.pod(pod).is_some_and(Pod::is_ready);
-        let broker = |(id, pod): (&NodeId, &String)| ObservedBroker { id: *id, rack: None, is_fenced: !is_ready(pod) };
+        let rack = |pod: &str| Some(self.world.pod(pod)?.label("rack")?.to_owned());
+        let broker =
+            |(id, pod): (&NodeId, &String)| ObservedBroker { id: *id, rack: rack(pod), is_fenced: !is_ready(pod) };
         Members {
             brokers: self.brokers.iter().map(broker).collect(),
             voters: self.voters.keys().map(|id| (*id, self.voter(*id))).collect(),

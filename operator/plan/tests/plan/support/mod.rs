@@ -32,7 +32,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 pub use self::certificates::{parsed, trusts};
-pub use self::resources::{Resources, again, labelled, pool, pooled, set, smallest, with, write};
+pub use self::resources::{Resources, again, annotate, labelled, pool, pooled, set, smallest, with, write};
 pub use self::sweep::{Sweep, converge_with_crashes, crash_after_any_action};
 
 /// A fixed time: 2026-01-01T00:00:00Z.
@@ -141,6 +141,8 @@ pub struct Namespace {
     pub rejects_moves: bool,
     /// The partitions of its brokers.
     pub partitions: Vec<ObservedPartition>,
+    /// The names of those that have no leader.
+    pub leaderless: BTreeSet<String>,
     /// The log directory of each replica, by pod and partition, in tests that need it.
     pub lying: BTreeMap<(String, String), String>,
     /// The target directories of replicas that are moving.

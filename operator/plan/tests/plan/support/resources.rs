@@ -137,6 +137,11 @@ pub fn labelled(kafka: &Kafka, labels: &[(&str, &str)]) -> Kafka {
     kafka
 }
 
+/// Sets an annotation of a resource.
+pub fn annotate(kafka: &mut Kafka, key: &str, value: &str) {
+    kafka.metadata.annotations.get_or_insert_default().insert(key.to_owned(), value.to_owned());
+}
+
 /// Overwrites the spec and labels of a resource, as a user's update would.
 pub fn write(kafka: &mut Kafka, wanted: &Kafka) {
     kafka.spec = wanted.spec.clone();

@@ -1,0 +1,134 @@
+//! The record of a cluster's releases, and of its unfinished upgrade.
+//!
+//! It is an annotation of the headless Service. A cluster has exactly one, and no StatefulSet or pod is changed until it
+//! has been written. Without a record, the pod templates tell the release.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_model::view::{Meta, Pod};
+use ottla_model::{ObjectKind, names};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::Release;
+use crate::image::Image;
+use crate::model::Pool;
+use crate::render;
+use crate::settings::Settings;
+use crate::world::World;
+
+/// The annotation.
+pub(crate) const RECORD: &str = "ottla.io/releases";
+/// The last version whose objects do not name their release.
+pub(crate) const UNRECORDED: &str = "0.1.0";
+/// The name for the builds before it, whose nodes have no certificates.
+const WITHOUT_TLS: &str = "b1fa8c57";
+/// The number of releases to which a cluster can go back. It allows for a few failed upgrades in a row.
+const EARLIER_MAX: usize = 4;
+
+/// Later releases read this, so a new field needs a default.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Record {
+    /// The release of the pod templates.
+    pub(crate) current: Release,
+    /// The other versions that they have had, the latest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    earlier: Vec<Release>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) upgrade: Option<Upgrade>,
+}
+
+/// An unfinished move of the nodes to the current release.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Upgrade {
+    /// The last version that all nodes ran.
+    pub(crate) from: String,
+    /// The state at its start. The return from an unfinished upgrade has none, because nothing may stop it.
+    pub(crate) before: Option<Health>,
+}
+
+/// The faults of a cluster at one time. Its size depends on the number of nodes, and not on that of partitions.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Health {
+    pub(crate) time_ms: i64,
+    /// The nodes that are not ready, or are fenced.
+    pub(crate) down: BTreeSet<i32>,
+    /// True if the brokers do not answer, so that the fields below are unknown.
+    pub(crate) is_silent: bool,
+    /// The controllers that lack the latest metadata.
+    pub(crate) lagging: BTreeSet<i32>,
+    /// The number of replicas that are out of sync, by broker.
+    pub(crate) out_of_sync: BTreeMap<i32, usize>,
+    /// The number of partitions without a leader.
+    pub(crate) leaderless: usize,
+}
+
+impl Record {
+    /// Returns the record of a cluster that has only ever run one release.
+    pub(crate) fn new(current: Release) -> Record {
+        Record { current, earlier: Vec::new(), upgrade: None }
+    }
+
+    /// Makes another release the current one.
+    pub(crate) fn advance(self, current: Release, before: Option<Health>) -> Record {
+        let earlier = self.releases().filter(|release| release.version != current.version);
+        let upgrade = Some(Upgrade { from: self.completed().to_owned(), before });
+        Record { earlier: earlier.take(EARLIER_MAX).cloned().collect(), current, upgrade }
+    }
+
+    /// Returns the last version that all nodes ran.
+    pub(crate) fn completed(&self) -> &str {
+        self.upgrade.as_ref().map_or(&self.current.version, |upgrade| &upgrade.from)
+    }
+
+    /// Returns the version to which an unfinished upgrade can go back.
+    pub(crate) fn way_back(&self, settings: &Settings) -> Option<&str> {
+        let release = self.earlier.iter().find(|release| release.version == self.completed())?;
+        release.is_known_to(&settings.operator_version).then_some(&release.version)
+    }
+
+    /// Returns the record of a cluster, or `None` if the cluster is new.
+    pub(super) fn recall(cluster: &str, pools: &[Pool], world: &World, settings: &Settings) -> Option<Record> {
+        let service = world.named(ObjectKind::Service, &names::brokers_service(cluster)).map(Meta::of);
+        let text = service.filter(|it| it.has_our_labels(cluster)).and_then(|service| service.annotation(RECORD));
+        let stored = text.and_then(|text| serde_json::from_str(text).ok());
+        stored.or_else(|| infer(cluster, pools, world, settings).map(Record::new))
+    }
+
+    pub(super) fn releases(&self) -> impl Iterator<Item = &Release> {
+        [&self.current].into_iter().chain(&self.earlier)
+    }
+}
+
+/// Reads the release from the pod templates, or from the pods while their StatefulSet is being replaced.
+fn infer(cluster: &str, pools: &[Pool], world: &World, settings: &Settings) -> Option<Release> {
+    let templates = world.stateful_sets_of(cluster).map(|(_, set)| set.template());
+    let pool_of = |pod: &Pod<'_>| pools.iter().find(|pool| pod.label(names::POOL_NAME) == Some(&pool.name));
+    let mut pods: Vec<Pod<'_>> = templates.chain(world.pods_of(cluster).map(|(_, pod)| pod)).collect();
+    // The template of a deleted pool is no longer updated.
+    pods.sort_by_key(|pod| pool_of(pod).is_none());
+    let first = *pods.first()?;
+    if let Some(release) = Release::of_pod(first) {
+        return Some(release);
+    }
+    let (container, text) = (render::container_of(first)?, |value: &Value| value.as_str().map(str::to_owned));
+    let has_default_secrets =
+        |pod: &&Pod<'_>| pool_of(pod).is_some_and(|pool| pool.templates.pod_spec.spec.image_pull_secrets.is_none());
+    let pull_secrets = pods.iter().find(has_default_secrets).map(|pod| {
+        let secrets = pod.body()["spec"]["imagePullSecrets"].as_array().into_iter().flatten();
+        secrets.filter_map(|secret| text(&secret["name"])).collect()
+    });
+    let image = text(&container["image"])?;
+    // The API server fills in the default policy, so that it cannot be told from the same policy in a setting.
+    let is_set = |policy: &String| {
+        policy != Image::parse(&image).default_pull_policy() || settings.image_pull_policy.as_ref() == Some(policy)
+    };
+    Some(Release {
+        version: if render::has_certificates(first) { UNRECORDED } else { WITHOUT_TLS }.to_owned(),
+        pull_policy: text(&container["imagePullPolicy"]).filter(is_set),
+        pull_secrets: pull_secrets.unwrap_or_else(|| settings.image_pull_secrets.clone()),
+        architecture: None,
+        image,
+    })
+}
