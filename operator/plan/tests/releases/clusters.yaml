@@ -9,6 +9,11 @@ spec:
     replicas: 1
     listeners:
     - {name: plain, port: 9092, type: internal, tls: false}
+    - name: mounted
+      port: 9093
+      type: internal
+      tls: true
+      authentication: {type: custom, sasl: false, secrets: [{secretName: trust, key: ca.crt}]}
     storage: {type: ephemeral, sizeLimit: 1Gi}
     config:
       log.message.timestamp.difference.max.ms: 60000
