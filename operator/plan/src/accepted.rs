@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::model::Spec;
 use crate::question::Inquiry;
 use crate::rules::{Pass, certificates, settling};
-use crate::{upkeep, validate};
+use crate::{release, upkeep, validate};
 
 /// The entry of the Secret.
 pub(crate) const ENTRY: &str = "accepted.json";
@@ -24,7 +24,8 @@ const BYTES_MAX: usize = 512 * 1024;
 /// The annotations that certificates depend on.
 const ANNOTATIONS: [&str; 3] = [names::KEY_ALGORITHM, names::ADOPT_CLAIMS, names::CONSOLE];
 /// The annotations whose present values apply. A user must be able to turn healing off without correcting the spec first.
-const PRESENT: [&str; 3] = [upkeep::HEALING, upkeep::HEALING_GRACES, settling::SECONDS];
+const PRESENT: [&str; 5] =
+    [upkeep::HEALING, upkeep::HEALING_GRACES, settling::SECONDS, release::RELEASE, release::IN_WINDOWS];
 
 /// Later releases read this, so a new field needs a default.
 #[derive(Serialize, Deserialize)]

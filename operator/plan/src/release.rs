@@ -36,6 +36,9 @@ pub(crate) struct Release {
     pull_secrets: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     architecture: Option<String>,
+    /// True if the release's own image is unknown, and `image` is the one that `spec.kafka.image` named.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_image_of_user: bool,
 }
 
 impl Release {
@@ -47,6 +50,7 @@ impl Release {
             pull_policy: settings.image_pull_policy.clone(),
             pull_secrets: settings.image_pull_secrets.clone(),
             architecture: settings.architecture.clone(),
+            is_image_of_user: false,
         }
     }
 

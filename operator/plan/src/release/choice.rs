@@ -17,6 +17,9 @@ pub const RELEASE: &str = "ottla.io/release";
 /// Annotation that users set on a cluster: `true` confines upgrades to its maintenance windows.
 pub const IN_WINDOWS: &str = "ottla.io/upgrade-in-windows";
 
+const FOLLOW: &str = "follow";
+const HOLD: &str = "hold";
+
 /// The release of a cluster.
 #[derive(Debug)]
 pub(crate) struct Choice {
@@ -24,17 +27,12 @@ pub(crate) struct Choice {
     pub(crate) wanted: Release,
     /// The release that the owner asks for, or `None` to stay. It may have to wait for a window.
     pub(crate) requested: Option<Release>,
+    /// True if the cluster stays as it is when its operator changes.
+    pub(crate) is_held: bool,
     /// True if no node may be upgraded at this time.
     pub(crate) is_outside_window: bool,
     /// The record before this plan. A new cluster has none.
     pub(crate) record: Option<Record>,
-}
-
-impl Choice {
-    /// Returns whether the cluster stays as it is when its operator changes.
-    pub(crate) fn is_held(&self, settings: &Settings) -> bool {
-        self.requested.is_none() || self.wanted != Release::of_operator(settings)
-    }
 }
 
 /// Chooses the release of a cluster.
@@ -48,10 +46,17 @@ pub(crate) fn read(pass: &Pass<'_>, pools: &[Pool], windows: &[Window], findings
                 findings,
             );
         }
-        return Choice { requested: Some(own.clone()), wanted: own, is_outside_window: false, record: None };
+        return Choice {
+            requested: Some(own.clone()),
+            wanted: own,
+            is_held: false,
+            is_outside_window: false,
+            record: None,
+        };
     }
-    let record = Record::recall(kafka.name(), pools, world, settings);
-    let requested = requested(kafka, record.as_ref(), settings, findings);
+    let record = Record::recall(pass, pools);
+    let policy = kafka.annotation(RELEASE).unwrap_or(if settings.holds_clusters { HOLD } else { FOLLOW });
+    let requested = requested(policy, record.as_ref(), settings, findings);
     let is_outside_window = keeps_to_windows(kafka, windows, findings) && !allows_maintenance(windows, now);
     let wanted = match (&record, &requested) {
         (None, _) => own,
@@ -59,17 +64,21 @@ pub(crate) fn read(pass: &Pass<'_>, pools: &[Pool], windows: &[Window], findings
         (Some(record), Some(next)) if !is_outside_window || next.precedes(&record.current.version) => next.clone(),
         (Some(record), _) => record.current.clone(),
     };
-    Choice { wanted, requested, is_outside_window, record }
+    let is_held = policy != FOLLOW || requested.as_ref() != Some(&wanted);
+    Choice { wanted, requested, is_held, is_outside_window, record }
 }
 
-fn requested(kafka: &Kafka, record: Option<&Record>, settings: &Settings, findings: &mut Findings) -> Option<Release> {
+fn requested(policy: &str, record: Option<&Record>, settings: &Settings, findings: &mut Findings) -> Option<Release> {
     let own = Release::of_operator(settings);
-    let version = match kafka.annotation(RELEASE) {
-        None => return (!settings.holds_clusters).then_some(own),
-        Some("follow") => return Some(own),
-        Some("hold") => return None,
-        Some(version) => version,
+    let version = match policy {
+        FOLLOW => return Some(own),
+        HOLD => return None,
+        version => version,
     };
+    // Until an upgrade has ended, a corrected image or pull Secret of the operator must still reach it.
+    if let Some(record) = record.filter(|record| record.current.version == version && record.upgrade.is_none()) {
+        return Some(record.current.clone());
+    }
     let recorded = record.into_iter().flat_map(Record::releases);
     let others = recorded.filter(|release| release.version != own.version && release.is_known_to(&own.version));
     let known: Vec<&Release> = [&own].into_iter().chain(others).collect();

@@ -14,8 +14,8 @@ use super::Release;
 use crate::image::Image;
 use crate::model::Pool;
 use crate::render;
+use crate::rules::Pass;
 use crate::settings::Settings;
-use crate::world::World;
 
 /// The annotation.
 pub(crate) const RECORD: &str = "ottla.io/releases";
@@ -41,14 +41,16 @@ pub(crate) struct Record {
 /// An unfinished move of the nodes to the current release.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Upgrade {
-    /// The last version that all nodes ran.
-    pub(crate) from: String,
-    /// The state at its start. The return from an unfinished upgrade has none, because nothing may stop it.
+    /// The last release that all nodes ran.
+    pub(crate) from: Release,
+    /// The revisions of the templates at its start, which tell whether the owner has changed one since.
+    pub(crate) revisions: BTreeSet<String>,
+    /// The state before its first restart. The return from an unfinished upgrade has none, because nothing may stop it.
     pub(crate) before: Option<Health>,
 }
 
 /// The faults of a cluster at one time. Its size depends on the number of nodes, and not on that of partitions.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Health {
     pub(crate) time_ms: i64,
@@ -71,29 +73,30 @@ impl Record {
     }
 
     /// Makes another release the current one.
-    pub(crate) fn advance(self, current: Release, before: Option<Health>) -> Record {
+    pub(crate) fn advance(self, current: Release, revisions: BTreeSet<String>, before: Option<Health>) -> Record {
         let earlier = self.releases().filter(|release| release.version != current.version);
-        let upgrade = Some(Upgrade { from: self.completed().to_owned(), before });
+        let upgrade = Some(Upgrade { from: self.completed().clone(), revisions, before });
         Record { earlier: earlier.take(EARLIER_MAX).cloned().collect(), current, upgrade }
     }
 
-    /// Returns the last version that all nodes ran.
-    pub(crate) fn completed(&self) -> &str {
-        self.upgrade.as_ref().map_or(&self.current.version, |upgrade| &upgrade.from)
+    /// Returns the last release that all nodes ran.
+    pub(crate) fn completed(&self) -> &Release {
+        self.upgrade.as_ref().map_or(&self.current, |upgrade| &upgrade.from)
     }
 
     /// Returns the version to which an unfinished upgrade can go back.
     pub(crate) fn way_back(&self, settings: &Settings) -> Option<&str> {
-        let release = self.earlier.iter().find(|release| release.version == self.completed())?;
+        let release = self.earlier.iter().find(|release| release.version == self.completed().version)?;
         release.is_known_to(&settings.operator_version).then_some(&release.version)
     }
 
     /// Returns the record of a cluster, or `None` if the cluster is new.
-    pub(super) fn recall(cluster: &str, pools: &[Pool], world: &World, settings: &Settings) -> Option<Record> {
+    pub(super) fn recall(pass: &Pass<'_>, pools: &[Pool]) -> Option<Record> {
+        let (cluster, world) = (pass.kafka.name(), pass.world);
         let service = world.named(ObjectKind::Service, &names::brokers_service(cluster)).map(Meta::of);
         let text = service.filter(|it| it.has_our_labels(cluster)).and_then(|service| service.annotation(RECORD));
         let stored = text.and_then(|text| serde_json::from_str(text).ok());
-        stored.or_else(|| infer(cluster, pools, world, settings).map(Record::new))
+        stored.or_else(|| infer(pass, pools).map(Record::new))
     }
 
     pub(super) fn releases(&self) -> impl Iterator<Item = &Release> {
@@ -102,7 +105,8 @@ impl Record {
 }
 
 /// Reads the release from the pod templates, or from the pods while their StatefulSet is being replaced.
-fn infer(cluster: &str, pools: &[Pool], world: &World, settings: &Settings) -> Option<Release> {
+fn infer(pass: &Pass<'_>, pools: &[Pool]) -> Option<Release> {
+    let (Pass { kafka, world, settings, .. }, cluster) = (*pass, pass.kafka.name());
     let templates = world.stateful_sets_of(cluster).map(|(_, set)| set.template());
     let pool_of = |pod: &Pod<'_>| pools.iter().find(|pool| pod.label(names::POOL_NAME) == Some(&pool.name));
     let mut pods: Vec<Pod<'_>> = templates.chain(world.pods_of(cluster).map(|(_, pod)| pod)).collect();
@@ -129,6 +133,7 @@ fn infer(cluster: &str, pools: &[Pool], world: &World, settings: &Settings) -> O
         pull_policy: text(&container["imagePullPolicy"]).filter(is_set),
         pull_secrets: pull_secrets.unwrap_or_else(|| settings.image_pull_secrets.clone()),
         architecture: None,
+        is_image_of_user: kafka.spec["kafka"]["image"] == image,
         image,
     })
 }

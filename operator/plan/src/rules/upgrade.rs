@@ -9,7 +9,7 @@ pub(crate) mod origin;
 use std::collections::BTreeSet;
 
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::view::Pod;
+use ottla_model::view::{Pod, StatefulSet};
 use ottla_model::{Object, ObjectKind, condition, names};
 use serde_json::{Value, json};
 
@@ -42,6 +42,8 @@ struct Obstacle<'a> {
     reason: &'static str,
     message: String,
     deferred: Vec<&'a Node>,
+    /// True if the owner has asked for it. It may last for days, and the cluster counts as settled meanwhile.
+    is_pause: bool,
 }
 
 /// Decides whether an upgrade may go on, and adds the record to the objects.
@@ -56,7 +58,9 @@ pub(crate) fn decide(
     if cluster.platform.machine().is_some() {
         return (objects, upgrading, steps);
     }
-    let (mut record, behind) = (advance(pass, cluster), behind(pass, cluster, &objects));
+    let (revisions, behind) = (revisions(&objects), behind(pass, cluster, &objects));
+    let mut record = advance(pass, cluster, &revisions);
+    let is_edited = record.upgrade.as_ref().is_some_and(|upgrade| !upgrade.revisions.is_subset(&revisions));
     let is_checked = is_checked(pass, &record, findings);
     let obstacle = record.upgrade.as_ref().and_then(|upgrade| {
         let unhealthy = is_checked.then(|| check(pass, cluster, upkeep, &record, &behind)).flatten();
@@ -64,9 +68,12 @@ pub(crate) fn decide(
     });
     let is_starting = |node: &Node| !pass.world.pod(&node.pod).is_some_and(Pod::is_up) && !upkeep.is_emptied(&node.pod);
     upgrading.condition = match obstacle {
-        Some(Obstacle { reason, message, deferred }) => {
-            upgrading.deferred = deferred.iter().map(|node| node.pod.clone()).collect();
-            steps.waits.push(Wait::Upgrade(message.clone()));
+        Some(Obstacle { reason, message, deferred, is_pause }) => {
+            // The owner's change may be the repair of a pod that cannot start.
+            let is_stuck = |name: &String| pass.world.pod(name).is_some_and(|pod| roll::cannot_start(pod, pass.now));
+            let pods = deferred.iter().map(|node| node.pod.clone());
+            upgrading.deferred = pods.filter(|pod| !(is_edited && is_stuck(pod))).collect();
+            steps.waits.extend((is_edited || !is_pause).then(|| Wait::Upgrade(message.clone())));
             Some(condition::holding(PENDING, reason, &message))
         }
         None if record.upgrade.is_some() && (!behind.is_empty() || started(cluster).any(is_starting)) => {
@@ -79,7 +86,7 @@ pub(crate) fn decide(
             available(pass, cluster)
         }
     };
-    upgrading.completed = Some(record.completed().to_owned());
+    upgrading.completed = Some(record.completed().version.clone());
     let key = ObjectKind::Service.named(names::brokers_service(&cluster.name));
     let service = objects.iter_mut().find(|object| object.key == key).expect("every cluster has a headless Service");
     service.body["metadata"]["annotations"][RECORD] = json!(record).to_string().into();
@@ -88,17 +95,22 @@ pub(crate) fn decide(
 }
 
 /// Returns the record with the wanted release as its current one.
-fn advance(pass: &Pass<'_>, cluster: &Cluster) -> Record {
+fn advance(pass: &Pass<'_>, cluster: &Cluster, revisions: &BTreeSet<String>) -> Record {
     let wanted = cluster.release.wanted.clone();
-    match cluster.release.record.clone() {
-        None => Record::new(wanted),
-        Some(record) if record.current == wanted => record,
-        Some(record) => {
-            let mut pods = pass.world.pods_of(&cluster.name);
-            let is_return = record.upgrade.is_some() && pods.any(|(_, pod)| wanted.runs_in(pod));
-            record.advance(wanted, (!is_return).then(|| health::observe(pass, cluster)))
-        }
+    let Some(mut record) = cluster.release.record.clone() else { return Record::new(wanted) };
+    if record.current != wanted {
+        let before = (*record.completed() != wanted).then(|| health::at_start(pass, cluster));
+        return record.advance(wanted, revisions.clone(), before);
     }
+    if let Some(upgrade) = &mut record.upgrade {
+        upgrade.before = upgrade.before.take().map(|before| health::refresh(pass, cluster, before));
+    }
+    record
+}
+
+fn revisions(objects: &[Object]) -> BTreeSet<String> {
+    let templates = objects.iter().map(|object| StatefulSet::of(&object.body).template());
+    templates.filter_map(|template| template.annotation(names::REVISION).map(str::to_owned)).collect()
 }
 
 /// Returns the nodes that have yet to restart for the wanted release. With `spec.kafka.image`, two releases can have
@@ -136,7 +148,7 @@ fn check<'a>(
     let created = |node: &&Node| pass.world.pod(&node.pod).map_or(Some(pass.now), |pod| pod.created());
     let last_start_ms = upgraded.iter().map(created).max()?.unwrap_or_default().0.max(before.time_ms);
     // A crash stays in the status of its pod, and must not keep the last node's upgrade from ever ending.
-    let crash = upgraded.iter().find_map(|node| health::crash(pass, node, before)).filter(|_| !behind.is_empty());
+    let crash = upgraded.iter().find_map(|node| health::crash(pass, node)).filter(|_| !behind.is_empty());
     let has_failed = crash.is_some() || last_start_ms + roll::RECOVERY_MS <= pass.now.0;
     let (why, version) = (crash.or_else(|| health::decline(pass, cluster, upkeep, before))?, &record.current.version);
     // The new release may be the cure for a node that has been down all along.
@@ -145,7 +157,7 @@ fn check<'a>(
     let deferred = behind.iter().copied().filter(|node| !is_still_down(node)).collect();
     if !has_failed {
         let message = format!("the upgrade to {version} goes on once the cluster is as healthy as before: {why}");
-        return Some(Obstacle { reason: "Checking", message, deferred });
+        return Some(Obstacle { reason: "Checking", message, deferred, is_pause: false });
     }
     let message = format!(
         "the upgrade to {version} has stopped after {} of {} nodes, because {why}; to go on, remove the cause or set the \
@@ -154,7 +166,7 @@ fn check<'a>(
         upgraded.len() + behind.len(),
         way_back(pass, record)
     );
-    Some(Obstacle { reason: "CheckFailed", message, deferred })
+    Some(Obstacle { reason: "CheckFailed", message, deferred, is_pause: false })
 }
 
 /// Interrupts an upgrade that the owner holds, or whose window has closed.
@@ -165,7 +177,7 @@ fn pause<'a>(
     upgrade: &Upgrade,
     behind: &[&'a Node],
 ) -> Option<Obstacle<'a>> {
-    if behind.is_empty() || upgrade.before.is_none() || record.current.precedes(&upgrade.from) {
+    if behind.is_empty() || upgrade.before.is_none() || record.current.precedes(&upgrade.from.version) {
         return None;
     }
     let version = &record.current.version;
@@ -178,7 +190,7 @@ fn pause<'a>(
     };
     let (left, back) = (behind.len(), way_back(pass, record));
     let message = format!("the upgrade to {version} has {left} node(s) left, and pauses until {until}; {back}");
-    Some(Obstacle { reason, message, deferred: behind.to_vec() })
+    Some(Obstacle { reason, message, deferred: behind.to_vec(), is_pause: true })
 }
 
 fn way_back(pass: &Pass<'_>, record: &Record) -> String {
@@ -196,6 +208,9 @@ fn available(pass: &Pass<'_>, cluster: &Cluster) -> Option<Value> {
             ("OutsideWindow", next, "the upgrade begins in the next of spec.maintenanceTimeWindows".to_owned())
         }
         None if own == *current => return None,
+        None if own.version == current.version => {
+            ("Held", &own, format!("to apply that, set the annotation {RELEASE} to follow"))
+        }
         None => ("Held", &own, format!("to upgrade, set the annotation {RELEASE} to {}", own.version)),
     };
     let offer = match next.version == current.version {

@@ -129,6 +129,26 @@ fn a_held_cluster_keeps_its_pods_and_their_template() {
 }
 
 #[test]
+fn the_operators_own_version_holds_a_cluster_against_its_settings() {
+    let mut rig = Rig::of("1.0.0", Namespace::default());
+    rig.namespace.settings.image = "rebuilt:1".to_owned();
+    rig.namespace.settings.proxies.insert("NO_PROXY".to_owned(), ".svc".to_owned());
+    assert_eq!([rig.ask(RELEASE, "1.0.0"), rig.wait(HOUR_MS)], [NONE; 2]);
+    rig.assert_says(PENDING, "set the annotation ottla.io/release to follow");
+    assert_eq!(rig.ask(RELEASE, "follow"), PODS);
+}
+
+#[test]
+fn an_image_of_the_user_stays_if_that_of_the_release_is_unknown() {
+    let mut rig = Rig::of("0.1.0", Namespace::default());
+    rig.edit("/kafka/image", json!("own:1"));
+    rig.forget();
+    rig.install("1.0.0");
+    assert_eq!([rig.ask(RELEASE, "hold"), rig.edit("/kafka/image", Value::Null)], [NONE; 2]);
+    rig.assert_says("Warning", "so the nodes keep own:1");
+}
+
+#[test]
 fn a_template_that_a_webhook_has_changed_is_held_too() {
     let mut namespace = Namespace::default();
     namespace.webhook = Some(|set| set["spec"]["template"]["spec"]["containers"][0]["image"] = json!("copy:1"));
@@ -213,7 +233,11 @@ fn nodes_are_upgraded_only_within_windows_and_go_back_at_any_time() {
     rig.restart_one();
     assert_eq!(rig.wait(HOUR_MS), NONE);
     rig.assert_says(PENDING, "OutsideWindow: the upgrade to 1.0.0 has 2 node(s) left");
-    assert_eq!(state(&rig.kafka.status), "Ready");
+    let mut edited = rig.clone();
+    for (key, phase) in [("log.retention.ms", "Ready"), ("num.partitions", "Updating")] {
+        assert_eq!(edited.edit("/kafka/config", json!({key: 5000})), NONE);
+        assert_eq!((state(&edited.kafka.status).as_str(), &edited.kafka.status["phase"]), ("Ready", &json!(phase)));
+    }
     assert_eq!(rig.wait(23 * HOUR_MS), PODS[1..]);
     rig.wait(HOUR_MS);
     assert_eq!(rig.ask(RELEASE, "0.1.0"), PODS);

@@ -49,6 +49,12 @@ fn after_one_broker_each_rack_restarts_as_far_as_its_partitions_allow() {
 }
 
 #[test]
+fn each_pool_tries_its_template_on_one_broker() {
+    let mut pools = [pool("a", 1, &json!(["controller", "broker"])), pool("b", 6, &json!(["broker"]))];
+    assert_eq!(groups(changed(&mut pools), &pools), "0 1 2+5 3+6 4");
+}
+
+#[test]
 fn a_majority_of_the_controllers_stays_and_the_active_one_goes_last() {
     let mut pools = [pool("a", 7, &json!(["controller", "broker"]))];
     let mut cluster = changed(&mut pools);

@@ -135,7 +135,7 @@ fn hold(name: &str, count: usize) {
     assert_eq!((before.0.len(), &state()), (count, &before));
     assert_eq!(fleet.status().iter().filter(|row| row["upgrade"] == "Held").count(), count);
 
-    fleet.kubectl(&format!("annotate kafka c0 ottla.io/release={VERSION}"), &[]);
+    fleet.kubectl("annotate kafka c0 ottla.io/release=follow", &[]);
     eventually("only that cluster is upgraded", || fleet.list("pods", "/metadata/uid") == before.0[1..]);
     fleet.kubectl("delete kafkas --all --wait=false", &[]);
 }
@@ -166,7 +166,7 @@ fn running_brokers_are_changed_and_scaled_while_held_and_then_upgraded() {
     fleet.settle(|fleet| images(fleet) == [EARLIER_IMAGE; 3]);
     assert_eq!(fleet.list("pods", "/metadata/uid")[..2], before);
 
-    fleet.kubectl(&format!("annotate kafka c ottla.io/release={VERSION}"), &[]);
+    fleet.kubectl("annotate kafka c ottla.io/release=follow", &[]);
     for left in [2, 1, 0] {
         eventually("another node is upgraded", || {
             fleet.pods.sync();

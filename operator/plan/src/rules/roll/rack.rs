@@ -11,7 +11,7 @@ use ottla_vocabulary::NodeId;
 
 use super::{Due, RestartReason, is_current, spare};
 use crate::access;
-use crate::model::{Cluster, Nodes};
+use crate::model::{Cluster, Node, Nodes};
 use crate::question::{Members, ObservedPartition};
 use crate::rules::Pass;
 
@@ -40,9 +40,13 @@ pub(super) fn group(
     first: &Due<'_>,
     due: &[Due<'_>],
 ) -> Option<BTreeSet<NodeId>> {
-    // A new template is tried on one broker first, so that a mistake does not cost a rack.
-    let mut brokers = cluster.nodes.brokers().filter_map(|node| pass.world.pod(&node.pod));
-    if !may_join(first) || !brokers.any(|pod| pod.is_up() && is_current(pod, objects)) {
+    // A change is tried on one broker of each pool first, so that a mistake does not cost a rack.
+    let has_tried = |node: &Node| {
+        pass.world.pod(&node.pod).is_some_and(|pod| pod.is_up() && is_current(pod, objects))
+            && due.iter().all(|other| other.node.id != node.id)
+    };
+    let may_join = |one: &Due<'_>| is_ordinary(one) && one.pool.nodes.iter().any(has_tried);
+    if !may_join(first) {
         return None;
     }
     let access = access::to_cluster(&cluster.name, &cluster.namespace, pass.inquiry);
@@ -62,7 +66,7 @@ pub(super) fn group(
 }
 
 /// Returns whether a restart is of a ready broker that keeps its volumes.
-fn may_join(due: &Due<'_>) -> bool {
+fn is_ordinary(due: &Due<'_>) -> bool {
     let loses_data = |reason: &RestartReason| matches!(reason, RestartReason::NewDisks | RestartReason::VolumeEmpty);
     due.pool.is_broker && due.pod.is_ready() && !due.reasons.iter().any(loses_data)
 }

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 
 use ottla_model::names;
-use ottla_model::time::time_of;
 use ottla_model::view::Pod;
 use ottla_vocabulary::NodeId;
 
@@ -19,8 +18,32 @@ use crate::release::Health;
 use crate::rules::{Pass, roll};
 use crate::upkeep::Upkeep;
 
-/// Returns the present faults of a cluster.
-pub(super) fn observe(pass: &Pass<'_>, cluster: &Cluster) -> Health {
+/// The least time between two records of the faults. Each delays the first restart, which a replica that keeps falling
+/// behind must not do forever.
+const REFRESH_MS_MIN: i64 = 60_000;
+
+/// Returns the faults that an upgrade tolerates. If a node is left from an earlier attempt, any fault may be the new
+/// release's.
+pub(super) fn at_start(pass: &Pass<'_>, cluster: &Cluster) -> Health {
+    match pass.world.pods_of(&cluster.name).any(|(_, pod)| cluster.release.wanted.runs_in(pod)) {
+        true => Health { time_ms: pass.now.0, ..Health::default() },
+        false => observe(pass, cluster),
+    }
+}
+
+/// Brings the tolerated faults up to date while no node has been restarted.
+pub(super) fn refresh(pass: &Pass<'_>, cluster: &Cluster, before: Health) -> Health {
+    let is_untouched = |pod: Pod<'_>| !pod.is_terminating() && !cluster.release.wanted.runs_in(pod);
+    let is_due = before.is_silent || before.time_ms + REFRESH_MS_MIN <= pass.now.0;
+    if !is_due || !started(cluster).all(|node| pass.world.pod(&node.pod).is_some_and(is_untouched)) {
+        return before;
+    }
+    let present = observe(pass, cluster);
+    let is_same = present == Health { time_ms: present.time_ms, ..before.clone() };
+    if present.is_silent || is_same { before } else { present }
+}
+
+fn observe(pass: &Pass<'_>, cluster: &Cluster) -> Health {
     let down = started(cluster).filter(|node| !pass.world.pod(&node.pod).is_some_and(Pod::is_up));
     let mut health = Health { time_ms: pass.now.0, down: down.map(|node| node.id.0).collect(), ..Health::default() };
     let Ok((members, assignments)) = ask(pass, cluster) else { return Health { is_silent: true, ..health } };
@@ -62,11 +85,10 @@ pub(super) fn decline(pass: &Pass<'_>, cluster: &Cluster, upkeep: &Upkeep, befor
     Some(format!("broker {id} has more replicas out of sync than before, such as {}", names.last()?))
 }
 
-/// Describes the last exit of a node, if it came after the upgrade began. The node may be ready again.
-pub(super) fn crash(pass: &Pass<'_>, node: &Node, before: &Health) -> Option<String> {
+/// Describes the last exit of a node, which may be ready again.
+pub(super) fn crash(pass: &Pass<'_>, node: &Node) -> Option<String> {
     let container = pass.world.pod(&node.pod)?.containers().find(|one| one["name"] == names::CONTAINER)?;
-    let exit = &container["lastState"]["terminated"];
-    time_of(&exit["finishedAt"]).filter(|time| before.time_ms <= time.0)?;
+    let exit = container["lastState"].get("terminated")?;
     let why = Vec::from_iter(["reason", "message"].into_iter().filter_map(|field| exit[field].as_str())).join(": ");
     Some(format!("the node of pod {} has exited ({})", node.pod, why.trim()))
 }

@@ -11,7 +11,7 @@ use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::model::{Cluster, Pool};
-use crate::release::UNRECORDED;
+use crate::release::{Release, UNRECORDED};
 use crate::settings::Settings;
 use crate::world::World;
 
@@ -27,8 +27,8 @@ pub(crate) struct Origin {
     /// The template's fingerprint, if it is not the revision.
     #[serde(skip_serializing_if = "Option::is_none")]
     rendered: Option<String>,
-    /// The version of the template's release.
-    release: Option<String>,
+    /// The template's release.
+    release: Option<Release>,
     /// Fingerprint of the operator's version and all its settings.
     operator: String,
     /// Fingerprint of the user's resources.
@@ -47,11 +47,11 @@ pub(crate) fn decide(
     settings: &Settings,
     now: Timestamp,
 ) -> Origin {
-    let version = &cluster.release.wanted.version;
+    let release = &cluster.release.wanted;
     let mut origin = Origin {
         revision: rendered.to_owned(),
         rendered: None,
-        release: Some(version.clone()),
+        release: Some(release.clone()),
         // Includes all settings, so that none that affects pods can be forgotten.
         operator: fingerprint::of_text(&format!("{settings:?}")),
         asked_for: cluster.asked_for.clone(),
@@ -68,7 +68,8 @@ pub(crate) fn decide(
     let Some(last) = last else { return Origin { restart_after: Some(turn()), ..origin } };
     let is_same_template = last.rendered.as_ref().unwrap_or(&last.revision) == rendered;
     let is_by_operator = last.operator != origin.operator && last.asked_for == origin.asked_for;
-    let is_held = cluster.release.is_held(settings) && last.release.as_deref().unwrap_or(UNRECORDED) == version;
+    let is_same_release = last.release.as_ref().map_or(release.version == UNRECORDED, |last| last == release);
+    let is_held = cluster.release.is_held && is_same_release;
     if is_held && (is_same_template || is_by_operator) && last.revision != rendered {
         origin.rendered = Some(std::mem::replace(&mut origin.revision, last.revision.clone()));
     }

@@ -58,9 +58,37 @@ fn the_faults_that_a_cluster_had_before_do_not_count() {
 }
 
 #[test]
+fn faults_are_recorded_until_the_first_restart() {
+    let mut rig = Rig::held();
+    rig.namespace.silence = Some("timed out".to_owned());
+    assert_eq!(rig.ask(RELEASE, "1.0.0"), NONE);
+    rig.namespace.silence = None;
+    fall_behind(&mut rig.namespace, "orders-0");
+    assert_eq!(rig.run(), PODS);
+}
+
+#[test]
+fn a_return_that_is_withdrawn_does_not_get_around_the_check() {
+    let mut rig = after_one_node(Rig::held());
+    fall_behind(&mut rig.namespace, "orders-0");
+    annotate(&mut rig.kafka, RELEASE, "0.1.0");
+    rig.namespace.reconcile(&mut rig.kafka, &mut rig.pools);
+    assert_eq!([rig.ask(RELEASE, "1.0.0"), rig.wait(HOUR_MS)], [NONE; 2]);
+    rig.assert_says(PENDING, "CheckFailed");
+}
+
+#[test]
+fn the_owners_repair_reaches_a_node_of_the_earlier_release() {
+    let mut rig = after_one_node(Rig::held());
+    rig.namespace.unsettle_with(PODS[2], &json!([{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]));
+    assert_eq!(rig.wait(HOUR_MS), NONE);
+    assert_eq!(rig.edit("/kafka/resources", json!({"limits": {"memory": "8Gi"}})), [PODS[2], PODS[0], PODS[1]]);
+}
+
+#[test]
 fn after_a_crash_the_owner_goes_on_goes_back_or_gives_the_node_more_memory() {
     let mut rig = after_one_node(Rig::held());
-    let exit = json!({"terminated": {"reason": "OOMKilled", "finishedAt": "2026-01-01T00:00:09Z"}});
+    let exit = json!({"terminated": {"reason": "OOMKilled"}});
     let crash = |pod: &mut Value| pod["status"]["containerStatuses"] = json!([{"name": "kafka", "lastState": exit}]);
     rig.namespace.edit(ObjectKind::Pod.named(PODS[0]), crash);
     assert_eq!(rig.ask(SKIP_CHECK, "true"), NONE);
@@ -84,6 +112,9 @@ fn a_release_that_does_not_start_is_replaced_by_the_next() {
     assert_eq!(rig.wait(HOUR_MS), NONE);
     rig.assert_says(PENDING, "pod my-cluster-a-1 is not ready (ErrImagePull)");
     rig.namespace.is_without_image = false;
+    let mut corrected = rig.clone();
+    corrected.namespace.settings.image = "mirrored:1.0.0".to_owned();
+    assert_eq!([corrected.run(), corrected.wait(HOUR_MS)].concat(), PODS);
     rig.install("1.0.1");
     assert_eq!([rig.ask(RELEASE, "1.0.1"), rig.wait(HOUR_MS)].concat(), PODS);
     rig.assert_runs("1.0.1");
