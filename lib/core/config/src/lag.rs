@@ -5,6 +5,7 @@ use regex_lite::Regex;
 
 use crate::error::ConfigError;
 use crate::properties::Properties;
+use crate::unlisted::Keys;
 
 /// The key that turns the metrics on.
 pub const ENABLE: &str = "ottla.lag.enable";
@@ -78,8 +79,14 @@ impl LagConfig {
     pub fn read(properties: &Properties, problems: &mut Vec<ConfigError>) -> Option<LagConfig> {
         let mut keys = Keys { properties, problems };
         let config = LagConfig {
-            topics: NameFilter { include: keys.regex(TOPIC_REGEX), exclude: keys.regex(TOPIC_EXCLUDE_REGEX) },
-            groups: NameFilter { include: keys.regex(GROUP_REGEX), exclude: keys.regex(GROUP_EXCLUDE_REGEX) },
+            topics: NameFilter {
+                include: regex(&mut keys, TOPIC_REGEX),
+                exclude: regex(&mut keys, TOPIC_EXCLUDE_REGEX),
+            },
+            groups: NameFilter {
+                include: regex(&mut keys, GROUP_REGEX),
+                exclude: regex(&mut keys, GROUP_EXCLUDE_REGEX),
+            },
             shows_all_offsets: keys.flag(SHOW_ALL_OFFSETS).unwrap_or(true),
             interval: Duration::from_millis(keys.number(INTERVAL_MS, 100).unwrap_or(10_000).into()),
             offsets_max: keys.number(OFFSETS_MAX, 1).unwrap_or(100_000) as usize,
@@ -88,34 +95,8 @@ impl LagConfig {
     }
 }
 
-struct Keys<'a> {
-    properties: &'a Properties,
-    problems: &'a mut Vec<ConfigError>,
-}
-
-impl Keys<'_> {
-    fn regex(&mut self, key: &str) -> Option<Regex> {
-        self.parse(key, |text| compile(text).map_err(|error| format!("a regular expression ({error})")))?
-    }
-
-    fn flag(&mut self, key: &str) -> Option<bool> {
-        self.parse(key, |text| text.trim().to_ascii_lowercase().parse().map_err(|_| "true, false".to_owned()))
-    }
-
-    fn number(&mut self, key: &str, least: u32) -> Option<u32> {
-        let parse = |text: &str| text.trim().parse().ok().filter(|number| least <= *number);
-        self.parse(key, |text| parse(text).ok_or_else(|| format!("{least} to {}", u32::MAX)))
-    }
-
-    /// Parses a value if there is one. The error of `parse` describes the allowed values.
-    fn parse<T>(&mut self, key: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
-        let text = self.properties.get(key)?;
-        let refuse = |allowed| {
-            let message = format!("Invalid value {text} for configuration {key}");
-            self.problems.push(ConfigError { allowed: Some(allowed), ..ConfigError::new(key, message) });
-        };
-        parse(text).map_err(refuse).ok()
-    }
+fn regex(keys: &mut Keys<'_>, key: &str) -> Option<Regex> {
+    keys.parse(key, |text| compile(text).map_err(|error| format!("a regular expression ({error})")))?
 }
 
 #[cfg(test)]

@@ -57,6 +57,7 @@ pub mod removed;
 pub mod schema_validation;
 pub mod topic;
 pub mod traces;
+mod unlisted;
 pub mod value;
 pub mod values;
 
