@@ -8,6 +8,9 @@ use crate::properties::Properties;
 use crate::value::Value;
 use crate::values::Values;
 
+/// The minimum of `segment.bytes` since Kafka 4.0.
+pub const SEGMENT_BYTES_MIN: u32 = 1 << 20;
+
 /// The effective configuration of a topic. Times stay in milliseconds, with Kafka's −1, because they are compared with
 /// the timestamps of records.
 #[derive(Clone, Debug, PartialEq)]
@@ -143,6 +146,11 @@ impl TopicConfig {
         for (name, text) in overrides.iter() {
             match catalogue::topic_key(name).map(|key| key.parse(text)) {
                 Some(Ok(value)) => config.take(name, &value),
+                // Kafka 3 allowed smaller segments. The default of 1 GiB would keep far more than the retention asks for.
+                Some(Err(problem)) if name == "segment.bytes" && is_segment_size_of_kafka_3(text) => {
+                    config.segment_bytes = SEGMENT_BYTES_MIN;
+                    warnings.push(Warning::new(name, format!("raised to the minimum: {problem}")));
+                }
                 Some(Err(problem)) => warnings.push(Warning::new(name, format!("ignored: {problem}"))),
                 None => warnings.push(Warning::new(name, "ignored: no topic configuration has this name")),
             }
@@ -309,5 +317,27 @@ fn normalize_retention(topic_key: &str, value: Value) -> Value {
     match value {
         Value::Integer(number) if topic_key == "retention.ms" && number < 0 => Value::Integer(-1),
         other => other,
+    }
+}
+
+fn is_segment_size_of_kafka_3(text: &str) -> bool {
+    text.trim().parse().is_ok_and(|bytes| (14..SEGMENT_BYTES_MIN).contains(&bytes))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn overrides_from_kafka_3_stay_usable_but_cannot_be_set_anew() {
+        let old: Properties = [("message.format.version", "3.0"), ("segment.bytes", "4096")].into_iter().collect();
+        assert_eq!(TopicConfig::table_defaults().with_overrides(&old).0.segment_bytes, SEGMENT_BYTES_MIN);
+        let is_accepted = |(key, value): (&str, &str)| {
+            let mut new = old.clone();
+            new.set(key, value);
+            validate::validate_topic_configs(&old, &new, &Values::parse(&Properties::new()).0).is_ok()
+        };
+        let changes = [("retention.ms", "5"), ("segment.bytes", "8192"), ("message.format.version", "2.8")];
+        assert_eq!(changes.map(is_accepted), [true, false, false]);
     }
 }

@@ -13,16 +13,20 @@ use crate::values::Values;
 
 /// Validates a topic's new overrides on top of the broker's settings. `before` holds its current overrides.
 ///
+/// An unchanged override is not checked again. Kafka 3 accepted keys and values that Kafka 4 does not, and these must not
+/// block every change to an adopted topic.
+///
 /// # Errors
 /// The first problem, with Kafka's message.
 pub fn validate_topic_configs(before: &Properties, after: &Properties, broker: &Values) -> Result<(), ConfigError> {
-    for (name, _) in after.iter() {
+    let changed = || after.iter().filter(|(name, text)| before.get(name) != Some(*text));
+    for (name, _) in changed() {
         if catalogue::topic_key(name).is_none() {
             return Err(ConfigError::new(name, format!("Unknown topic config name: {name}")));
         }
     }
     let effective = Effective { after, broker };
-    for (name, text) in after.iter() {
+    for (name, text) in changed() {
         if let Some(key) = catalogue::topic_key(name) {
             key.parse(text)?;
         }
