@@ -19,6 +19,9 @@ use ottla_wire::{
 use crate::metadata_log::METADATA_TOPIC;
 use crate::{Controller, ControllerThread};
 
+/// The first version of Vote with pre-votes, from Kafka 4.0.
+const PRE_VOTE: i16 = 2;
+
 /// A request to a voter.
 #[derive(Clone, Debug)]
 pub(crate) struct VoterRequest {
@@ -94,7 +97,12 @@ impl VoterRequest {
     async fn send(&self, peers: &Peers, timeout: Duration) -> Result<Event, PeerError> {
         match &self.content {
             Content::Vote { epoch, last, pre_vote } => {
-                let answer = peers.send(&self.address, &self.vote(*epoch, *last, *pre_vote), timeout).await?;
+                let (request, version_min) =
+                    (self.vote(*epoch, *last, *pre_vote), if *pre_vote { PRE_VOTE } else { 0 });
+                let answer = match peers.send_at_least(&self.address, &request, version_min, timeout).await {
+                    Err(PeerError::Unserved(_)) if *pre_vote => return Ok(self.presumed_pre_vote(*epoch)),
+                    answer => answer?,
+                };
                 let response: VoteResponse<'_> = answer.read()?;
                 let partition_data = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
                 let partition_data =
@@ -126,6 +134,13 @@ impl VoterRequest {
                 Ok(Event::EpochAnswer { epoch_state, refusal: Refusal::of_code(partition_data.error_code) })
             }
         }
+    }
+
+    /// Returns the consent of a voter that cannot be asked for a pre-vote, so that the real vote decides. It never counts
+    /// as a real vote, because a candidate has a higher epoch.
+    fn presumed_pre_vote(&self, epoch: LeaderEpoch) -> Event {
+        let answer = VoteAnswer { epoch_state: EpochState { epoch, leader: None }, granted: true, refusal: None };
+        Event::VoteAnswer { from: self.to.id, answer }
     }
 
     fn vote(&self, epoch: LeaderEpoch, last: LogEnd, pre_vote: bool) -> VoteRequest<'_> {

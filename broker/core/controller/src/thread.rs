@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicBool;
 use ottla_commit_log::{FileError, Files};
 use ottla_config::BrokerConfig;
 use ottla_peers::network::Address;
-use ottla_peers::{ClusterView, PeerAnswer, PeerError, PeerTraffic, Peers};
+use ottla_peers::{ClusterView, PeerAnswer, PeerError, PeerTraffic, PeerVersions, Peers};
 use ottla_quorum::{Event, Quorum, Role};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Now, Offset};
 use ottla_waiting::backlog::Backlog;
@@ -120,6 +120,12 @@ impl<F: Files> ControllerThread<F> {
     /// Returns the active controller, as far as this node knows.
     pub fn active(&self) -> ActiveController {
         self.term.read(|term| term.active.clone())
+    }
+
+    /// Returns the API versions of the active controller, if that is another node and this one has reached it.
+    pub fn active_versions(&self) -> Option<PeerVersions> {
+        let ActiveController::At(address) = self.active() else { return None };
+        self.peers.versions(&address)
     }
 
     /// Returns the leader of the metadata log, as far as this node knows.

@@ -10,7 +10,7 @@ use std::task::Poll;
 use ottla_vocabulary::Duration;
 use ottla_waiting::{Disks, Lock, before, ranks};
 use ottla_wire::exchange::{Asked, Exchange, ReadError};
-use ottla_wire::{ErrorCode, Message, WireError};
+use ottla_wire::{ApiKey, ErrorCode, Message, WireError};
 
 use crate::network::{Address, Link, Lost, Network};
 
@@ -60,6 +60,9 @@ impl PeerAnswer {
     }
 }
 
+/// The newest version of each API that a node serves, by the API's key.
+pub type PeerVersions = Arc<BTreeMap<i16, i16>>;
+
 struct Connection {
     link: Box<dyn Link>,
     exchange: Exchange,
@@ -85,6 +88,8 @@ pub struct Peers {
     /// The client id sent with every request.
     client_id: String,
     idle: Arc<Lock<BTreeMap<Address, Vec<Connection>>>>,
+    /// The versions that each node has named on the latest connection.
+    versions: Arc<Lock<BTreeMap<Address, PeerVersions>>>,
     traffic: Lock<PeerTraffic>,
 }
 
@@ -98,7 +103,9 @@ impl Peers {
     /// Creates a client without connections.
     pub fn new(network: Arc<dyn Network>, disks: Disks, client_id: String) -> Peers {
         let traffic = Lock::new(ranks::TABLE, PeerTraffic::default());
-        Peers { network, disks, client_id, idle: Arc::new(Lock::new(ranks::TABLE, BTreeMap::new())), traffic }
+        let idle = Arc::new(Lock::new(ranks::TABLE, BTreeMap::new()));
+        let versions = Arc::new(Lock::new(ranks::TABLE, BTreeMap::new()));
+        Peers { network, disks, client_id, idle, versions, traffic }
     }
 
     /// Returns a client with the same settings and a separate connection pool.
@@ -108,12 +115,17 @@ impl Peers {
 
     /// Returns a client that shares these connections, and counts its traffic separately.
     pub fn counted_separately(&self) -> Peers {
-        Peers { idle: Arc::clone(&self.idle), ..self.another() }
+        Peers { idle: Arc::clone(&self.idle), versions: Arc::clone(&self.versions), ..self.another() }
     }
 
     /// Returns the traffic of this client so far.
     pub fn traffic(&self) -> PeerTraffic {
         self.traffic.with(|traffic| *traffic)
+    }
+
+    /// Returns the versions that a node serves, if this client has ever connected to it.
+    pub fn versions(&self, of: &Address) -> Option<PeerVersions> {
+        self.versions.with(|versions| versions.get(of).cloned())
     }
 
     /// Sends a request to a node and waits at most `timeout` for the response.
@@ -126,7 +138,21 @@ impl Peers {
         request: &Request,
         timeout: Duration,
     ) -> Result<PeerAnswer, PeerError> {
-        let asked = before(self.disks.sleep(timeout), self.round(to, request)).await;
+        self.send_at_least(to, request, Request::VERSION_MIN, timeout).await
+    }
+
+    /// Like [`Peers::send`], for a request that versions before `version_min` cannot express.
+    ///
+    /// # Errors
+    /// [`PeerError::Unserved`] if the node has just answered that it lacks those versions.
+    pub async fn send_at_least<'a, Request: Message<'a>>(
+        &self,
+        to: &Address,
+        request: &Request,
+        version_min: i16,
+        timeout: Duration,
+    ) -> Result<PeerAnswer, PeerError> {
+        let asked = before(self.disks.sleep(timeout), self.round(to, request, version_min)).await;
         asked.unwrap_or(Err(PeerError::Late(timeout)))
     }
 
@@ -144,13 +170,23 @@ impl Peers {
         .await;
     }
 
-    async fn round<'a, Request: Message<'a>>(&self, to: &Address, request: &Request) -> Result<PeerAnswer, PeerError> {
+    async fn round<'a, Request: Message<'a>>(
+        &self,
+        to: &Address,
+        request: &Request,
+        version_min: i16,
+    ) -> Result<PeerAnswer, PeerError> {
         let pooled = self.idle.with(|idle| idle.get_mut(to).and_then(Vec::pop));
-        let Connection { link, mut exchange } = match pooled {
+        let version_of = |exchange: &Exchange| exchange.version::<Request>(i16::MAX).filter(|one| version_min <= *one);
+        // An idle connection does not prove that a version is missing: its node may have been replaced.
+        let Connection { link, mut exchange } = match pooled.filter(|pooled| version_of(&pooled.exchange).is_some()) {
             Some(pooled) => pooled,
             None => self.connect(to).await?,
         };
-        let version = exchange.version::<Request>(i16::MAX).ok_or(PeerError::Unserved(Request::NAME))?;
+        let Some(version) = version_of(&exchange) else {
+            self.keep(to, Connection { link, exchange });
+            return Err(PeerError::Unserved(Request::NAME));
+        };
         let (frame, asked) = exchange.frame(request, version)?;
         self.traffic.with(|traffic| {
             traffic.requests += 1;
@@ -180,6 +216,9 @@ impl Peers {
         let (frame, asked) = exchange.introduce()?;
         let (answer, link) = link.exchange(frame).await?;
         exchange.introduced(&answer, asked)?;
+        let newest = ApiKey::ALL.iter().filter_map(|api| Some((api.key(), exchange.served(api.key())?.1)));
+        let newest = Arc::new(newest.collect());
+        self.versions.with(|versions| versions.insert(to.clone(), newest));
         Ok(Connection { link, exchange })
     }
 

@@ -11,6 +11,7 @@ use ottla_metadata::image::features::KRAFT_VERSION;
 use ottla_wire::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
 use ottla_wire::{ApiKey, ApiVersionsRequest, ApiVersionsResponse, ErrorCode, Reader};
 
+use super::envelope::is_forwarded;
 use crate::call::served::{SERVED, is_served, is_version_served};
 use crate::call::{Apis, Context, Encoded, Failure, read};
 
@@ -40,8 +41,7 @@ pub(crate) fn handle<'a, F: Files>(
             throttle_time_ms: context.head.throttle(),
             ..ApiVersionsResponse::default()
         },
-        // The level of `kraft.version` belongs to the quorum rather than the image.
-        None => describe(context, apis.node.controller.kraft_version()),
+        None => describe(apis, context),
     };
     context.head.encode(&answer)
 }
@@ -79,13 +79,19 @@ fn is_meant_for_another(context: &Context<'_>, request: &ApiVersionsRequest<'_>)
     other_cluster || other_node
 }
 
-fn describe(context: &Context<'_>, kraft_version: i16) -> ApiVersionsResponse<'static> {
+fn describe<F: Files>(apis: &Apis<F>, context: &Context<'_>) -> ApiVersionsResponse<'static> {
     let here = SERVED.iter().filter(|api| is_served(**api, context.peer.listener.role));
-    let api_keys = here.map(|api| ApiVersion {
-        api_key: api.key(),
-        min_version: api.advertised_min(),
-        max_version: api.advertised_max(),
+    // Requests are forwarded as they are, and the active controller may be an older Apache Kafka.
+    let of_controller = apis.node.controller.active_versions().filter(|_| !context.is_at_controller());
+    let api_keys = here.filter_map(|api| {
+        let max_version = match &of_controller {
+            Some(versions) if is_forwarded(*api) => api.advertised_max().min(*versions.get(&api.key())?),
+            _ => api.advertised_max(),
+        };
+        Some(ApiVersion { api_key: api.key(), min_version: api.advertised_min(), max_version })
     });
+    // The level of `kraft.version` belongs to the quorum rather than the image.
+    let kraft_version = apis.node.controller.kraft_version();
     let image = context.view.image;
     let supported = image.features.supported().into_iter().map(|(name, range)| SupportedFeatureKey {
         name: Cow::Owned(name),
