@@ -134,6 +134,7 @@ fn check_and_install(report: &Report) -> Result<Running> {
         install_s3(),
         java::archive_classes(Jars::Kafka),
         java::archive_classes(Jars::Tools),
+        Jars::Kafka3_9.class_path().map(drop),
         Jars::OAuth.class_path().map(drop),
         Jars::Streams.class_path().map(drop),
         Jars::ConnectTestPlugins.class_path().map(drop),

@@ -57,6 +57,8 @@ pub enum Shape {
         program: Program,
         /// Three nodes instead of six.
         is_combined: bool,
+        /// The storage tool's arguments for feature levels other than its defaults.
+        levels: &'static [&'static str],
     },
     /// Three combined nodes in plaintext with default settings, for benchmarks.
     Measured {
@@ -192,7 +194,9 @@ impl Cluster {
             let file = node.configuration();
             std::fs::write(&file, lines.join("\n") + "\n").with_context(|| format!("write {}", file.display()))?;
             let mut command = node.format_command(&self.id)?;
-            if node.roles.controller && !self.is_static {
+            if let Shape::Static { levels, .. } = shape {
+                command.args(levels);
+            } else if node.roles.controller {
                 command.args(["--initial-controllers", &voters]);
             }
             said(&mut command)?;
@@ -261,7 +265,7 @@ impl Cluster {
             Program::Ottla => {
                 command.arg("--config").arg(node.configuration()).args(["--metrics", &node.addresses.http]);
             }
-            Program::ApacheKafka | Program::PreviousApacheKafka | Program::MeasuredApacheKafka => {
+            Program::ApacheKafka | Program::ApacheKafkaOf(_) | Program::MeasuredApacheKafka => {
                 command.arg(node.configuration());
             }
         }

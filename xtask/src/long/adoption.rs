@@ -9,7 +9,8 @@ use super::programs::{self, BROKER};
 use super::{Finding, cargo, listen};
 use crate::packages;
 
-/// Prepares both releases of Apache Kafka, and returns the command for the ignored tests whose names contain `filter`.
+/// Prepares the two newest releases of Apache Kafka, and returns the command for the ignored tests whose names contain
+/// `filter`. Tests of older releases fetch their own jars.
 ///
 /// # Errors
 /// When Java or the jars cannot be installed.

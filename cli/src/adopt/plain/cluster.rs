@@ -17,7 +17,7 @@ use crate::output::count;
 const MIN_ISR: &str = "min.insync.replicas";
 const TIERED: &str = "remote.storage.enable";
 /// The oldest release that mixed clusters are tested with.
-const OLDEST_RELEASE: &str = "4.3";
+const OLDEST_RELEASE: &str = "3.9";
 /// A voter counts as down if it was last caught up this many milliseconds before the leader.
 const VOTER_LAG_MAX: i64 = 10_000;
 
@@ -48,6 +48,9 @@ fn inspect_feature(name: &str, found: &Feature) -> Option<Finding> {
         format!("Ottla supports the levels {min} to {max} (got {level}); change the level, or mirror the cluster")
     } else if name == METADATA_VERSION && Some(newest) < MetadataVersion::named(OLDEST_RELEASE) {
         format!("brokers must run Kafka {OLDEST_RELEASE} or later (got {newest}); upgrade them, or mirror the cluster")
+    } else if name == METADATA_VERSION && Some(newest) < MetadataVersion::named("4.0") {
+        let detail = "Ottla behaves like Kafka 4: it needs clients of Kafka 2.1 or later, and by default rejects timestamps more than an hour ahead";
+        return Some(Kind::Change.of("clients", detail));
     } else {
         return None;
     };
@@ -114,9 +117,11 @@ mod tests {
 
     #[test]
     fn unknown_levels_and_old_releases_are_obstacles() {
-        let blocks = |name, level, max| inspect_feature(name, &Feature { level, supported: 0..=max }).is_some();
+        let kind = |name, level, max| inspect_feature(name, &Feature { level, supported: 0..=max }).map(|one| one.kind);
+        assert_eq!([21, 25].map(|max| kind(METADATA_VERSION, 21, max)), [Some(Kind::Change), None]);
+        let blocks = |name, level, max| kind(name, level, max) == Some(Kind::Obstacle);
         assert!(!blocks(METADATA_VERSION, 21, 30) && !blocks(METADATA_VERSION, 33, 40) && !blocks("new.version", 0, 1));
-        assert!(blocks(METADATA_VERSION, 21, 21) && blocks(METADATA_VERSION, 40, 40) && blocks("new.version", 1, 1));
+        assert!(blocks(METADATA_VERSION, 20, 20) && blocks(METADATA_VERSION, 40, 40) && blocks("new.version", 1, 1));
     }
 
     #[test]

@@ -16,8 +16,8 @@ pub enum Program {
     Ottla,
     /// Apache Kafka 4.4.
     ApacheKafka,
-    /// Apache Kafka 4.3.
-    PreviousApacheKafka,
+    /// The release of Apache Kafka that these jars hold.
+    ApacheKafkaOf(Jars),
     /// With the JVM's settings of its start script.
     MeasuredApacheKafka,
 }
@@ -57,8 +57,9 @@ impl Program {
     pub(super) fn command(self, class: &str) -> Result<Command> {
         match self {
             Program::Ottla => Ok(Command::new(OttlaBroker::binary()?)),
-            Program::ApacheKafka | Program::PreviousApacheKafka => {
-                let mut command = java::java(if self == Program::ApacheKafka { Jars::Kafka } else { Jars::Tools })?;
+            Program::ApacheKafka => Program::ApacheKafkaOf(Jars::Kafka).command(class),
+            Program::ApacheKafkaOf(jars) => {
+                let mut command = java::java(jars)?;
                 command.args(["-Xmx512m", class]);
                 Ok(command)
             }

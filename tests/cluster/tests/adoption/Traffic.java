@@ -12,10 +12,10 @@ import org.apache.kafka.common.serialization.*;
 
 /**
  * Writes the numbers 0, 1, 2 and so on to each partition of `source`. A classic group copies them to `middle` in transactions, and a
- * consumer group from there to `sink`. The first error that any client reports ends the process.
+ * second group from there to `sink`. The first error that any client reports ends the process.
  *
- * Arguments: the brokers, the delivery timeout in milliseconds, a file whose existence ends the writing, and whether a share group
- * must also receive every record of `source`.
+ * Arguments: the brokers, the delivery timeout in milliseconds, a file whose existence ends the writing, whether a share group
+ * must also receive every record of `source`, and the protocol of the second group.
  */
 public class Traffic {
     static final int PARTITIONS = 3;
@@ -27,7 +27,7 @@ public class Traffic {
         timeout = Integer.parseInt(arguments[1]);
         Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
         new Thread(() -> copy("source", "middle", "classic")).start();
-        new Thread(() -> copy("middle", "sink", "consumer")).start();
+        new Thread(() -> copy("middle", "sink", arguments[4])).start();
         Set<String> shared = Boolean.parseBoolean(arguments[3]) ? share() : null;
         var slowest = new AtomicLong();
         int count = 0;

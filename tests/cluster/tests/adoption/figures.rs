@@ -34,7 +34,7 @@ fn longest_gap(mut leader: Leader, partition: usize, stop: &Receiver<()>) -> Dur
 #[ignore = "cargo xtask bench --adoption"]
 fn measure_an_adoption_beside_three_restarts() {
     let apache = Program::ApacheKafka;
-    let mut migration = Migration::start(apache, true, Clients::Patient);
+    let mut migration = Migration::start(apache, true, &[], Clients::Patient);
     migration.cluster.create(PROBED, PARTITIONS as i32, 3, 2).unwrap();
     println!("\n| three nodes | time | longest time without a leader |\n|---|---|---|");
     for (name, program) in [

@@ -5,10 +5,14 @@
 #![allow(clippy::print_stdout)] // long runs show their progress and figures
 
 mod figures;
+mod kafka_3;
+mod releases;
 mod traffic;
 
+use std::collections::BTreeMap;
 use std::time::Instant;
 
+use ottla_harness::java::Jars;
 use ottla_test_cluster::leader::connect;
 use ottla_test_cluster::{Cluster, Program, Shape, until};
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -36,6 +40,9 @@ const PROPERTIES: [&str; 10] = [
     "metadata.log.max.record.bytes.between.snapshots=4096",
 ];
 
+/// A setting of topics that Apache Kafka does not know. It must not block the way back.
+const OWN_KEY: &str = "confluent.value.schema.validation";
+
 /// The process that is killed during the replacement of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kill {
@@ -55,9 +62,9 @@ struct Migration {
 }
 
 impl Migration {
-    fn start(program: Program, is_combined: bool, clients: Clients) -> Migration {
+    fn start(program: Program, is_combined: bool, levels: &'static [&'static str], clients: Clients) -> Migration {
         let properties = |_| PROPERTIES.map(str::to_owned).to_vec();
-        let mut cluster = Cluster::start_with(Shape::Static { program, is_combined }, properties).unwrap();
+        let mut cluster = Cluster::start_with(Shape::Static { program, is_combined, levels }, properties).unwrap();
         cluster.wait_for_voters().unwrap();
         Migration { traffic: Traffic::start(&mut cluster, clients), cluster, steps: 0 }
     }
@@ -93,11 +100,7 @@ impl Migration {
         self.wait_until_all_lead();
         self.steps += 1;
         self.cluster.create(&format!("step-{}", self.steps), 1, 3, 2).unwrap();
-        self.configure("retention.ms", &(1_000_000_000 + self.steps).to_string());
-        if self.cluster.ids().into_iter().all(|id| self.cluster.program(id) == Program::Ottla) {
-            // A key that Apache Kafka does not know must not block the way back.
-            self.configure("confluent.value.schema.validation", "false");
-        }
+        self.change_settings();
         self.traffic.wait_for_progress(&self.cluster);
         assert_eq!(self.cluster.complaints(), [""; 0]);
         let (active, took) = (self.cluster.active_controller().unwrap(), began.elapsed());
@@ -129,34 +132,18 @@ impl Migration {
         .unwrap();
     }
 
-    /// Returns the level that each broker reports.
-    fn kraft_versions(&self) -> Vec<i16> {
-        let (client_software_name, client_software_version) = ("test".into(), "1".into());
-        let request = ApiVersionsRequest { client_software_name, client_software_version, ..Default::default() };
-        let level = |address: &str| {
-            let mut peer = connect(address)?;
-            let answer = peer.ask(&request, 4)?;
-            let response: ApiVersionsResponse<'_> = peer.read(&answer);
-            let feature = response.finalized_features.iter().find(|feature| feature.name == "kraft.version");
-            Ok(Some(feature.map_or(0, |feature| feature.max_version_level)))
-        };
-        self.cluster.brokers().values().map(|address| until("a broker answers", || level(address)).unwrap()).collect()
-    }
-
-    /// Changes a setting of a topic through every broker.
-    fn configure(&self, key: &str, value: &str) {
-        let configs = vec![AlterableConfig { name: key.into(), config_operation: 0, value: Some(value.into()) }].into();
-        let topic = AlterConfigsResource { resource_type: 2, resource_name: "source".into(), configs };
-        let request = IncrementalAlterConfigsRequest { resources: vec![topic].into(), validate_only: false };
+    /// Changes settings of a topic through every broker.
+    fn change_settings(&self) {
+        let is_ours = self.cluster.ids().into_iter().all(|id| self.cluster.program(id) == Program::Ottla);
+        let is_before_4_3 = |id| matches!(self.cluster.program(id), Program::ApacheKafkaOf(jars) if ![Jars::Kafka, Jars::Tools].contains(&jars));
         for address in self.cluster.brokers().values() {
-            until(&format!("{key} is set"), || {
-                let mut peer = connect(address)?;
-                let answer = peer.ask(&request, 1)?;
-                let response: IncrementalAlterConfigsResponse<'_> = peer.read(&answer);
-                anyhow::ensure!(response.responses.iter().all(|topic| topic.error_code == 0), "{response:?}");
-                Ok(Some(()))
-            })
-            .unwrap();
+            if is_ours {
+                configure(address, OWN_KEY, Some("false"));
+            } else if self.cluster.ids().into_iter().any(is_before_4_3) {
+                // These controllers refuse every other change to a topic with an unknown key.
+                configure(address, OWN_KEY, None);
+            }
+            configure(address, "retention.ms", Some(&(1_000_000_000 + self.steps).to_string()));
         }
     }
 
@@ -165,75 +152,62 @@ impl Migration {
         let request = UpdateFeaturesRequest { feature_updates: vec![update].into(), ..Default::default() };
         until("kraft.version is 1", || {
             connect(self.cluster.brokers().values().next().unwrap())?.ask(&request, 2)?;
-            Ok((self.kraft_versions() == [1; 3]).then_some(()))
+            Ok(levels(&self.cluster).iter().all(|levels| levels.contains_key("kraft.version")).then_some(()))
         })
         .unwrap();
     }
 }
 
+/// Returns what `read` finds in a broker's ApiVersions response.
+fn api_versions<T>(address: &str, read: impl Fn(ApiVersionsResponse<'_>) -> T) -> T {
+    let (client_software_name, client_software_version) = ("test".into(), "1".into());
+    let request = ApiVersionsRequest { client_software_name, client_software_version, ..Default::default() };
+    let ask = || {
+        let mut peer = connect(address)?;
+        let answer = peer.ask(&request, 4)?;
+        Ok(Some(read(peer.read(&answer))))
+    };
+    until("a broker answers", ask).unwrap()
+}
+
+/// Returns the feature levels above 0 that each broker reports.
+fn levels(cluster: &Cluster) -> Vec<BTreeMap<String, i16>> {
+    let read = |response: ApiVersionsResponse<'_>| {
+        let enabled = response.finalized_features.iter().filter(|feature| 0 < feature.max_version_level);
+        enabled.map(|feature| (feature.name.into_owned(), feature.max_version_level)).collect()
+    };
+    cluster.brokers().values().map(|address| api_versions(address, read)).collect()
+}
+
+/// Sets or deletes a setting of the topic `source` through a broker.
+fn configure(address: &str, key: &str, value: Option<&str>) {
+    let config =
+        AlterableConfig { name: key.into(), config_operation: value.is_none().into(), value: value.map(Into::into) };
+    let topic = AlterConfigsResource { resource_type: 2, resource_name: "source".into(), configs: vec![config].into() };
+    let request = IncrementalAlterConfigsRequest { resources: vec![topic].into(), validate_only: false };
+    until(&format!("{key} is changed"), || {
+        let mut peer = connect(address)?;
+        let answer = peer.ask(&request, 1)?;
+        let response: IncrementalAlterConfigsResponse<'_> = peer.read(&answer);
+        anyhow::ensure!(response.responses.iter().all(|topic| topic.error_code == 0), "{response:?}");
+        Ok(Some(()))
+    })
+    .unwrap();
+}
+
 #[test]
 fn a_static_quorum_of_apache_kafka_becomes_ours_and_returns() {
-    let mut migration = Migration::start(Program::PreviousApacheKafka, true, Clients::Patient);
+    let apache = Program::ApacheKafkaOf(Jars::Tools);
+    let mut migration = Migration::start(apache, true, &[], Clients::Patient);
+    let before = levels(&migration.cluster);
     for (program, kills) in [
         (Program::Ottla, [Kill::Nothing, Kill::New, Kill::Nothing]),
-        (Program::PreviousApacheKafka, [Kill::Old, Kill::Nothing, Kill::Nothing]),
+        (apache, [Kill::Old, Kill::Nothing, Kill::Nothing]),
     ] {
         for (id, kill) in migration.active_last().into_iter().zip(kills) {
             migration.replace(id, program, kill);
         }
-        assert_eq!(migration.kraft_versions(), [0; 3]);
+        assert_eq!(levels(&migration.cluster), before);
     }
     println!("{}", migration.traffic.end(&migration.cluster));
-}
-
-/// Goes there and back with a kill at every step. In three trips, each step meets each kind of kill. The quorum becomes
-/// dynamic before the last way back.
-fn there_and_back(apache: Program, is_combined: bool) {
-    let trips: usize = std::env::var("OTTLA_ADOPTION_TRIPS").map_or(3, |trips| trips.parse().unwrap());
-    let mut migration = Migration::start(apache, is_combined, Clients::Strict);
-    for trip in 0..trips {
-        for program in [Program::Ottla, apache] {
-            assert_eq!(migration.kraft_versions(), [0; 3]);
-            if trip == trips - 1 && program == apache {
-                migration.raise_kraft_version();
-            }
-            let mut ids = migration.active_last();
-            if trip % 2 == 1 {
-                ids.reverse();
-            }
-            let kills = [Kill::Old, Kill::ActiveController, Kill::New].into_iter().cycle().skip(trip);
-            for (id, kill) in ids.into_iter().zip(kills) {
-                migration.replace(id, program, kill);
-            }
-        }
-    }
-    assert_eq!(migration.kraft_versions(), [1; 3]);
-    let release = if apache == Program::ApacheKafka { "4.4" } else { "4.3" };
-    let roles = if is_combined { "combined" } else { "separate" };
-    let summary = migration.traffic.end(&migration.cluster);
-    println!("Kafka {release}, {roles}: {} replacements and kills, {summary}", migration.steps);
-}
-
-#[test]
-#[ignore = "cargo xtask long adoption"]
-fn long_4_4_combined() {
-    there_and_back(Program::ApacheKafka, true);
-}
-
-#[test]
-#[ignore = "cargo xtask long adoption"]
-fn long_4_4_separate() {
-    there_and_back(Program::ApacheKafka, false);
-}
-
-#[test]
-#[ignore = "cargo xtask long adoption"]
-fn long_4_3_combined() {
-    there_and_back(Program::PreviousApacheKafka, true);
-}
-
-#[test]
-#[ignore = "cargo xtask long adoption"]
-fn long_4_3_separate() {
-    there_and_back(Program::PreviousApacheKafka, false);
 }

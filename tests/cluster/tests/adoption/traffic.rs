@@ -17,7 +17,7 @@ pub(crate) const PARTITIONS: usize = 3;
 pub(crate) enum Clients {
     /// A delivery timeout of five minutes, which a busy machine does not exceed.
     Patient,
-    /// A delivery timeout of 30 s, and also a share group.
+    /// A delivery timeout of 30 s, and also a share group if the cluster has that feature.
     Strict,
 }
 
@@ -33,11 +33,13 @@ impl Traffic {
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/adoption/Traffic.java");
         let mut command = java::compiled(Jars::Kafka, &[source], "Traffic").unwrap();
         command.arg(cluster.brokers().into_values().collect::<Vec<_>>().join(","));
+        let levels = crate::levels(cluster).remove(0);
         let is_strict = clients == Clients::Strict;
         command
             .arg(if is_strict { "30000" } else { "300000" })
             .arg(cluster.folder().join("stop"))
-            .arg(is_strict.to_string());
+            .arg((is_strict && levels.contains_key("share.version")).to_string())
+            .arg(if levels.contains_key("group.version") { "consumer" } else { "classic" });
         let clients = Process::start("the clients", &mut command, &cluster.folder().join("clients.log")).unwrap();
         let mut traffic = Traffic { clients };
         traffic.wait_for_progress(cluster);
