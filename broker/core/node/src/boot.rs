@@ -203,7 +203,12 @@ impl<F: Files> Node<F> {
         let has_entered = |life: &mut Life, _| (Stage::Running <= life.stage).then_some(life.stage == Stage::Running);
         let enters = broker.life.until(Offset::ZERO, has_entered);
         match before(broker.disks.sleep(timeout), enters).await {
-            Some(true) => Ok(()),
+            Some(true) => {
+                if let Some(free_space) = config.shared_quotas.free_space {
+                    self.runtime().spawn(Box::pin(Arc::clone(self).watch_free_space(free_space)));
+                }
+                Ok(())
+            }
             Some(false) => Err(BootError::Stopped),
             None => Err(BootError::NotTakenIn),
         }

@@ -9,7 +9,7 @@
 //!
 //! - Assembly: [`Node`], [`boot`], `directories`, [`format()`].
 //! - Membership and metadata: [`broker`], `follow`, `reconfigure`, `offline`.
-//! - Accounting: [`client_usage`], [`telemetry`], `lag`, [`metrics`].
+//! - Accounting: [`client_usage`], `free_space`, [`telemetry`], `lag`, [`metrics`].
 
 pub mod boot;
 pub mod broker;
@@ -17,6 +17,7 @@ pub mod client_usage;
 mod directories;
 mod follow;
 pub mod format;
+mod free_space;
 mod inherit;
 mod lag;
 pub mod metrics;

@@ -13,6 +13,7 @@ const CLIENTS_MAX: usize = 1000;
 type Family = (&'static str, fn(&Reading) -> f64);
 
 pub(super) fn render(page: &mut Page, usage: &ClientUsage, now: Instant) {
+    page.add("ottla_quota_low_volumes", &[], usage.low_volumes());
     for kind in Kind::ALL {
         let (totals, readings) = usage.measure(kind, CLIENTS_MAX, now);
         page.add("ottla_quota_throttles_total", &[kind.key()], totals.throttles);

@@ -9,6 +9,7 @@ mod directories;
 mod disks;
 mod fencing;
 mod forwarding;
+mod free_space;
 mod history;
 mod interruptions;
 mod lanes;

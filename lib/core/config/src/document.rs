@@ -4,7 +4,7 @@
 
 use core::fmt::Write;
 
-use crate::broker::authorization;
+use crate::broker::{authorization, shared_quotas};
 use crate::catalogue;
 use crate::key::{Default, Key, Support};
 use crate::ottla;
@@ -90,6 +90,11 @@ Kafka's authorizer reads these itself, so they are not in Kafka's table. Changin
 `authorizer.class.name` is set: see [authorization](../../secure/authorization.md).
 
 {}
+## Keys of shared quotas
+
+These configure [shared quotas](../../features/quotas.md#shared-quotas), as in Strimzi's quota plug-in. Changing them needs a restart.
+
+{}
 ## Keys of our own
 
 {}",
@@ -101,6 +106,7 @@ Kafka's authorizer reads these itself, so they are not in Kafka's table. Changin
         count(|honoured| matches!(honoured, Support::NoEffect(_))),
         count(|honoured| matches!(honoured, Support::NotYet(_))),
         small_table(authorization::KEYS),
+        small_table(shared_quotas::KEYS),
         small_table(ottla::KEYS),
     )
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 pub use ottla_vocabulary::Secret;
 
 use crate::bounds::{Bounds, invalid};
-use crate::broker::oauth;
+use crate::broker::{oauth, shared_quotas};
 use crate::error::ConfigError;
 use crate::key::{Default, Key, Kind};
 
@@ -95,6 +95,7 @@ pub(crate) fn known_classes(key: &Key) -> Vec<&'static str> {
         oauth::HANDLER => {
             &[oauth::KAFKA_HANDLER, oauth::UNSECURED_HANDLER, oauth::STRIMZI_HANDLER, oauth::PLAIN_HANDLER]
         }
+        shared_quotas::CLASS => &[shared_quotas::PLUGIN],
         "principal.builder.class" => &["io.strimzi.kafka.oauth.server.OAuthKafkaPrincipalBuilder"],
         "sasl.oauthbearer.jwt.validator.class" => &["org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator"],
         _ => &[],

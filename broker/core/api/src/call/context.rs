@@ -92,6 +92,13 @@ impl<'a> Context<'a> {
         quota.filter(|_| !self.view.config.ottla.reserved_principals.contains(principal))
     }
 
+    /// Returns whether the client may not produce, because the cluster lacks free space.
+    pub(crate) fn is_out_of_space(&self) -> bool {
+        let principal = &self.peer.principal;
+        self.view.usage.is_out_of_space(principal.name())
+            && !self.view.config.ottla.reserved_principals.contains(principal)
+    }
+
     /// Returns whether the peer is authorized, for checks where a denial fails the operation.
     pub(crate) fn allows(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.judge(Purpose::Access, operation, resource)

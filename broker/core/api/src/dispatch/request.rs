@@ -31,7 +31,7 @@ impl<F: Files> Apis<F> {
         self.node.count_request();
         let known = self.known();
         match receive(now, peer, known.view(self), frame) {
-            Ok((context, body)) if known.image.quotas.is_empty() => authorized(self, &context, body),
+            Ok((context, body)) if !self.node.usage.has_quotas(&known.image) => authorized(self, &context, body),
             Ok((context, body)) => {
                 throttle::charged(self, context, body, |context, body| authorized(self, context, body))
             }

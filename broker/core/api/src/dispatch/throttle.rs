@@ -15,6 +15,9 @@ use ottla_wire::{ApiKey, FetchRequest, Message, Reader};
 use crate::call::{Apis, Body, Context, DescriptorOf, Handled};
 use crate::handlers::{fetch, produce};
 
+/// The throttle time of a produce that is refused for lack of space. It paces the retries, far below any request timeout.
+const OUT_OF_SPACE_MS: u32 = 1000;
+
 /// Passes a request to `handle`, and charges it. Only a cluster with at least one quota needs this.
 pub(super) fn charged<'a, F: Files>(
     apis: &Apis<F>,
@@ -23,10 +26,12 @@ pub(super) fn charged<'a, F: Files>(
     handle: impl FnOnce(&Context<'a>, Body<'a>) -> Handled<DescriptorOf<F>>,
 ) -> Handled<DescriptorOf<F>> {
     let arrival = context.now.instant;
-    if context.head.api == ApiKey::Produce
-        && let Some(quota) = context.quota(Kind::Produce)
-    {
-        context.head = context.head.throttled(quota.charge(body.frame.len() as f64, arrival));
+    if context.head.api == ApiKey::Produce {
+        if context.is_out_of_space() {
+            context.head = context.head.throttled(OUT_OF_SPACE_MS);
+        } else if let Some(quota) = context.quota(Kind::Produce) {
+            context.head = context.head.throttled(quota.charge(body.frame.len() as f64, arrival));
+        }
     }
     let Some(quota) = context.quota(Kind::Request).filter(|_| !is_exempt(&context, &body)) else {
         return handle(&context, body);

@@ -211,6 +211,7 @@ fn batches<'a>(
     refusal: Option<ErrorCode>,
     budget: &mut Budget,
 ) -> Result<Vec<TopicWork<'a, Job<&'a [u8]>>>, Failure> {
+    let is_out_of_space = context.is_out_of_space();
     let mut topics = Vec::with_capacity(request.topic_data.len().min(64));
     for topic in &request.topic_data {
         budget.charge::<TopicWork<'_, ()>>(1)?;
@@ -231,7 +232,7 @@ fn batches<'a>(
             let work = known.and_then(|found| {
                 topics::has_partition(found, index)?;
                 topics::is_writable(context, found)?;
-                records
+                if is_out_of_space { Err(ErrorCode::KafkaStorageError) } else { records }
             });
             PartitionWork { index, work }
         });

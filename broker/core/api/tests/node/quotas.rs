@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_api::audit::AuditEvent;
 use ottla_api::{Apis, Audit, Hooks, Listener, ListenerRole};
-use ottla_vocabulary::Duration;
+use ottla_vocabulary::{Duration, Principal};
 use ottla_waiting::Runtime;
 use ottla_waiting::simulation::Simulated;
 use ottla_wire::alter_client_quotas_request::{EntityData, EntryData, OpData};
@@ -149,6 +149,50 @@ fn a_producer_that_obeys_its_throttle_gets_its_rate_whatever_its_acks() {
         world.send_batch("flights", &records, acks);
         assert_eq!(world.mute_ms, HELD_MS);
     }
+}
+
+fn world_sharing(limit: &str) -> (tempfile::TempDir, World) {
+    let folder = tempfile::tempdir().unwrap();
+    let settings = format!(
+        "client.quota.callback.class=io.strimzi.kafka.quotas.StaticQuotaCallback\nclient.quota.callback.static.{limit}\n\
+         client.quota.callback.static.excluded.principal.name.list=User:admin"
+    );
+    let mut world = World::new(folder.path(), &settings);
+    assert_eq!(world.create("flights", 1), 0);
+    (folder, world)
+}
+
+#[test]
+fn producers_share_a_rate_unless_they_are_excluded_and_keep_their_own_quotas() {
+    let (_folder, mut world) = world_sharing("produce=1000");
+    let throttle_seconds = |world: &mut World, user| {
+        world.peer.principal = Principal::new("User", user);
+        assert_eq!(world.produce("flights", &batch(&[&"x".repeat(6000)], None), 1).unwrap().0, ErrorCode::None);
+        world.mute_ms / 1000
+    };
+    assert_eq!(["admin", "alice", "bob", "admin"].map(|user| throttle_seconds(&mut world, user)), [0, 0, 2, 0]);
+    world.pass(11_000);
+    alter(&mut world, &["user=alice producer_byte_rate=400", "user=bob producer_byte_rate=1000000"]);
+    assert_eq!(["alice", "bob"].map(|user| throttle_seconds(&mut world, user)), [5, 2]);
+}
+
+#[test]
+fn consumers_share_a_rate_and_small_fetches_do_not_starve_large_ones() {
+    let (_folder, mut world) = world_sharing("fetch=10000");
+    for size in [99_000, 2000] {
+        world.produce("flights", &batch(&[&"x".repeat(size)], None), -1).unwrap();
+    }
+    let mut received = [0, 0];
+    for _ in 0..200 {
+        for (offset, user) in [(1, "small"), (0, "large")] {
+            world.peer.principal = Principal::new("User", user);
+            let bytes = reply(world.fetch("flights", offset, (0, -1), 0));
+            received[offset as usize] += values(&bytes).unwrap().concat().len();
+        }
+        world.pass(1000);
+    }
+    let [large, small] = received;
+    assert!(0 < small && small < large && (1_700_000..2_300_000).contains(&(large + small)), "{received:?}");
 }
 
 #[test]

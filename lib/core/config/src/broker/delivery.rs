@@ -117,7 +117,7 @@ impl OffsetReset {
 }
 
 /// Parses a non-negative ISO 8601 duration of days, hours, minutes and seconds, as Java's `Duration` does.
-fn duration(text: &str) -> Option<Duration> {
+pub(super) fn duration(text: &str) -> Option<Duration> {
     let upper = text.to_ascii_uppercase();
     let rest = upper.strip_prefix('P').filter(|rest| !rest.is_empty() && !rest.ends_with('T'))?;
     let (days, mut time) = rest.split_once('T').unwrap_or((rest, ""));

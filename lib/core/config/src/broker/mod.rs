@@ -19,6 +19,7 @@ pub mod sasl;
 pub mod sections;
 pub mod service;
 pub mod share_groups;
+pub mod shared_quotas;
 pub mod streams_groups;
 pub mod tiered;
 pub mod tls;
@@ -104,6 +105,8 @@ pub struct BrokerConfig {
     pub producers: ProducerConfig,
     /// Windows in which quotas are measured.
     pub quotas: QuotaConfig,
+    /// The quotas that all clients share.
+    pub shared_quotas: shared_quotas::SharedQuotaConfig,
     /// The keys that Kafka does not have.
     pub ottla: OttlaConfig,
     /// Every value by name, for keys without a field above.
@@ -174,6 +177,7 @@ impl BrokerConfig {
             read_listeners(&values, &merged, roles, &mut warnings)
         };
         let tiered = tiered::read(&values, &layers.file, roles, &mut problems, &mut warnings);
+        let shared_quotas = shared_quotas::read(&layers.file, &mut problems, &mut warnings);
         problems.extend(rules::numbers(&values));
         problems.extend(limits::check(&values));
         let (listeners, tls, sasl) = match place {
@@ -211,6 +215,7 @@ impl BrokerConfig {
             transactions: TransactionConfig::read(&values),
             producers: ProducerConfig::read(&values),
             quotas: QuotaConfig::read(&values),
+            shared_quotas,
             ottla,
             tiered,
             values,
@@ -289,6 +294,7 @@ fn warn_of_keys(file: &Properties) -> Warnings {
 /// Returns whether Kafka passes a key on to a plug-in. Such keys are in no table, but are not mistakes.
 fn is_for_a_plugin(name: &str) -> bool {
     ["rsm.config.", "rlmm.config.", "config.providers."].iter().any(|prefix| name.starts_with(prefix))
+        || shared_quotas::is_known(name)
 }
 
 /// Validates the values of `listener.name.<name>.<key>`, optionally with a SASL mechanism, by the rules of the bare

@@ -1,6 +1,6 @@
 //! The windows in which quotas are measured, and the throttles of replication that are set dynamically only.
 
-use super::{MAX_LONG, NO_CLASS};
+use super::MAX_LONG;
 use crate::key::{Key, Kind, int, long, unset};
 
 pub(super) const BROKER: &[Key] = &[
@@ -16,8 +16,8 @@ pub(super) const BROKER: &[Key] = &[
         .doc("The length of each of these windows."),
     unset("client.quota.callback.class", Kind::Class)
         .low()
-        .no_effect(NO_CLASS)
-        .doc("A Java class that decides which quota applies to a client."),
+        .by("quotas")
+        .doc("The quota plug-in. Strimzi's io.strimzi.kafka.quotas.StaticQuotaCallback is built in; any other class is rejected."),
     int("controller.quota.window.num", "11")
         .at_least(1)
         .low()
