@@ -6,8 +6,10 @@
 use std::collections::BTreeMap;
 
 use ottla_config::bounds::Bounds;
+use ottla_config::broker::shared_quotas;
 use ottla_config::catalogue;
 use ottla_config::key::Key;
+use ottla_config::topic::SEGMENT_BYTES_MIN;
 
 type Config = BTreeMap<String, String>;
 
@@ -16,8 +18,6 @@ pub(crate) type Conversions = Vec<(String, String)>;
 
 /// The minimum of a key that had none.
 const ANY: i64 = i64::MIN;
-/// The minimum of `segment.bytes` since Kafka 4.0.
-const SEGMENT_BYTES_MIN: i64 = 1024 * 1024;
 
 /// The topic keys that Kafka 4 removed without a successor.
 const REMOVED_OF_TOPICS: [&str; 2] = ["message.format.version", "message.downconversion.enable"];
@@ -65,7 +65,8 @@ pub(crate) fn convert_broker(config: &mut Config, is_for_kafka_4: bool) -> Conve
     for (key, before) in NARROWED_OF_BROKERS {
         conversions.extend(minimum(catalogue::broker_key(key)).and_then(|now| raise(key, before, now, config)));
     }
-    conversions.extend(OF_INTERNAL_TOPICS.into_iter().filter_map(|key| raise(key, 14, SEGMENT_BYTES_MIN, config)));
+    conversions
+        .extend(OF_INTERNAL_TOPICS.into_iter().filter_map(|key| raise(key, 14, SEGMENT_BYTES_MIN.into(), config)));
     for key in POOL_SIZES {
         if number(key, config) == Some(-1) {
             config.remove(key);
@@ -96,10 +97,10 @@ fn replace_classes(config: &mut Config) -> Conversions {
         }
         conversions.push((key.to_owned(), format!("has the names of assignors in Kafka 4; {list} is used")));
     }
-    let key = "client.quota.callback.class";
-    if config.get(key).is_some_and(|class| class.trim() == "io.strimzi.kafka.quotas.StaticQuotaCallback") {
+    let key = shared_quotas::CLASS;
+    if config.get(key).is_some_and(|class| class.trim() == shared_quotas::PLUGIN) {
         config.remove(key);
-        let why = "has no effect: Strimzi's quota plugin is not supported; use spec.kafka.quotas with the type kafka";
+        let why = "has no effect: Strimzi's quota plugin is built in; use spec.kafka.quotas with the type strimzi";
         conversions.push((key.to_owned(), why.to_owned()));
     }
     conversions

@@ -177,7 +177,7 @@ fn read(
     let mut pools = nodes::read(kafka, pools, &part, world, settings, findings);
     let founding = founding::decide(kafka, &mut pools, world, findings);
     founding::await_withdrawal(kafka, &mut pools, world);
-    let mut listeners = listeners::read(&part, &pools, world, findings);
+    let mut listeners = listeners::read(&part, &mut pools, world, findings);
     let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let config = shared_config(&name, spec, broker_count, &mut listeners, world, findings);
     check_versions(kafka, &part, world, findings);
@@ -235,6 +235,7 @@ fn shared_config(
     let mut config = config::read(&part, broker_count, listeners, findings);
     config::move_to_listeners(&part.field("config"), &mut config, listeners, findings);
     exporter::read(&spec.field("kafkaExporter"), name, world, &mut config, findings);
+    crate::quotas::read_shared(&part.field("quotas"), &mut config, findings);
     tiered::read(&part.field("tieredStorage"), &mut config, findings);
     config
 }

@@ -1,6 +1,6 @@
 //! The wanted listeners: how clients reach them, and how both sides authenticate.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use ottla_crds::Path;
@@ -72,6 +72,8 @@ pub enum Authentication {
         is_sasl: bool,
         /// The settings, with keys that omit the listener prefix.
         settings: BTreeMap<String, String>,
+        /// The Secrets that brokers mount, each with its keys.
+        secrets: BTreeMap<String, BTreeSet<String>>,
     },
 }
 

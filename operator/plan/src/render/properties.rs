@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use ottla_config::broker::shared_quotas;
 use ottla_config::ottla::{RESERVED_PRINCIPALS, UNBOUND_NODES};
 use ottla_config::providers::Providers;
 use ottla_model::names;
@@ -54,7 +55,9 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     // evicted.
     let providers = Providers::read(&cluster.config.iter().collect()).unwrap_or_default();
     let has_placeholder = |key: &str| cluster.config.get(key).is_some_and(|value| providers.is_used_in(value));
-    let unread = users.filter(|key| reconfigure::is_without_restart(key) && !has_placeholder(key));
+    let is_of_quotas = |key: &str| cluster.config.contains_key(shared_quotas::ENABLE) && shared_quotas::is_known(key);
+    let unread =
+        users.filter(|key| reconfigure::is_without_restart(key) && !has_placeholder(key) && !is_of_quotas(key));
     unread.for_each(|key| drop(entries.remove(&key)));
     write_properties(&entries)
 }

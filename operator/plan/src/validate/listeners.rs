@@ -7,6 +7,7 @@ mod authentication;
 mod exposure;
 mod oauth;
 mod port_template;
+mod secrets;
 mod shared_address;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,8 +42,8 @@ pub(crate) struct Asked<'a> {
     pub(crate) place: Place<'a>,
 }
 
-/// Reads the listeners, and returns those that can be opened.
-pub(super) fn read(part: &Place<'_>, pools: &[Pool], world: &World, findings: &mut Findings) -> Vec<Listener> {
+/// Reads the listeners, and returns those that can be opened. The pools get the volumes that these need.
+pub(super) fn read(part: &Place<'_>, pools: &mut [Pool], world: &World, findings: &mut Findings) -> Vec<Listener> {
     let place = part.field("listeners");
     let asked = declared(&place, findings);
     if asked.is_empty() && place.elements().is_empty() {
@@ -50,7 +51,10 @@ pub(super) fn read(part: &Place<'_>, pools: &[Pool], world: &World, findings: &m
     }
     check_unique(&asked, findings);
     let template = part.field("template");
-    asked.iter().filter_map(|asked| read_one(asked, &template, pools, world, findings)).collect()
+    let listeners: Vec<Listener> =
+        asked.iter().filter_map(|asked| read_one(asked, &template, pools, world, findings)).collect();
+    listeners.iter().for_each(|listener| secrets::mount(listener, pools));
+    listeners
 }
 
 /// Returns the listeners that `spec.kafka.listeners` declares in either form, whether or not they can be opened.

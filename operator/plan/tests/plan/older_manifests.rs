@@ -283,3 +283,27 @@ fn fields_that_ask_for_nothing_get_no_warning() {
         assert!(!status.to_string().contains("has no effect"), "{status:#}");
     }
 }
+
+#[test]
+fn the_secrets_of_a_custom_listener_are_mounted_where_strimzi_mounts_them() {
+    let folder = "/opt/kafka/custom-authn-secrets/custom-listener-own-9094/trust";
+    let authentication = json!({
+        "type": "custom",
+        "listenerConfig": {"ssl.client.auth": "required", "ssl.truststore.type": "PEM", "ssl.truststore.location": format!("{folder}/a")},
+        "secrets": [{"secretName": "trust", "key": "a"}, {"secretName": "trust", "key": "b"}],
+    });
+    let listener =
+        json!({"name": "own", "port": 9094, "type": "internal", "tls": true, "authentication": authentication});
+    let (namespace, kafka) = built(&with(&smallest(), "/kafka/listeners", json!([listener])));
+    assert_eq!(
+        (&kafka.status["listeners"][0]["name"], messages(&kafka.status).concat()),
+        (&json!("own"), String::new())
+    );
+    let pod = &namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap()["spec"];
+    let own = |list: &Value| {
+        list.as_array().unwrap().iter().find(|one| one["name"] == "custom-listener-own-9094-0").cloned().unwrap()
+    };
+    assert_eq!(own(&pod["containers"][0]["volumeMounts"])["mountPath"], folder);
+    let items = json!([{"key": "a", "path": "a"}, {"key": "b", "path": "b"}]);
+    assert_eq!(own(&pod["volumes"])["secret"], json!({"secretName": "trust", "items": items}));
+}

@@ -1,10 +1,11 @@
-//! The quotas of KafkaUsers, and the defaults of a cluster.
+//! The quotas of KafkaUsers, and the default and shared quotas of a cluster.
 
+use ottla_config::{BrokerConfig, Properties};
 use ottla_plan::Action;
 use serde_json::{Value, json};
 
 use crate::support::users::{Cluster, user};
-use crate::support::{built, crash_after_any_action, messages, smallest, state, with};
+use crate::support::{built, crash_after_any_action, messages, restarted, smallest, state, with};
 
 #[test]
 fn the_quotas_of_a_user_follow_its_resource_and_its_name() {
@@ -63,4 +64,30 @@ fn the_default_quotas_of_another_cluster_remove_none_that_were_set_by_hand() {
     namespace.world.insert(ottla_model::Object { key: ottla_model::ObjectKind::ConfigMap.named("other"), body });
     let plan = namespace.plan(&kafka, &[]);
     assert!(!plan.actions.iter().any(|action| matches!(action, Action::SetDefaultQuotas { .. })), "{plan}");
+}
+
+#[test]
+fn shared_quotas_reach_the_brokers_with_a_restart() {
+    let (mut namespace, plain) = built(&smallest());
+    let quotas = json!({
+        "type": "strimzi", "producerByteRate": 1000, "consumerByteRate": 2000, "minAvailableBytesPerVolume": 5_000_000_000_u64,
+        "excludedPrincipals": ["User:CN=a,O=b", "carol"],
+    });
+    let mut kafka = with(&plain, "/kafka/quotas", quotas);
+    assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])).len(), 1);
+    let warning =
+        "spec.kafka.quotas.excludedPrincipals[1] must have the form User:name (got \"carol\"), and excludes nobody";
+    assert_eq!(messages(&kafka.status).into_iter().filter(|one| one.contains("quota")).collect::<Vec<_>>(), [warning]);
+    assert!(namespace.default_quotas.is_empty());
+
+    kafka.spec["kafka"]["quotas"]["producerByteRate"] = json!(3000);
+    assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])).len(), 1);
+    let plan = namespace.plan(&kafka, &[]);
+    let file =
+        plan.objects.iter().find_map(|one| one.body["data"]["my-cluster-kafka-0.tls.properties"].as_str()).unwrap();
+    assert!(!file.contains("callback.class"), "a broker of an earlier release would not start");
+    let shared = BrokerConfig::load(&Properties::parse(file).unwrap()).unwrap().0.shared_quotas;
+    assert_eq!((shared.produce_rate, shared.fetch_rate), (Some(3000.0), Some(2000.0)));
+    assert_eq!(Vec::from_iter(shared.excluded_users), ["CN=a,O=b"]);
+    assert_eq!([0, 1].map(|more| shared.free_space.unwrap().is_low(u64::MAX, 5_000_000_000 + more)), [true, false]);
 }

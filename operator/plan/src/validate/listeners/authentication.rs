@@ -8,7 +8,7 @@ use ottla_model::document::{Place, setting_text};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
 
-use super::{Asked, oauth};
+use super::{Asked, oauth, secrets};
 use crate::model::{Authentication, Listener};
 use crate::validate::{configured, services};
 use crate::world::World;
@@ -37,7 +37,7 @@ pub(super) fn read(asked: &Asked<'_>, world: &World, findings: &mut Findings) ->
             // Refuse the resource, so that a mistake does not close a running listener.
             findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, why.clone());
         }),
-        Some(_) => read_custom(asked, &place, findings).inspect_err(|why| {
+        Some(_) => read_custom(asked, &place, world, findings).inspect_err(|why| {
             if configured::has_listener(world, &names::listener(&asked.name, asked.port)) {
                 findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, why.clone());
             }
@@ -45,13 +45,18 @@ pub(super) fn read(asked: &Asked<'_>, world: &World, findings: &mut Findings) ->
     }
 }
 
-fn read_custom(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) -> Result<Authentication, String> {
-    let secrets = place.field("secrets");
-    if secrets.is_present() {
+fn read_custom(
+    asked: &Asked<'_>,
+    place: &Place<'_>,
+    world: &World,
+    findings: &mut Findings,
+) -> Result<Authentication, String> {
+    let secrets = secrets::read(&place.field("secrets"));
+    if !secrets.is_empty() && world.platform.machine().is_some() {
+        let field = place.field("secrets");
         return Err(format!(
-            "{} asks for Secrets to be mounted: mount them by spec.kafka.template.pod.volumes and \
-             spec.kafka.template.kafkaContainer.volumeMounts, and remove it",
-            secrets.path()
+            "{} needs pods to mount Secrets: name files of this machine in listenerConfig, and remove it",
+            field.path()
         ));
     }
     let is_sasl = place.field("sasl").flag().unwrap_or(false);
@@ -71,7 +76,7 @@ fn read_custom(asked: &Asked<'_>, place: &Place<'_>, findings: &mut Findings) ->
         }
     }
     config.enter();
-    let authentication = Authentication::Custom { is_sasl, settings };
+    let authentication = Authentication::Custom { is_sasl, settings, secrets };
     match find_fault(asked, &authentication) {
         None => Ok(authentication),
         // The error may be about a key that the operator sets for this kind of listener.
