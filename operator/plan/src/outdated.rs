@@ -6,8 +6,10 @@
 use std::collections::BTreeMap;
 
 use ottla_config::bounds::Bounds;
+use ottla_config::broker::shared_quotas;
 use ottla_config::catalogue;
 use ottla_config::key::Key;
+use ottla_config::topic::SEGMENT_BYTES_MIN;
 
 use crate::release::{Change, Release};
 
@@ -18,8 +20,6 @@ pub(crate) type Conversions = Vec<(String, String)>;
 
 /// The minimum of a key that had none.
 const ANY: i64 = i64::MIN;
-/// The minimum of `segment.bytes` since Kafka 4.0.
-const SEGMENT_BYTES_MIN: i64 = 1024 * 1024;
 
 /// The topic keys that Kafka 4 removed without a successor.
 const REMOVED_OF_TOPICS: [&str; 2] = ["message.format.version", "message.downconversion.enable"];
@@ -60,7 +60,7 @@ pub(crate) fn convert_topic(config: &mut Config) -> Conversions {
 /// Converts the settings of brokers. Removed keys stay, because brokers ignore them with a warning of their own. So
 /// does Kafka 4, and a manifest that `is_for_kafka_4` gets no successors for them.
 pub(crate) fn convert_broker(config: &mut Config, is_for_kafka_4: bool, release: &Release) -> Conversions {
-    let mut conversions = Conversions::new();
+    let mut conversions = Conversions::from_iter(drop_quota_plugin(config));
     if !release.has(Change::ConvertedSettings) {
         return conversions;
     }
@@ -70,7 +70,8 @@ pub(crate) fn convert_broker(config: &mut Config, is_for_kafka_4: bool, release:
     for (key, before) in NARROWED_OF_BROKERS {
         conversions.extend(minimum(catalogue::broker_key(key)).and_then(|now| raise(key, before, now, config)));
     }
-    conversions.extend(OF_INTERNAL_TOPICS.into_iter().filter_map(|key| raise(key, 14, SEGMENT_BYTES_MIN, config)));
+    conversions
+        .extend(OF_INTERNAL_TOPICS.into_iter().filter_map(|key| raise(key, 14, SEGMENT_BYTES_MIN.into(), config)));
     for key in POOL_SIZES {
         if number(key, config) == Some(-1) {
             config.remove(key);
@@ -90,7 +91,7 @@ pub(crate) fn convert_broker(config: &mut Config, is_for_kafka_4: bool, release:
     conversions
 }
 
-/// Replaces the classes that Strimzi's images had: Kafka's assignors by their names, and the quota plugin by nothing.
+/// Replaces the classes of Kafka's assignors by their names.
 fn replace_classes(config: &mut Config) -> Conversions {
     const PACKAGE: &str = "org.apache.kafka.coordinator.group.assignor.";
     let mut conversions = Conversions::new();
@@ -101,13 +102,16 @@ fn replace_classes(config: &mut Config) -> Conversions {
         }
         conversions.push((key.to_owned(), format!("has the names of assignors in Kafka 4; {list} is used")));
     }
-    let key = "client.quota.callback.class";
-    if config.get(key).is_some_and(|class| class.trim() == "io.strimzi.kafka.quotas.StaticQuotaCallback") {
-        config.remove(key);
-        let why = "has no effect: Strimzi's quota plugin is not supported; use spec.kafka.quotas with the type kafka";
-        conversions.push((key.to_owned(), why.to_owned()));
-    }
     conversions
+}
+
+/// Drops the class of Strimzi's quota plugin, with which brokers before 1.0 do not start.
+fn drop_quota_plugin(config: &mut Config) -> Option<(String, String)> {
+    let key = shared_quotas::CLASS;
+    config.get(key).filter(|class| class.trim() == shared_quotas::PLUGIN)?;
+    config.remove(key);
+    let why = "has no effect: Strimzi's quota plugin is built in; use spec.kafka.quotas with the type strimzi";
+    Some((key.to_owned(), why.to_owned()))
 }
 
 /// Drops the empty entries of a list of classes or names, such as the one after a trailing comma.

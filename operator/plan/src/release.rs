@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::changes::{Change, inspect};
 pub(crate) use self::choice::{Choice, read};
 pub use self::choice::{IN_WINDOWS, RELEASE};
-pub(crate) use self::record::{Health, RECORD, Record, UNRECORDED, Upgrade};
+pub(crate) use self::record::{Health, RECORD, Record, Upgrade};
 use crate::settings::Settings;
 
 /// Annotation of a pod and its template: their [`Release`]. It is not part of the revision.

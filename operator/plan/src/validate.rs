@@ -168,10 +168,10 @@ fn read(pass: &Pass<'_>, spec: &Place<'_>, findings: &mut Findings) -> Option<Sp
     let mut pools = nodes::read(kafka, pools, &part, world, settings, findings);
     let founding = founding::decide(kafka, &mut pools, world, findings);
     founding::await_withdrawal(kafka, &mut pools, world);
-    let mut listeners = listeners::read(&part, &pools, world, findings);
-    let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let maintenance = authority::maintenance(&spec.field("maintenanceTimeWindows"), findings);
     let release = release::read(pass, &pools, &maintenance, findings);
+    let mut listeners = listeners::read(&part, &release.wanted, &mut pools, world, findings);
+    let authorization = authorization::read(&name, &part.field("authorization"), world, &mut listeners, findings);
     let config = shared_config(&name, spec, &release.wanted, broker_count, &mut listeners, world, findings);
     check_versions(kafka, &part, world, findings);
     Some(Spec {
@@ -230,6 +230,7 @@ fn shared_config(
     let mut config = config::read(&part, release, broker_count, listeners, findings);
     config::move_to_listeners(&part.field("config"), &mut config, listeners, findings);
     exporter::read(&spec.field("kafkaExporter"), name, world, &mut config, findings);
+    crate::quotas::read_shared(&part.field("quotas"), release, &mut config, findings);
     tiered::read(&part.field("tieredStorage"), &mut config, findings);
     config
 }

@@ -17,10 +17,12 @@ use crate::rules::Pass;
 const OLDEST: Series = (0, 1);
 
 /// The keys that older brokers accept and ignore, each with the first series that acts on it.
-const NEWER_KEYS: [(&str, Series); 6] = [
+const NEWER_KEYS: [(&str, Series); 8] = [
+    (ottla_config::broker::shared_quotas::CLASS, (1, 0)),
     ("num.recovery.threads.per.data.dir", (1, 0)),
     ("num.replica.fetchers", (1, 0)),
     (ottla_config::ottla::ACCEPT_METADATA_LOSS, (1, 0)),
+    (ottla_config::broker::shared_quotas::ENABLE, (1, 0)),
     ("rsm.config.storage.aws.checksum.check.enabled", (1, 0)),
     ("socket.connection.setup.timeout.max.ms", (1, 0)),
     ("socket.connection.setup.timeout.ms", (1, 0)),
@@ -41,6 +43,10 @@ pub(crate) enum Change {
     ConvertedSettings,
     /// Brokers start with unsigned tokens, and with a Kerberos service name that is not their principal's.
     LenientLogins,
+    /// Quotas of the type `strimzi` take effect.
+    SharedQuotas,
+    /// Pods mount the `secrets` of custom listeners, which stay closed otherwise.
+    ListenerSecrets,
 }
 
 impl Change {
@@ -52,7 +58,9 @@ impl Change {
             | Change::AccountToken
             | Change::Surroundings
             | Change::ConvertedSettings
-            | Change::LenientLogins => (1, 0),
+            | Change::LenientLogins
+            | Change::SharedQuotas
+            | Change::ListenerSecrets => (1, 0),
         }
     }
 }

@@ -20,7 +20,7 @@ use crate::settings::Settings;
 /// The annotation.
 pub(crate) const RECORD: &str = "ottla.io/releases";
 /// The last version whose objects do not name their release.
-pub(crate) const UNRECORDED: &str = "0.1.0";
+const UNRECORDED: &str = "0.1.0";
 /// The name for the builds before it, whose nodes have no certificates.
 const WITHOUT_TLS: &str = "b1fa8c57";
 /// The number of releases to which a cluster can go back. It allows for a few failed upgrades in a row.

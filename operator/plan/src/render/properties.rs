@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use ottla_config::broker::shared_quotas;
 use ottla_config::catalogue;
 use ottla_config::ottla::{RESERVED_PRINCIPALS, UNBOUND_NODES};
 use ottla_config::providers::Providers;
@@ -14,6 +15,7 @@ use ottla_vocabulary::NodeId;
 use super::security;
 use crate::model::{Address, Cluster, Listener, ListenerType, Node, Pool};
 use crate::platform;
+use crate::release::Change;
 use crate::rules::{addresses, hosts, reconfigure};
 
 /// The controllers that a node contacts at startup.
@@ -55,8 +57,13 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     // evicted.
     let providers = Providers::read(&cluster.config.iter().collect()).unwrap_or_default();
     let has_placeholder = |key: &str| cluster.config.get(key).is_some_and(|value| providers.is_used_in(value));
-    let is_ignored = |key: &str| cluster.release.wanted.ignores(key) && catalogue::broker_key(key).is_some();
-    let unread = users.filter(|key| (reconfigure::is_without_restart(key) || is_ignored(key)) && !has_placeholder(key));
+    let release = &cluster.release.wanted;
+    let has_quotas = release.has(Change::SharedQuotas) && cluster.config.contains_key(shared_quotas::ENABLE);
+    let is_read = |key: &str| match reconfigure::is_without_restart(key) {
+        true => has_quotas && shared_quotas::is_known(key),
+        false => !(release.ignores(key) && catalogue::broker_key(key).is_some()),
+    };
+    let unread = users.filter(|key| !is_read(key) && !has_placeholder(key));
     unread.for_each(|key| drop(entries.remove(&key)));
     write_properties(&entries)
 }

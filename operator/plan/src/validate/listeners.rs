@@ -7,6 +7,7 @@ mod authentication;
 mod exposure;
 mod oauth;
 mod port_template;
+mod secrets;
 mod shared_address;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,6 +23,7 @@ use ottla_vocabulary::NodeId;
 use crate::effect;
 use crate::model::{Advertised, Listener, ListenerType, Node, OwnCertificate, Pool};
 use crate::platform::Machine;
+use crate::release::Release;
 use crate::world::World;
 
 /// The listener fields that map to broker settings, with their keys.
@@ -41,8 +43,14 @@ pub(crate) struct Asked<'a> {
     pub(crate) place: Place<'a>,
 }
 
-/// Reads the listeners, and returns those that can be opened.
-pub(super) fn read(part: &Place<'_>, pools: &[Pool], world: &World, findings: &mut Findings) -> Vec<Listener> {
+/// Reads the listeners, and returns those that can be opened. The pools get the volumes that these need.
+pub(super) fn read(
+    part: &Place<'_>,
+    release: &Release,
+    pools: &mut [Pool],
+    world: &World,
+    findings: &mut Findings,
+) -> Vec<Listener> {
     let place = part.field("listeners");
     let asked = declared(&place, findings);
     if asked.is_empty() && place.elements().is_empty() {
@@ -50,7 +58,10 @@ pub(super) fn read(part: &Place<'_>, pools: &[Pool], world: &World, findings: &m
     }
     check_unique(&asked, findings);
     let template = part.field("template");
-    asked.iter().filter_map(|asked| read_one(asked, &template, pools, world, findings)).collect()
+    let listeners: Vec<Listener> =
+        asked.iter().filter_map(|asked| read_one(asked, &template, release, pools, world, findings)).collect();
+    listeners.iter().for_each(|listener| secrets::mount(listener, pools));
+    listeners
 }
 
 /// Returns the listeners that `spec.kafka.listeners` declares in either form, whether or not they can be opened.
@@ -143,6 +154,7 @@ fn check_unique(asked: &[Asked<'_>], findings: &mut Findings) {
 fn read_one(
     asked: &Asked<'_>,
     template: &Place<'_>,
+    release: &Release,
     pools: &[Pool],
     world: &World,
     findings: &mut Findings,
@@ -159,7 +171,7 @@ fn read_one(
         );
         return asked.close(&why, findings);
     }
-    let authentication = match authentication::read(asked, world, findings) {
+    let authentication = match authentication::read(asked, release, world, findings) {
         Ok(authentication) => authentication,
         Err(why) => return asked.close(&why, findings),
     };

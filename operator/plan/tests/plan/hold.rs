@@ -234,8 +234,8 @@ fn nodes_are_upgraded_only_within_windows_and_go_back_at_any_time() {
     assert_eq!(rig.wait(HOUR_MS), NONE);
     rig.assert_says(PENDING, "OutsideWindow: the upgrade to 1.0.0 has 2 node(s) left");
     let mut edited = rig.clone();
-    for (key, phase) in [("log.retention.ms", "Ready"), ("num.partitions", "Updating")] {
-        assert_eq!(edited.edit("/kafka/config", json!({key: 5000})), NONE);
+    for (key, restarts, phase) in [("log.retention.ms", 0, "Ready"), ("num.partitions", 1, "Updating")] {
+        assert_eq!(edited.edit("/kafka/config", json!({key: 5000})), PODS[..restarts]);
         assert_eq!((state(&edited.kafka.status).as_str(), &edited.kafka.status["phase"]), ("Ready", &json!(phase)));
     }
     assert_eq!(rig.wait(23 * HOUR_MS), PODS[1..]);
@@ -257,6 +257,22 @@ fn an_operator_leaves_a_held_cluster_of_a_later_series_alone() {
     assert_eq!(rig.ask(RELEASE, "hold"), NONE);
     rig.assert_says("NotReady", "from 0.1.0 to 1.0.0 (it runs 1.1.0)");
     assert_eq!([rig.ask(RELEASE, "1.0.0"), rig.wait(HOUR_MS)].concat(), PODS);
+}
+
+#[test]
+fn shared_quotas_wait_for_the_upgrade() {
+    let mut rig = Rig::held();
+    let has_quotas = |rig: &Rig| {
+        let config = rig.namespace.world.named(ObjectKind::ConfigMap, "my-cluster-a-config").unwrap();
+        config["data"].to_string().contains("client.quota.callback")
+    };
+    let plugin = json!({"client.quota.callback.class": "io.strimzi.kafka.quotas.StaticQuotaCallback"});
+    let quotas = json!({"type": "strimzi", "producerByteRate": 1000});
+    assert_eq!([rig.edit("/kafka/config", plugin), rig.edit("/kafka/quotas", quotas)], [NONE; 2]);
+    rig.assert_says("Warning", "spec.kafka.quotas of the type strimzi has no effect until the cluster is upgraded");
+    assert!(!has_quotas(&rig));
+    assert_eq!(rig.ask(RELEASE, "1.0.0"), PODS);
+    assert!(has_quotas(&rig));
 }
 
 #[test]

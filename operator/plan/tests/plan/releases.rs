@@ -71,11 +71,12 @@ fn the_nodes_of_a_release_never_change() {
     }
 }
 
-/// The samples cannot set every key. A key that begins to take effect also enters the fingerprint of the configuration.
+/// The samples cannot set every key. A key that begins to take effect may also enter the fingerprint of the configuration.
 #[test]
-fn the_keys_that_restart_nodes_are_known() {
+fn the_keys_that_nodes_read_at_startup_are_known() {
     let keys = ottla_config::catalogue::broker_keys().filter(|key| matches!(key.support, Support::By(_)));
-    let fixed = BTreeSet::from_iter(keys.filter(|key| key.update == Update::ReadOnly).map(|key| key.name));
+    let fixed = keys.filter(|key| key.update == Update::ReadOnly).map(|key| key.name);
+    let fixed = BTreeSet::from_iter(fixed.chain(ottla_config::ottla::KEYS.iter().map(|(name, ..)| *name)));
     let description = "Before you accept a new key, add it to NEWER_KEYS in src/release/changes.rs.";
     insta::assert_snapshot!("keys", Vec::from_iter(fixed).join("\n"), description);
 }

@@ -7,8 +7,8 @@ outdated:
         ottla.io/started-with: '{"log.message.timestamp.after.max.ms":"60000","log.message.timestamp.before.max.ms":"60000","log.retention.ms":"3600000","min.insync.replicas":"1","num.recovery.threads.per.data.dir":"4","num.replica.fetchers":"4"}'
         strimzi.io/cluster-ca-cert-generation: '0'
         strimzi.io/cluster-ca-key-generation: '0'
-        strimzi.io/configuration-hash: 5b955ce698b5437e36cf7068ab750a72
-        strimzi.io/revision: 89f6b03c539ea2c8e382c3d0c04a7f32
+        strimzi.io/configuration-hash: 4317224cba8c90ea190f302e24e19d0d
+        strimzi.io/revision: f5b024b3a446cc8f3a942030a4456c9c
       labels:
         app.kubernetes.io/instance: outdated
         app.kubernetes.io/managed-by: ottla-operator
@@ -61,6 +61,9 @@ outdated:
         - containerPort: 9092
           name: tcp-clients
           protocol: TCP
+        - containerPort: 9093
+          name: tcp-mounted
+          protocol: TCP
         readinessProbe:
           failureThreshold: 3
           httpGet:
@@ -98,6 +101,9 @@ outdated:
           name: strimzi-tmp
         - mountPath: /var/lib/kafka/data
           name: data
+        - mountPath: /opt/kafka/custom-authn-secrets/custom-listener-mounted-9093/trust
+          name: custom-listener-mounted-9093-0
+          readOnly: true
       imagePullSecrets:
       - name: registry
       initContainers:
@@ -170,11 +176,19 @@ outdated:
       - emptyDir:
           sizeLimit: 1Gi
         name: data
+      - name: custom-listener-mounted-9093-0
+        secret:
+          items:
+          - key: ca.crt
+            path: ca.crt
+          secretName: trust
   outdated-kafka-config:
     outdated-kafka-0.tls.properties: |
-      advertised.listeners=CONTROLPLANE-9090://outdated-kafka-0.outdated-kafka-brokers.streams.svc:9090,REPLICATION-9091://outdated-kafka-0.outdated-kafka-brokers.streams.svc:9091,PLAIN-9092://outdated-kafka-0.outdated-kafka-brokers.streams.svc:9092,CONSOLE-9089://outdated-kafka-0.outdated-kafka-brokers.streams.svc:9089
+      advertised.listeners=CONTROLPLANE-9090://outdated-kafka-0.outdated-kafka-brokers.streams.svc:9090,REPLICATION-9091://outdated-kafka-0.outdated-kafka-brokers.streams.svc:9091,PLAIN-9092://outdated-kafka-0.outdated-kafka-brokers.streams.svc:9092,MOUNTED-9093://outdated-kafka-0.outdated-kafka-brokers.streams.svc:9093,CONSOLE-9089://outdated-kafka-0.outdated-kafka-brokers.streams.svc:9089
       broker.heartbeat.interval.ms=500
       broker.session.timeout.ms=3000
+      client.quota.callback.static.produce=1000000
+      client.quota.callback.static.storage.per.volume.limit.min.available.ratio=0.1
       config.providers=ottla-console
       config.providers.ottla-console.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
       controller.listener.names=CONTROLPLANE-9090
@@ -193,14 +207,17 @@ outdated:
       listener.name.controlplane-9090.ssl.keystore.type=PEM
       listener.name.controlplane-9090.ssl.truststore.location=/etc/ottla-certificates/ca.crt
       listener.name.controlplane-9090.ssl.truststore.type=PEM
+      listener.name.mounted-9093.ssl.allow.san.changes=true
+      listener.name.mounted-9093.ssl.keystore.location=/etc/ottla-certificates/outdated-kafka-0.pem
+      listener.name.mounted-9093.ssl.keystore.type=PEM
       listener.name.replication-9091.ssl.allow.san.changes=true
       listener.name.replication-9091.ssl.client.auth=required
       listener.name.replication-9091.ssl.keystore.location=/etc/ottla-certificates/outdated-kafka-0.pem
       listener.name.replication-9091.ssl.keystore.type=PEM
       listener.name.replication-9091.ssl.truststore.location=/etc/ottla-certificates/ca.crt
       listener.name.replication-9091.ssl.truststore.type=PEM
-      listener.security.protocol.map=CONTROLPLANE-9090:SSL,REPLICATION-9091:SSL,PLAIN-9092:PLAINTEXT,CONSOLE-9089:SASL_SSL
-      listeners=CONTROLPLANE-9090://0.0.0.0:9090,REPLICATION-9091://0.0.0.0:9091,PLAIN-9092://0.0.0.0:9092,CONSOLE-9089://0.0.0.0:9089
+      listener.security.protocol.map=CONTROLPLANE-9090:SSL,REPLICATION-9091:SSL,PLAIN-9092:PLAINTEXT,MOUNTED-9093:SSL,CONSOLE-9089:SASL_SSL
+      listeners=CONTROLPLANE-9090://0.0.0.0:9090,REPLICATION-9091://0.0.0.0:9091,PLAIN-9092://0.0.0.0:9092,MOUNTED-9093://0.0.0.0:9093,CONSOLE-9089://0.0.0.0:9089
       log.dirs=/var/lib/kafka/data/kafka-log0
       log.message.timestamp.after.max.ms=60000
       log.message.timestamp.before.max.ms=60000
@@ -216,6 +233,7 @@ outdated:
       offsets.topic.replication.factor=1
       offsets.topic.segment.bytes=1048576
       ottla.reserved.principals=User:CN=outdated-kafka,O=io.strimzi;User:CN=cluster-operator,O=io.strimzi
+      ottla.shared.quotas.enable=true
       ottla.unbound.node.principals=User:CN=outdated-kafka,O=io.strimzi
       process.roles=broker,controller
       share.coordinator.state.topic.min.isr=1
