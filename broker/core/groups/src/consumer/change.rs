@@ -20,7 +20,7 @@ pub type Held = BTreeMap<PartitionId, i32>;
 pub enum Change {
     /// The group epoch.
     Epoch(Option<GroupEpoch>),
-    /// The description of subscribed topics that Kafka wrote before 4.1. It is never read, only deleted.
+    /// The description of subscribed topics that Kafka wrote before 4.1. It is deleted when the group changes.
     LegacyTopics(Option<Vec<u8>>),
     /// A member's identity and subscription.
     Member(MemberId, Option<Box<Profile>>),

@@ -183,8 +183,8 @@ impl ConsumerGroup {
         self.target_epoch().epoch < self.epoch().epoch
     }
 
-    pub(super) fn has_legacy_topics(&self) -> bool {
-        self.legacy_topics.is_some()
+    pub(super) fn legacy_topics(&self) -> Option<&[u8]> {
+        self.legacy_topics.as_deref()
     }
 
     pub(crate) fn members(&self) -> impl ExactSizeIterator<Item = (&MemberId, &Profile)> + Clone {

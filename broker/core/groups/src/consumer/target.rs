@@ -18,11 +18,16 @@ impl Draft<'_> {
             return;
         }
         self.finish.hashed_with = Some(self.cluster.image().end);
+        // Kafka 4.0 has no hash, and would rebalance the group if it came back without its list of topics.
+        let is_current = |list| self.cluster.matches_legacy(list, &self.group().subscribed_topics());
+        if !has_changed && self.group().legacy_topics().is_some_and(is_current) {
+            return;
+        }
         let (known, topics_hash) = (self.group().epoch(), self.cluster.hash(&self.group().subscribed_topics()));
         if has_changed || topics_hash != known.topics_hash {
             self.write(Change::Epoch(Some(GroupEpoch { epoch: known.epoch.saturating_add(1), topics_hash })));
         }
-        if self.group().has_legacy_topics() {
+        if self.group().legacy_topics().is_some() {
             self.write(Change::LegacyTopics(None));
         }
     }

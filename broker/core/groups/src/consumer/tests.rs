@@ -61,8 +61,7 @@ fn kafkas_records_are_read_and_written_byte_for_byte() {
     assert_eq!((profile.pattern.as_str(), &profile.classic), ("(^groups-b.*)", &None));
 }
 
-#[test]
-fn topics_are_hashed_as_kafka_hashes_them() {
+fn loaded_with_topics() -> Shard<()> {
     let mut metadata = Metadata::default();
     for (name, id, partitions) in [("groups-a", TOPIC_A, 2), ("groups-b", TOPIC_B, 1)] {
         let topic_id = Uuid(bytes(id).try_into().unwrap());
@@ -74,6 +73,25 @@ fn topics_are_hashed_as_kafka_hashes_them() {
     }
     let mut shard = loaded();
     shard.cluster.update(&Arc::new(metadata.image().clone()), true);
+    shard
+}
+
+#[test]
+fn the_topic_list_of_kafka_4_0_holds_until_a_topic_changes() {
+    let cluster = loaded_with_topics().cluster;
+    let matches = |id: &str, partitions: u32, names: &[&str]| {
+        let value = bytes(&format!("000002{id}0967726f7570732d61{partitions:08x}010000"));
+        cluster.matches_legacy(&value, &names.iter().copied().collect())
+    };
+    assert!(matches(TOPIC_A, 2, &["groups-a", "absent"]));
+    assert!(!matches(TOPIC_A, 1, &["groups-a"]), "it has grown");
+    assert!(!matches(TOPIC_B, 2, &["groups-a"]), "it was created again");
+    assert!(!matches(TOPIC_A, 2, &["groups-a", "groups-b"]), "another has appeared");
+}
+
+#[test]
+fn topics_are_hashed_as_kafka_hashes_them() {
+    let shard = loaded_with_topics();
     let group = &shard.consumers[&GroupId::new("groups-g")];
     assert_eq!(shard.cluster.hash(&group.subscribed_topics()), group.epoch().topics_hash);
 }

@@ -6,7 +6,10 @@ use std::sync::Arc;
 use ottla_metadata::image::{Partition, Topic};
 use ottla_metadata::{Delta, Image};
 use ottla_vocabulary::Offset;
+use ottla_wire::ConsumerGroupPartitionMetadataValue;
 use twox_hash::XxHash3_64;
+
+use super::record::decode;
 
 /// The latest metadata image.
 #[derive(Debug, Default)]
@@ -75,6 +78,14 @@ impl Cluster {
         let topics = names.iter().filter_map(|name| self.topic(name));
         let hashes: Vec<u8> = topics.flat_map(|topic| self.hash_topic(topic).to_le_bytes()).collect();
         if hashes.is_empty() { 0 } else { XxHash3_64::oneshot(&hashes).cast_signed() }
+    }
+
+    /// Returns whether the record value in which Kafka 4.0 lists a group's topics still describes the existing ones.
+    pub(super) fn matches_legacy(&self, value: &[u8], names: &BTreeSet<&str>) -> bool {
+        let Ok(Some(list)) = decode::<ConsumerGroupPartitionMetadataValue<'_>>(Some(value)) else { return false };
+        let listed: BTreeSet<_> = list.topics.iter().map(|topic| (topic.topic_id, topic.num_partitions)).collect();
+        let topics = names.iter().filter_map(|name| self.topic(name));
+        listed == topics.map(|topic| (topic.id.0, topic.partitions.len() as i32)).collect::<BTreeSet<_>>()
     }
 
     fn hash_topic(&self, topic: &Topic) -> u64 {
