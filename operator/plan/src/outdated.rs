@@ -60,7 +60,7 @@ pub(crate) fn convert_topic(config: &mut Config) -> Conversions {
 /// Converts the settings of brokers. Removed keys stay, because brokers ignore them with a warning of their own. So
 /// does Kafka 4, and a manifest that `is_for_kafka_4` gets no successors for them.
 pub(crate) fn convert_broker(config: &mut Config, is_for_kafka_4: bool, release: &Release) -> Conversions {
-    let mut conversions = Conversions::from_iter(drop_quota_plugin(config));
+    let mut conversions = Conversions::from_iter(replace_quota_plugin(config, release));
     if !release.has(Change::ConvertedSettings) {
         return conversions;
     }
@@ -105,12 +105,21 @@ fn replace_classes(config: &mut Config) -> Conversions {
     conversions
 }
 
-/// Drops the class of Strimzi's quota plugin, with which brokers before 1.0 do not start.
-fn drop_quota_plugin(config: &mut Config) -> Option<(String, String)> {
+/// Replaces the class of Strimzi's quota plugin, with which brokers before 1.0 do not start, by the built-in quotas.
+fn replace_quota_plugin(config: &mut Config, release: &Release) -> Option<(String, String)> {
     let key = shared_quotas::CLASS;
     config.get(key).filter(|class| class.trim() == shared_quotas::PLUGIN)?;
     config.remove(key);
-    let why = "has no effect: Strimzi's quota plugin is built in; use spec.kafka.quotas with the type strimzi";
+    if !release.has(Change::SharedQuotas) {
+        return Some((key.to_owned(), format!("has no effect until the cluster is upgraded from {}", release.version)));
+    }
+    config.insert(shared_quotas::ENABLE.to_owned(), "true".to_owned());
+    // Early releases of the plugin took bare names, separated by commas.
+    if let Some(list) = config.get_mut(shared_quotas::EXCLUDED).filter(|list| !list.contains("User:")) {
+        let names = list.split(',').map(str::trim).filter(|name| !name.is_empty());
+        *list = names.map(|name| format!("User:{name}")).collect::<Vec<_>>().join(";");
+    }
+    let why = "turns on the built-in shared quotas; use spec.kafka.quotas with the type strimzi instead";
     Some((key.to_owned(), why.to_owned()))
 }
 

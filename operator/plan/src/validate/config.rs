@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_config::broker::shared_quotas;
 use ottla_config::key::Support;
 use ottla_config::providers::Providers;
 use ottla_config::{ConfigError, Properties, catalogue, layers};
@@ -15,7 +16,7 @@ use serde_json::Value;
 
 use crate::model::Listener;
 use crate::outdated;
-use crate::release::Release;
+use crate::release::{Change, Release};
 use crate::rules::reconfigure;
 
 /// The prefixes of keys that the operator manages: Strimzi's list, followed by two keys of our own.
@@ -123,9 +124,15 @@ pub(super) fn read(
     findings: &mut Findings,
 ) -> BTreeMap<String, String> {
     let (place, mut config) = (&part.field("config"), BTreeMap::new());
+    // Manifests from before `spec.kafka.quotas` configure Strimzi's plug-in by its keys.
+    let names_plugin = release.has(Change::SharedQuotas)
+        && place.field(shared_quotas::CLASS).text().is_some_and(|class| class.trim() == shared_quotas::PLUGIN);
+    let has_quotas = part.field("quotas").is_present();
     for (key, value) in place.fields() {
         let Some(text) = read_value(key, &value, findings) else { continue };
-        if is_forbidden(key, listeners) {
+        let is_of_plugin = names_plugin && (key == shared_quotas::CLASS || shared_quotas::is_known(key));
+        let is_managed = if is_of_plugin { has_quotas } else { is_forbidden(key, listeners) };
+        if is_managed {
             let message = format!("{} has no effect: the operator sets it", value.path());
             findings.warn(&Subject::Kafka, Reason::ForbiddenConfiguration, message);
             continue;

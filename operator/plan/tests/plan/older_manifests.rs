@@ -139,7 +139,7 @@ fn broker_settings_of_kafka_3_are_converted_with_a_warning() {
         ("num.replica.fetchers", json!(0), "num.replica.fetchers=1\n"),
         ("remote.log.manager.copier.thread.pool.size", json!(-1), "node.id=0\n"),
         ("log.cleaner.threads", json!(0), "log.cleaner.enable=false\n"),
-        ("client.quota.callback.class", json!("io.strimzi.kafka.quotas.StaticQuotaCallback"), "node.id=0\n"),
+        ("client.quota.callback.class", json!("io.strimzi.kafka.quotas.StaticQuotaCallback"), "quotas.enable=true\n"),
         (
             "group.consumer.assignors",
             json!("org.apache.kafka.coordinator.group.assignor.RangeAssignor"),

@@ -1,7 +1,8 @@
 //! The quotas of KafkaUsers, and the default and shared quotas of a cluster.
 
+use ottla_config::broker::shared_quotas::SharedQuotaConfig;
 use ottla_config::{BrokerConfig, Properties};
-use ottla_plan::Action;
+use ottla_plan::{Action, Plan};
 use serde_json::{Value, json};
 
 use crate::support::users::{Cluster, user};
@@ -82,12 +83,31 @@ fn shared_quotas_reach_the_brokers_with_a_restart() {
 
     kafka.spec["kafka"]["quotas"]["producerByteRate"] = json!(3000);
     assert_eq!(restarted(&namespace.converge(&mut kafka, &mut [])).len(), 1);
-    let plan = namespace.plan(&kafka, &[]);
-    let file =
-        plan.objects.iter().find_map(|one| one.body["data"]["my-cluster-kafka-0.tls.properties"].as_str()).unwrap();
-    assert!(!file.contains("callback.class"), "a broker of an earlier release would not start");
-    let shared = BrokerConfig::load(&Properties::parse(file).unwrap()).unwrap().0.shared_quotas;
+    let shared = shared_quotas(&namespace.plan(&kafka, &[]));
     assert_eq!((shared.produce_rate, shared.fetch_rate), (Some(3000.0), Some(2000.0)));
     assert_eq!(Vec::from_iter(shared.excluded_users), ["CN=a,O=b"]);
     assert_eq!([0, 1].map(|more| shared.free_space.unwrap().is_low(u64::MAX, 5_000_000_000 + more)), [true, false]);
+}
+
+#[test]
+fn the_keys_of_strimzis_plugin_apply_unless_the_manifest_has_quotas() {
+    let config = json!({
+        "client.quota.callback.class": "io.strimzi.kafka.quotas.StaticQuotaCallback",
+        "client.quota.callback.static.produce": 1000,
+        "client.quota.callback.static.excluded.principal.name.list": "a, b",
+    });
+    let (namespace, kafka) = built(&with(&smallest(), "/kafka/config", config));
+    let shared = shared_quotas(&namespace.plan(&kafka, &[]));
+    assert_eq!(shared.produce_rate, Some(1000.0));
+    assert_eq!(Vec::from_iter(shared.excluded_users), ["a", "b"]);
+    let kafka = with(&kafka, "/kafka/quotas", json!({"type": "kafka"}));
+    assert_eq!(shared_quotas(&namespace.plan(&kafka, &[])), SharedQuotaConfig::default());
+}
+
+/// Returns the shared quotas as a broker reads them.
+fn shared_quotas(plan: &Plan) -> SharedQuotaConfig {
+    let file =
+        plan.objects.iter().find_map(|one| one.body["data"]["my-cluster-kafka-0.tls.properties"].as_str()).unwrap();
+    assert!(!file.contains("callback.class"), "a broker of an earlier release would not start");
+    BrokerConfig::load(&Properties::parse(file).unwrap()).unwrap().0.shared_quotas
 }
