@@ -121,7 +121,7 @@ impl ObjectKind {
             ObjectKind::KafkaUser => ottla_crds::Kind::KafkaUser.api_version(),
             ObjectKind::Job => "batch/v1",
             ObjectKind::Certificate => "cert-manager.io/v1",
-            // All Strimzi releases that can be adopted serve v1. The shell also reads v1beta2, to recognize older ones.
+            // Strimzi before 0.49 serves only v1beta2, which the shell falls back to.
             ObjectKind::StrimziPodSet => "core.strimzi.io/v1",
             _ => "v1",
         }

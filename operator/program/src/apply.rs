@@ -84,7 +84,7 @@ async fn execute(
         Action::Apply(object) => write(context, namespace, object, world).await?,
         Action::Delete { key, uid } => {
             let delete = DeleteParams::background().preconditions(unchanged(key, uid, world));
-            remove(context, namespace, key, &delete).await?;
+            remove(context, namespace, key, &delete, world).await?;
         }
         Action::Replace { key, uid, because } => {
             // The difference may come back as soon as the object is recreated, so each further attempt waits longer.
@@ -95,7 +95,7 @@ async fn execute(
             let wanted = plan.objects.iter().find(|object| object.key == *key).map(|object| &object.body);
             dry_run(context, namespace, key, wanted).await?;
             let delete = DeleteParams::orphan().preconditions(unchanged(key, uid, world));
-            remove(context, namespace, key, &delete).await?;
+            remove(context, namespace, key, &delete, world).await?;
             let field = wanted.zip(world.get(key)).map(|(wanted, present)| first_difference(wanted, present));
             context.rewrites.note(&name, because, &field.unwrap_or_default(), Instant::now());
         }
@@ -128,7 +128,7 @@ async fn execute(
                 // Deleting the claim makes the scheduler update the pod, and no later plan would see the loss.
                 preconditions.resource_version = None;
             }
-            remove(context, namespace, &key, &DeleteParams::default().preconditions(preconditions)).await?;
+            remove(context, namespace, &key, &DeleteParams::default().preconditions(preconditions), world).await?;
             context.metrics.restarted(owner.kind, namespace);
             for reason in reasons {
                 let note = format!("{pod} was restarted: {reason}");
@@ -194,7 +194,7 @@ pub(crate) async fn secret(
         Action::Apply(object) => write(context, namespace, object, &world).await,
         Action::Delete { key, uid } => {
             let delete = DeleteParams::background().preconditions(unchanged(key, uid, &world));
-            remove(context, namespace, key, &delete).await
+            remove(context, namespace, key, &delete, &world).await
         }
         other => unreachable!("a Secret is applied or deleted, and this is {other}"),
     }
@@ -298,8 +298,14 @@ async fn dry_run(context: &Context, namespace: &str, key: &ObjectKey, wanted: Op
 }
 
 /// Deletes an object. Succeeds if it is already gone.
-async fn remove(context: &Context, namespace: &str, key: &ObjectKey, delete: &DeleteParams) -> Result<(), Error> {
-    match api(context, namespace, key.kind).delete(&key.name, delete).await {
+async fn remove(
+    context: &Context,
+    namespace: &str,
+    key: &ObjectKey,
+    delete: &DeleteParams,
+    world: &World,
+) -> Result<(), Error> {
+    match api_of_seen(context, namespace, key, world).delete(&key.name, delete).await {
         Err(error) if kubernetes::is_absent(&error) => Ok(()),
         done => done.map(drop).attempt(|| format!("delete {key}")),
     }
@@ -315,7 +321,7 @@ async fn patch(
 ) -> Result<(), Error> {
     patch["metadata"]["uid"] = world.get(key).map(|seen| Meta::of(seen).uid()).into();
     let params = kubernetes::patch_params();
-    let done = api(context, namespace, key.kind).patch(&key.name, &params, &Patch::Merge(&patch)).await;
+    let done = api_of_seen(context, namespace, key, world).patch(&key.name, &params, &Patch::Merge(&patch)).await;
     done.map(drop).attempt(|| format!("patch {key}"))
 }
 
@@ -338,6 +344,12 @@ fn reference(namespace: &str, pod: &str, uid: &str) -> ObjectReference {
 
 fn api(context: &Context, namespace: &str, kind: ObjectKind) -> Api<DynamicObject> {
     kubernetes::objects(&context.client, namespace, kind)
+}
+
+/// Returns the API in the version in which an object was read. That of a StrimziPodSet depends on Strimzi's release.
+fn api_of_seen(context: &Context, namespace: &str, key: &ObjectKey, world: &World) -> Api<DynamicObject> {
+    let version = world.get(key).and_then(|seen| seen["apiVersion"].as_str());
+    kubernetes::objects_in(&context.client, namespace, key.kind, version.unwrap_or(key.kind.api_version()))
 }
 
 #[cfg(test)]

@@ -17,14 +17,19 @@ pub(crate) fn resource(kind: ObjectKind) -> ApiResource {
 }
 
 /// Returns the API resource of a kind in a given version.
-pub(crate) fn resource_in(kind: ObjectKind, api_version: &str) -> ApiResource {
+fn resource_in(kind: ObjectKind, api_version: &str) -> ApiResource {
     let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
     ApiResource::from_gvk_with_plural(&GroupVersionKind::gvk(group, version, kind.name()), kind.plural())
 }
 
 /// Returns the API for objects of a kind in a namespace.
 pub(crate) fn objects(client: &Client, namespace: &str, kind: ObjectKind) -> Api<DynamicObject> {
-    Api::namespaced_with(client.clone(), namespace, &resource(kind))
+    objects_in(client, namespace, kind, kind.api_version())
+}
+
+/// Returns the API for objects of a kind in a namespace, in a given version.
+pub(crate) fn objects_in(client: &Client, namespace: &str, kind: ObjectKind, version: &str) -> Api<DynamicObject> {
+    Api::namespaced_with(client.clone(), namespace, &resource_in(kind, version))
 }
 
 /// Returns the API for one of our custom resources, in one namespace or in all.

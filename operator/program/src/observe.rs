@@ -210,10 +210,9 @@ pub(crate) async fn get(client: &Client, namespace: &str, key: &ObjectKey) -> Re
 /// Returns the APIs for a kind. Only StrimziPodSet has several, one for each possible version.
 fn apis(client: &Client, namespace: &str, kind: ObjectKind) -> Vec<Api<DynamicObject>> {
     match kind {
-        ObjectKind::StrimziPodSet => POD_SET_VERSIONS
-            .iter()
-            .map(|version| Api::namespaced_with(client.clone(), namespace, &kubernetes::resource_in(kind, version)))
-            .collect(),
+        ObjectKind::StrimziPodSet => {
+            POD_SET_VERSIONS.iter().map(|version| kubernetes::objects_in(client, namespace, kind, version)).collect()
+        }
         _ => vec![kubernetes::objects(client, namespace, kind)],
     }
 }
@@ -236,7 +235,9 @@ fn observed_item(kind: ObjectKind, item: &impl Serialize) -> Option<Object> {
 /// unused and make up half of an object's size.
 pub(crate) fn observed(kind: ObjectKind, mut body: Value) -> Option<Object> {
     body["kind"] = Value::from(kind.name());
-    body["apiVersion"] = Value::from(kind.api_version());
+    if !body["apiVersion"].is_string() {
+        body["apiVersion"] = Value::from(kind.api_version());
+    }
     body["metadata"].as_object_mut()?.remove("managedFields");
     Object::observed(body)
 }

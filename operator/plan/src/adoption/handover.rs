@@ -62,7 +62,9 @@ impl<'a> Adoption<'a> {
         let cluster = self.pass.kafka.name();
         let mut keys = COMPONENTS.map(|name| ObjectKind::Deployment.named(format!("{cluster}-{name}"))).to_vec();
         keys.extend(nodes::CLIENTS.map(|name| ObjectKind::Secret.named(format!("{cluster}-{name}-certs"))));
-        keys.push(ObjectKind::Secret.named(format!("{cluster}-trustbundle")));
+        keys.extend(
+            [format!("{cluster}-trustbundle"), self.shared_secret()].map(|name| ObjectKind::Secret.named(name)),
+        );
         keys.extend(nodes::CLIENTS.map(|name| ObjectKind::ConfigMap.named(format!("{cluster}-{name}-config"))));
         for member in &self.members {
             keys.extend([ObjectKind::ConfigMap, ObjectKind::Secret].map(|kind| kind.named(member.name)));

@@ -70,7 +70,7 @@ impl Adoption<'_> {
         // A node learns its machine's address only after it has started, and clients must trust it from the start.
         let inner = format!("{}-kafka-", spec.name);
         for listener in spec.draft.listeners.iter_mut().filter(|listener| listener.kind == ListenerType::NodePort) {
-            let certificates = self.members.iter().filter_map(|member| self.certificate(member.name, member.name));
+            let certificates = self.members.iter().filter_map(|member| self.node_certificate(member));
             let names = certificates.flat_map(|certificate| certificate.names).map(|name| name.to_string());
             listener.alternative_names.extend(names.filter(|name| !name.contains(&inner)));
         }
@@ -116,9 +116,20 @@ impl Adoption<'_> {
     pub(super) fn expiry(&self) -> Option<Timestamp> {
         let cluster = self.pass.kafka.name();
         let authorities = [Role::Cluster, Role::Clients].map(|role| (names::authority(cluster, role)[1].clone(), "ca"));
-        let nodes = self.members.iter().map(|member| (member.name.to_owned(), member.name));
-        let all = nodes.chain(authorities).chain([(names::operator_certificates(cluster), names::OPERATOR_IDENTITY)]);
-        all.filter_map(|(secret, holder)| Some(self.certificate(&secret, holder)?.expires)).min()
+        let others = authorities.into_iter().chain([(names::operator_certificates(cluster), names::OPERATOR_IDENTITY)]);
+        let others = others.filter_map(|(secret, holder)| self.certificate(&secret, holder));
+        let nodes = self.members.iter().filter_map(|member| self.node_certificate(member));
+        nodes.chain(others).map(|certificate| certificate.expires).min()
+    }
+
+    /// Returns the certificate that Strimzi has issued to a node.
+    fn node_certificate(&self, member: &Member<'_>) -> Option<Certificate> {
+        self.certificate(member.name, member.name).or_else(|| self.certificate(&self.shared_secret(), member.name))
+    }
+
+    /// Returns the name of the Secret in which Strimzi before 0.46 keeps the keys of all nodes.
+    pub(super) fn shared_secret(&self) -> String {
+        format!("{}-kafka-brokers", self.pass.kafka.name())
     }
 
     /// Returns a certificate from one of Strimzi's Secrets.

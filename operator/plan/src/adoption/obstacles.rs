@@ -20,7 +20,7 @@ use crate::{inspect, render, validate};
 /// The annotation in which Strimzi records a pod's Kafka version.
 pub(super) const VERSION: &str = "strimzi.io/kafka-version";
 /// The releases with which mixed clusters are tested.
-const RELEASES: [&str; 2] = ["4.3.", "4.4."];
+const RELEASES: [&str; 6] = ["3.9.", "4.0.", "4.1.", "4.2.", "4.3.", "4.4."];
 /// The settings that must not change. Ottla's values may have more items than Strimzi's.
 const COMPARED: [&str; 5] =
     ["process.roles", "log.dirs", "metadata.log.dir", "listener.security.protocol.map", "advertised.listeners"];
@@ -90,8 +90,11 @@ impl Adoption<'_> {
         let mut volumes = cluster.nodes.pools.iter().flat_map(|pool| &pool.storage.volumes);
         let wanted: BTreeSet<&str> = cluster.nodes.iter().map(|node| &*node.pod).collect();
         let present: BTreeSet<&str> = self.members.iter().map(|member| member.name).collect();
-        Err(if !self.members.iter().any(Member::is_controller) {
-            format!("the cluster uses ZooKeeper; migrate it to KRaft with Strimzi, or {MIRROR}")
+        // During a migration to KRaft, the controllers exist and still write to ZooKeeper.
+        let mut configurations = self.members.iter().filter_map(|member| member.properties(self.pass.world));
+        let is_migrating = configurations.any(|properties| properties.get("zookeeper.connect").is_some());
+        Err(if is_migrating || !self.members.iter().any(Member::is_controller) {
+            format!("the cluster uses ZooKeeper; finish a migration to KRaft with Strimzi, or {MIRROR}")
         } else if !self.pass.kafka.spec["kafka"]["tieredStorage"].is_null() {
             format!("spec.kafka.tieredStorage is set, and Kafka and Ottla cannot share a tiered topic; {MIRROR}")
         } else if volumes.any(|volume| matches!(volume.source, VolumeSource::Ephemeral { .. })) {
@@ -128,7 +131,7 @@ impl Adoption<'_> {
         if !RELEASES.iter().any(|release| version.starts_with(release)) {
             let newest = validate::METADATA_VERSION;
             return Err(format!(
-                "pod {pod} must run Kafka 4.3 to {newest} (got {version}); upgrade with Strimzi, or {MIRROR}"
+                "pod {pod} must run Kafka 3.9 to {newest} (got {version}); upgrade with Strimzi, or {MIRROR}"
             ));
         }
         if original["spec"]["containers"][0]["image"] == cluster.image {

@@ -1,5 +1,7 @@
 //! A running Strimzi cluster is adopted and returned. The operator is interrupted after every write.
 
+mod releases;
+
 use ottla_model::ObjectKind;
 use ottla_model::view::Meta;
 use ottla_plan::adoption;
@@ -255,11 +257,7 @@ fn an_adopted_pool_grows_onto_a_claim_that_strimzi_has_left() {
     let mut body = cluster.namespace.world.named(key.kind, "data-my-cluster-b-4").unwrap().clone();
     (body["metadata"]["name"], body["metadata"]["uid"]) = (json!(key.name), json!("left"));
     cluster.namespace.world.insert(ottla_model::Object { key, body });
-    cluster.namespace.has_static_quorum = false;
-    assert!(cluster.ask("confirm").starts_with("Confirmed"));
-    cluster.is_running = false;
-    cluster.kafka.metadata.annotations.as_mut().unwrap().remove(PAUSE);
-    cluster.ask("confirm");
+    cluster.finish();
     assert_eq!(cluster.adopted().len(), 5);
     cluster.pools[1].spec["replicas"] = json!(3);
     cluster.namespace.converge(&mut cluster.kafka, &mut cluster.pools);

@@ -78,7 +78,8 @@ impl Strimzi {
         }
     }
 
-    fn add(&mut self, key: ObjectKey, mut body: Value) {
+    /// Adds an object of Strimzi's.
+    pub fn add(&mut self, key: ObjectKey, mut body: Value) {
         body["metadata"]["labels"][names::MANAGED_BY] = names::STRIMZI_OPERATOR.into();
         body["metadata"]["uid"] = self.namespace.next_uid().into();
         self.namespace.world.insert(Object { key, body });
@@ -144,6 +145,16 @@ impl Strimzi {
         self.annotate("ottla.io/adopt", request);
         assert!((0..200).any(|_| !self.step()), "it never ends:\n{}", self.namespace.plan(&self.kafka, &self.pools));
         self.kafka.annotation("ottla.io/adoption").unwrap_or_default().to_owned()
+    }
+
+    /// Confirms the adoption, and dismisses Strimzi.
+    pub fn finish(&mut self) {
+        self.namespace.has_static_quorum = false;
+        let progress = self.ask("confirm");
+        assert!(progress.starts_with("Confirmed"), "{progress}");
+        self.is_running = false;
+        self.kafka.metadata.annotations.as_mut().unwrap().remove(PAUSE);
+        assert_eq!((self.ask("confirm").as_str(), state(&self.kafka.status).as_str()), ("", "Ready"));
     }
 
     /// Returns the pods that run Ottla.
