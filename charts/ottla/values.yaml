@@ -159,6 +159,8 @@ rbac:
   schemaRegistry: true
   # Lets the operator adopt the clusters of Strimzi that are annotated for it.
   adoption: true
+  # Lets the operator create pods and claims. Only an adopted pool with gaps in its node ids needs that.
+  createPods: false
   # A ClusterRole to read nodes and volumes: for racks, for listeners of type nodeport, and to recognize lost local volumes.
   readNodes: true
   # A ClusterRole to read four CRDs. Without it, deleting the KafkaTopic CRD may delete topics.

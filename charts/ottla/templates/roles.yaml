@@ -146,6 +146,12 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch, delete]
+  {{- if dig "createPods" false .Values.rbac }}
+  # A StatefulSet cannot run the nodes after a gap in the ids of an adopted pool.
+  - apiGroups: [""]
+    resources: [pods, persistentvolumeclaims]
+    verbs: [create]
+  {{- end }}
   # The certificate authorities of clusters, the certificates of their nodes, and the certificates and passwords of users. They are
   # read by name: none is listed or watched. Those of a pool are deleted with the pool, and that of a user who needs none any more;
   # all else goes with its resource.

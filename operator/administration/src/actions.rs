@@ -29,6 +29,7 @@ pub async fn execute(action: &Action) -> Option<Result<(), ClientError>> {
         Action::RemoveVoter { access, node, directory, .. } => remove_voter(access, *node, *directory).await,
         Action::Unregister { access, node, .. } => unregister(access, *node).await,
         Action::Apply(_)
+        | Action::Create(_)
         | Action::Delete { .. }
         | Action::Replace { .. }
         | Action::Scale { .. }

@@ -45,6 +45,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         | Question::MachineLabel { .. }
         | Question::MachineAddresses(_)
         | Question::MissingMachine(_)
+        | Question::MayCreate(_)
         | Question::MetricsRules(_)
         | Question::Ports(_)
         | Question::Password(_)

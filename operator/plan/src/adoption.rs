@@ -23,6 +23,7 @@ use ottla_model::view::{Meta, Status};
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
+pub(crate) use self::members::node_ids;
 pub(crate) use self::nodes::{FROM_STRIMZI, is_from_strimzi, keep_user};
 pub use self::preview::{Change, Preview, preview};
 
@@ -139,7 +140,9 @@ impl Adoption<'_> {
     fn begin(&self) -> Plan {
         let (rendered, mut findings) = self.render();
         self.pass.inquiry.withdraw_key_requests();
-        self.check_machines(rendered.map(|rendered| rendered.pods).unwrap_or_default(), &mut findings);
+        let pods = rendered.map(|rendered| rendered.pods).unwrap_or_default();
+        self.check_permissions(&pods, &mut findings);
+        self.check_machines(pods, &mut findings);
         self.check_rest(&mut findings);
         if !findings.refusals.is_empty() {
             return self.refused(&findings);
@@ -154,7 +157,10 @@ impl Adoption<'_> {
         if Status::of(&self.pass.kafka.status).condition(PAUSED).is_none() {
             return self.moving("Adopting: waiting for Strimzi's operator to report that it has paused", Vec::new());
         }
-        let (rendered, findings) = self.render();
+        let (rendered, mut findings) = self.render();
+        if let Some(rendered) = rendered.as_ref().filter(|_| self.is_confirming()) {
+            self.check_permissions(&rendered.pods, &mut findings);
+        }
         let Some(rendered) = rendered.filter(|_| findings.refusals.is_empty()) else {
             self.pass.inquiry.withdraw_key_requests();
             return self.refused(&findings);

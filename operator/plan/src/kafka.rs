@@ -8,7 +8,7 @@ use ottla_vocabulary::Timestamp;
 use crate::layout::Layout;
 use crate::plan::Plan;
 use crate::question::Inquiry;
-use crate::rules::{Pass, backup, controllers};
+use crate::rules::{Pass, backup, controllers, detached};
 use crate::settings::Settings;
 use crate::world::World;
 use crate::{adoption, hibernation, running, suspended, validate};
@@ -19,7 +19,8 @@ use crate::{adoption, hibernation, running, suspended, validate};
 pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, settings: &Settings, now: Timestamp) -> Plan {
     let (layout, inquiry) = (Layout::decide(kafka, pools, world), Inquiry::new(world));
     let pass = &Pass { kafka, pools: &layout.pools(), world, inquiry: &inquiry, settings, now };
-    let plan = adoption::plan(pass).unwrap_or_else(|| layout.report(pass, plan_own(pass)));
+    let mut plan = adoption::plan(pass).unwrap_or_else(|| layout.report(pass, plan_own(pass)));
+    detached::add_to(&mut plan, pass);
     let plan =
         Plan { is_dormant: controllers::are_dormant(pass, &plan.status), questions: inquiry.questions(), ..plan };
     match plan.questions.is_empty() {

@@ -169,7 +169,7 @@ pub struct Pool {
     pub is_broker: bool,
     /// Whether its nodes are controllers.
     pub is_controller: bool,
-    /// Its nodes in the order of their ordinals, which are consecutive.
+    /// Its nodes in the order of their ordinals. Only an adopted pool can have gaps between them.
     pub nodes: Vec<Node>,
     /// The number of nodes that the resource asks for. Any further nodes are leaving the cluster.
     pub wanted: usize,

@@ -75,6 +75,8 @@ pub struct Plan {
 pub enum Action {
     /// Server-side apply of a whole object, taking fields from other managers.
     Apply(Object),
+    /// Create a pod or a claim in place of the StatefulSet controller. A later `Apply` of a part keeps the other fields.
+    Create(Object),
     /// Delete an object of ours that is no longer wanted.
     Delete {
         /// The object.
@@ -343,7 +345,7 @@ impl Action {
     /// Returns the object that the action changes.
     pub fn target(&self) -> ObjectKey {
         match self {
-            Action::Apply(object) => object.key.clone(),
+            Action::Apply(object) | Action::Create(object) => object.key.clone(),
             Action::Delete { key, .. }
             | Action::Replace { key, .. }
             | Action::Annotate { key, .. }

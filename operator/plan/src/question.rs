@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::ByteString;
 use ottla_authorization::Rule;
-use ottla_model::{Object, ObjectKey};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_vocabulary::{NodeId, Secret, Uuid};
 use serde_json::Value;
@@ -79,6 +79,8 @@ pub enum Question {
     MachineAddresses(String),
     /// Whether this PersistentVolume is tied to a machine that no longer exists.
     MissingMachine(String),
+    /// Whether the operator has the permission to create objects of this kind in the namespace.
+    MayCreate(ObjectKind),
     /// The result of [`metrics::check_rules`] for this text. It is slow to compute, so the shell remembers it.
     MetricsRules(String),
     /// The local ports that the machine assigns to these sockets.
@@ -125,6 +127,8 @@ pub enum Answer {
     MachineAddresses(Result<BTreeMap<String, String>, String>),
     /// To [`Question::MissingMachine`]: that machine, if there is one, or why the volume or the machines cannot be read.
     MissingMachine(Result<Option<String>, String>),
+    /// To [`Question::MayCreate`].
+    MayCreate(bool),
     /// To [`Question::MetricsRules`]: what the rules match, or why they are invalid.
     MetricsRules(Result<CheckedRules, String>),
     /// To [`Question::Ports`]: a port for each socket.
@@ -448,6 +452,7 @@ impl Question {
             Question::MachineLabel { .. } => Some(Answer::MachineLabel(Err(ABSENCE.to_owned()))),
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
             Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
+            Question::MayCreate(_) => Some(Answer::MayCreate(false)),
             Question::MetricsRules(text) => Some(Answer::MetricsRules(metrics::check_rules(text))),
             Question::Ports(_) | Question::Password(_) | Question::PrivateKey { .. } => None,
         }

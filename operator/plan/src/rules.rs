@@ -13,7 +13,7 @@
 //!
 //! | subject | rules |
 //! |---|---|
-//! | nodes that join or leave | `founding`, `removal`, `orphans`, `internal_topics` |
+//! | nodes that join or leave | `founding`, `removal`, `orphans`, `detached`, `internal_topics` |
 //! | volumes | `add_volume`, `remove_volume`, `resizing`, `new_disks` |
 //! | healing and rebalances | `absences`, [`lost_disks`], `capacities` |
 //! | access for clients | `addresses`, `hosts`, `certificates`, `guards`, `default_quotas`, [`console`] |
@@ -32,6 +32,7 @@ pub(crate) mod checks;
 pub mod console;
 pub(crate) mod controllers;
 pub(crate) mod default_quotas;
+pub(crate) mod detached;
 pub(crate) mod evictions;
 pub(crate) mod failure_domains;
 pub(crate) mod founding;

@@ -82,6 +82,7 @@ async fn execute(
     let namespace = owner.namespace();
     match action {
         Action::Apply(object) => write(context, namespace, object, world).await?,
+        Action::Create(object) => create(context, namespace, object).await?,
         Action::Delete { key, uid } => {
             let delete = DeleteParams::background().preconditions(unchanged(key, uid, world));
             remove(context, namespace, key, &delete, world).await?;
@@ -248,6 +249,14 @@ async fn write(context: &Context, namespace: &str, object: &Object, world: &Worl
     }
     context.rewrites.settled(&name);
     Ok(())
+}
+
+/// Creates an object. Fails if it exists.
+async fn create(context: &Context, namespace: &str, object: &Object) -> Result<(), Error> {
+    let attempt = || format!("create {}", object.key);
+    let body = serde_json::from_value(object.body.clone()).map_err(kube::Error::SerdeError).attempt(attempt)?;
+    let params = PostParams { dry_run: false, field_manager: Some(FIELD_MANAGER.to_owned()) };
+    api(context, namespace, object.key.kind).create(&params, &body).await.map(drop).attempt(attempt)
 }
 
 fn document(object: &DynamicObject) -> Value {

@@ -7,9 +7,10 @@
 use std::collections::BTreeMap;
 
 use futures::future::try_join_all;
+use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use kube::Client;
-use kube::api::{Api, DynamicObject, ListParams};
+use kube::api::{Api, DynamicObject, ListParams, PostParams};
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
@@ -140,6 +141,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             Err(error) if !error.is_answer() => return Err(error),
             machine => Answer::MissingMachine(machine.map_err(|error| error.to_string())),
         },
+        Question::MayCreate(kind) => Answer::MayCreate(may_create(client, namespace, *kind).await?),
         Question::MetricsRules(text) => Answer::MetricsRules(metrics_rules::check(text).await),
         Question::Password(_) => Answer::Password(ottla_vocabulary::Secret::new(ottla_pki::random_password()?)),
         Question::Ports(_) => unreachable!("pods have ports of their own"),
@@ -147,6 +149,21 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             Answer::PrivateKey(keys.give(namespace, owner.name(), holder, *size).await)
         }
     })
+}
+
+/// Asks the API server for a permission of the operator. Every account may do that.
+async fn may_create(client: &Client, namespace: &str, kind: ObjectKind) -> Result<bool, Error> {
+    let mut review = SelfSubjectAccessReview::default();
+    review.spec.resource_attributes = Some(ResourceAttributes {
+        namespace: Some(namespace.to_owned()),
+        verb: Some("create".to_owned()),
+        group: Some(kubernetes::resource(kind).group),
+        resource: Some(kind.plural().to_owned()),
+        ..ResourceAttributes::default()
+    });
+    let reviewed = Api::all(client.clone()).create(&PostParams::default(), &review).await;
+    let reviewed = reviewed.attempt(|| format!("check the permission to create {}", kind.plural()))?;
+    Ok(reviewed.status.is_some_and(|status| status.allowed))
 }
 
 /// Returns the node that a volume is tied to, if that node no longer exists.

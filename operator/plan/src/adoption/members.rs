@@ -41,6 +41,11 @@ pub(super) fn of<'a>(cluster: &str, world: &'a World) -> Vec<Member<'a>> {
     members
 }
 
+/// Returns the pod and the id of each node.
+pub(crate) fn node_ids(cluster: &str, world: &World) -> impl Iterator<Item = (String, i32)> {
+    of(cluster, world).into_iter().map(|member| (member.name.to_owned(), member.id.0))
+}
+
 /// Returns whether a pod or an entry runs Ottla's broker.
 pub(super) fn is_ottla(pod: Pod<'_>) -> bool {
     pod.label(names::MANAGED_BY) == Some(names::OPERATOR)

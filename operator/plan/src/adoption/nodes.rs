@@ -2,19 +2,19 @@
 //! is written for them has a name that Strimzi does not use.
 
 use ottla_model::finding::Findings;
-use ottla_model::view::{Claim, Meta};
+use ottla_model::view::{Claim, Meta, StatefulSet};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::{Certificate, Role};
 use ottla_vocabulary::Timestamp;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Adoption;
 use super::members::{Member, ORIGINAL};
 use super::obstacles::VERSION;
-use crate::model::{ListenerType, Nodes, Pool, Spec};
+use crate::model::{Cluster, ListenerType, Nodes, Pool, Spec};
 use crate::plan::Action;
 use crate::rules::evictions::Budget;
-use crate::rules::{Pass, addresses, certificates, founding};
+use crate::rules::{Pass, addresses, certificates, detached, founding};
 use crate::settings::Settings;
 use crate::world::World;
 use crate::{parts, render, running, validate};
@@ -52,7 +52,7 @@ impl Adoption<'_> {
         let all = render::objects(pass, &cluster, &certificates, &Budget::default(), &render::Records::default());
         let objects: Vec<Object> = all.iter().filter_map(|object| self.beside_strimzi(object)).collect();
         self.check(&cluster, &all, &mut findings);
-        let pods: Option<Vec<Value>> = self.members.iter().map(|member| render_pod(member, &all)).collect();
+        let pods: Option<Vec<Value>> = self.members.iter().map(|member| render_pod(member, &cluster, &all)).collect();
         (pods.map(|pods| Rendered { objects, pods }), findings)
     }
 
@@ -140,23 +140,20 @@ impl Adoption<'_> {
 }
 
 /// Renders a pod as its StatefulSet would, so that the StatefulSet can later take it over while it runs.
-fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
+fn render_pod(member: &Member<'_>, cluster: &Cluster, objects: &[Object]) -> Option<Value> {
     let key = ObjectKind::StatefulSet.named(member.set_name);
     let (set, original) = (&objects.iter().find(|object| object.key == key)?.body, member.original()?);
-    let mut pod = set["spec"]["template"].clone();
-    (pod["apiVersion"], pod["kind"]) = ("v1".into(), "Pod".into());
+    let is_detached = detached::nodes(&cluster.nodes).any(|node| node.pod == member.name);
+    let mut pod = detached::render_pod(StatefulSet::of(set), member.name, is_detached).body;
     let metadata = &mut pod["metadata"];
-    (metadata["name"], metadata["namespace"]) = (member.name.into(), set["metadata"]["namespace"].clone());
     // Strimzi's Services select pods by Strimzi's labels.
     for (key, value) in original["metadata"]["labels"].as_object()? {
         metadata["labels"].as_object_mut()?.entry(key).or_insert_with(|| value.clone());
     }
-    metadata["labels"][names::POD_NAME] = member.name.into();
     // If the pause is removed, Strimzi refuses to touch pods whose version it does not know.
     metadata["annotations"][VERSION] = original["metadata"]["annotations"][VERSION].clone();
     metadata["annotations"][ORIGINAL] = original.to_string().into();
     let spec = &mut pod["spec"];
-    (spec["hostname"], spec["subdomain"]) = (member.name.into(), set["spec"]["serviceName"].clone());
     // In a mixed cluster, nothing would correct a broker that has fallen back to its host IP.
     let arguments = spec["containers"][0]["args"].as_array_mut()?;
     if let Some(place) = arguments.iter().position(|argument| argument == "--host-default") {
@@ -168,11 +165,6 @@ fn render_pod(member: &Member<'_>, objects: &[Object]) -> Option<Value> {
         if let Some(same) = theirs().find(|other| other["containerPort"] == port["containerPort"]) {
             port["name"] = same["name"].clone();
         }
-    }
-    for claim in set["spec"]["volumeClaimTemplates"].as_array()? {
-        let name = claim["metadata"]["name"].as_str()?;
-        let source = json!({"claimName": names::claim(name, member.name)});
-        spec["volumes"].as_array_mut()?.push(json!({"name": name, "persistentVolumeClaim": source}));
     }
     Some(pod)
 }

@@ -6,7 +6,7 @@ use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
-use super::{Adoption, members};
+use super::{Adoption, members, obstacles};
 use crate::layout::Layout;
 use crate::question::{Inquiry, Question};
 use crate::rules::Pass;
@@ -54,6 +54,9 @@ pub fn preview(
     if !kafka.spec["cruiseControl"].is_null() {
         let message = "spec.cruiseControl gets no metrics from Ottla's nodes; let running KafkaRebalances finish, and start none until you confirm";
         findings.warn(&Subject::Kafka, Reason::CruiseControl, message.to_owned());
+    }
+    if let Some(message) = rendered.as_ref().and_then(|rendered| obstacles::describe_gap(&rendered.pods)) {
+        findings.warn(&Subject::Kafka, Reason::MissingResource, message);
     }
     let mut changes = Vec::new();
     let mut add =

@@ -57,6 +57,7 @@ impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Action::Apply(object) => write!(f, "apply    {}", object.key),
+            Action::Create(object) => write!(f, "create   {}", object.key),
             Action::Delete { key, .. } => write!(f, "delete   {key}: no longer wanted"),
             Action::Replace { key, because, .. } => write!(f, "replace  {key}, leaving its pods: {because}"),
             Action::Patch { key, because, .. } => write!(f, "patch    {key}: {because}"),

@@ -14,7 +14,7 @@ use ottla_model::names::{self, Keys};
 use ottla_model::{Object, ObjectKind};
 
 use crate::model::{Cluster, Node, Pool, Restore, Spec, Volume, VolumeSource};
-use crate::rules::{backup, founding, reconfigure, resizing};
+use crate::rules::{backup, detached, founding, reconfigure, resizing};
 use crate::world::World;
 
 /// Renders the claim templates of a pool.
@@ -65,6 +65,10 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, restore: Restore, world: 
             }
             if present.annotation(names::EMPTIED).is_some() {
                 annotations.insert(names::EMPTIED.to_owned(), "false".to_owned());
+            }
+            if present.annotation(detached::POOL_ORDINALS).is_some() {
+                // The gap may have closed, and apply cannot remove what a recovery has written.
+                annotations.insert(detached::POOL_ORDINALS.to_owned(), detached::text(&pool.nodes));
             }
             if present.label(names::INSTANCE).is_some() {
                 // Strimzi and earlier releases set this label. Apply cannot remove another manager's label, but it can

@@ -4,7 +4,7 @@ use k8s_openapi::api::apps::v1::{
     StatefulSet, StatefulSetOrdinals, StatefulSetPersistentVolumeClaimRetentionPolicy, StatefulSetSpec,
     StatefulSetUpdateStrategy,
 };
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 use ottla_model::names::{self, Keys};
 use ottla_model::{Object, ObjectKind};
 use ottla_vocabulary::Timestamp;
@@ -14,7 +14,7 @@ use super::{claim, metadata, pod};
 use crate::model::{Cluster, Pool};
 use crate::parts;
 use crate::rules::upgrade::{self, Origin};
-use crate::rules::{reconfigure, relabel};
+use crate::rules::{detached, reconfigure, relabel};
 use crate::settings::Settings;
 use crate::surroundings;
 use crate::world::World;
@@ -33,22 +33,21 @@ pub(super) fn render(
     template.labels = pool.inherited_labels.clone();
     template.labels.extend(pool.templates.stateful_set.labels.clone());
     template.annotations.insert(names::STORAGE.to_owned(), pool.storage.to_value().to_string());
+    let (attached, others) = detached::split(&pool.nodes[..pool.started.min(pool.nodes.len())]);
+    template.annotations.extend((!others.is_empty()).then(|| (detached::ORDINALS.to_owned(), detached::text(others))));
     let made = Pool { storage: pool.storage_now.clone(), ..pool.clone() };
     let claims = claim::templates(cluster, &made);
     // Claims with `deleteClaim` are deleted through their own owner reference.
     let retention = "Retain".to_owned();
     let spec = StatefulSetSpec {
         service_name: Some(names::brokers_service(&cluster.name)),
-        replicas: Some(i32::try_from(pool.started).unwrap_or(i32::MAX)),
+        replicas: Some(i32::try_from(attached.len()).unwrap_or(i32::MAX)),
         ordinals: Some(StatefulSetOrdinals { start: Some(pool.nodes.first().map_or(0, |node| node.ordinal)) }),
         // Nodes need each other to become ready, so none may wait for another.
         pod_management_policy: Some("Parallel".to_owned()),
         // Only the plan restarts a node.
         update_strategy: Some(StatefulSetUpdateStrategy { type_: Some("OnDelete".to_owned()), rolling_update: None }),
-        selector: LabelSelector {
-            match_labels: Some(names::pool_selector(&cluster.name, &pool.name)),
-            ..LabelSelector::default()
-        },
+        selector: selector(cluster, pool),
         persistent_volume_claim_retention_policy: Some(StatefulSetPersistentVolumeClaimRetentionPolicy {
             when_deleted: Some(retention.clone()),
             when_scaled: Some(retention),
@@ -78,4 +77,14 @@ pub(super) fn render(
     }
     parts::mark_fixed(&mut object);
     (object, origin)
+}
+
+/// Returns the selector. It excludes detached pods, which the controller would delete as being out of its range.
+fn selector(cluster: &Cluster, pool: &Pool) -> LabelSelector {
+    let (key, operator) = (detached::LABEL.to_owned(), "DoesNotExist".to_owned());
+    let is_attached = LabelSelectorRequirement { key, operator, values: None };
+    LabelSelector {
+        match_labels: Some(names::pool_selector(&cluster.name, &pool.name)),
+        match_expressions: detached::has_gap(&pool.nodes).then(|| vec![is_attached]),
+    }
 }

@@ -357,8 +357,9 @@ pub(crate) fn hold_back(pass: &Pass<'_>, mut nodes: Nodes, steps: &Steps) -> Nod
 
 /// Returns how many nodes of a pool have been started, counting from the first.
 pub(crate) fn running(cluster: &str, pool: &Pool, world: &World) -> usize {
-    match world.stateful_set(&names::pool(cluster, &pool.name)) {
-        Some(set) => usize::try_from(set.replicas().unwrap_or(0)).unwrap_or(usize::MAX),
+    let name = names::pool(cluster, &pool.name);
+    match world.stateful_set(&name) {
+        Some(set) => validate::pods_made((&name, set)).len(),
         // The StatefulSet is being recreated, and its pods are still running.
         None => {
             let last = pool.nodes.iter().rposition(|node| world.pod(&node.pod).is_some());

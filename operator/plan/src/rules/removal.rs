@@ -18,7 +18,7 @@ use crate::access::{self, Access};
 use crate::model::{Departing, Node, Nodes, Pool, Spec};
 use crate::plan::{Action, Wait};
 use crate::question::{Assignments, Inquiry, Members};
-use crate::rules::{Pass, Steps, new_disks, reconfigure};
+use crate::rules::{Pass, Steps, detached, new_disks, reconfigure};
 use crate::validate;
 use crate::world::World;
 
@@ -252,7 +252,8 @@ fn release(
     let scalable = world.stateful_set(&set).filter(|_| spec.platform.machine().is_none());
     let is_empty = scalable.map(|body| body.replicas() == Some(0));
     if nodes.iter().any(|node| needed.contains(&node.id)) {
-        steps.actions.extend((is_empty == Some(true)).then(|| scale(&set, nodes.len(), "its nodes are needed again")));
+        let replicas = detached::split(nodes).0.len();
+        steps.actions.extend((is_empty == Some(true)).then(|| scale(&set, replicas, "its nodes are needed again")));
         steps.held.extend([config, ObjectKind::StatefulSet.named(set)]);
         return;
     }

@@ -4,6 +4,8 @@
 //! A StatefulSet numbers its pods consecutively. A new pool takes the first free range of ids, so that the pod
 //! `my-cluster-a-3` is node 3. If a pool grows and another pool has the next id, the new pod's id differs from its
 //! ordinal. The pool's ConfigMap, which is written before the pod starts, records the id.
+//!
+//! An adopted pool keeps the ordinals that Strimzi gave it, with any gaps, and grows after its last one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,8 +17,9 @@ use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
 use super::nodes::replicas_of;
+use crate::adoption;
 use crate::model::{Node, Pool};
-use crate::rules::ownership;
+use crate::rules::{detached, ownership};
 use crate::world::World;
 
 /// More nodes than any pool has. It keeps a huge range from filling memory.
@@ -26,8 +29,12 @@ const IDS_MAX: usize = 1000;
 pub(super) struct Ids {
     /// The recorded ids, by pod.
     known: BTreeMap<String, i32>,
-    /// The pods that a ConfigMap lists.
+    /// The pods that a ConfigMap or a StrimziPodSet lists.
     listed: BTreeSet<String>,
+    /// The pods of which nothing is known but claims that Strimzi has left.
+    spare: BTreeSet<String>,
+    /// The ordinals of a pool with a gap, by each pod whose claim records them.
+    claimed_ordinals: BTreeMap<String, Vec<i32>>,
     taken: BTreeSet<i32>,
 }
 
@@ -37,34 +44,66 @@ impl Ids {
         // The ConfigMaps have the ids that the pods were started with.
         let mut known: BTreeMap<String, i32> =
             world.config_maps_of(kafka.name()).flat_map(|(_, config)| configured(config)).collect();
-        let listed = known.keys().cloned().collect();
-        let mut taken: BTreeSet<i32> = known.values().copied().collect();
         let adopts = kafka.annotation(names::ADOPT_CLAIMS).is_some();
-        let claims = world.claims();
-        let claims = claims.filter(|(_, claim)| ownership::is_claim_of(kafka.name(), adopts, *claim));
-        let claims = claims.filter_map(|claim| claimed(kafka.name(), claim));
-        // A StatefulSet that was scaled by hand creates pods, and leaves claims, whose ordinals are the ids of other
-        // nodes.
-        for (pod, id) in claims.chain(world.stateful_sets_of(kafka.name()).flat_map(made)) {
-            if !known.contains_key(&pod) && taken.insert(id) {
-                known.insert(pod, id);
+        known.extend(adoption::node_ids(kafka.name(), world).filter(|_| adopts));
+        let (listed, taken) = (known.keys().cloned().collect(), known.values().copied().collect());
+        let mut ids = Ids { known, listed, spare: BTreeSet::new(), claimed_ordinals: BTreeMap::new(), taken };
+        let mut spare = Vec::new();
+        for (name, claim) in world.claims().filter(|(_, claim)| ownership::is_claim_of(kafka.name(), adopts, *claim)) {
+            let Some((pod, id)) = claimed(kafka.name(), (name, claim)) else { continue };
+            if adoption::is_from_strimzi(claim) && claim.annotation(names::NODE_ID).is_none() {
+                spare.push((pod, id));
+                continue;
+            }
+            ids.record(&pod, id);
+            // The claim of a removed volume is no longer updated.
+            if claim.annotation(names::EMPTIED) != Some("true") {
+                let ordinals = detached::parse(claim.annotation(detached::POOL_ORDINALS));
+                ids.claimed_ordinals.entry(pod).or_default().extend(ordinals);
             }
         }
-        Ids { known, listed, taken }
+        for (pod, id) in world.stateful_sets_of(kafka.name()).flat_map(made) {
+            ids.record(&pod, id);
+        }
+        // These come last, because Strimzi may have given their ids to nodes of other pools.
+        for (pod, id) in spare {
+            if ids.record(&pod, id) {
+                ids.spare.insert(pod);
+            }
+        }
+        ids
+    }
+
+    /// Records a pod's id, and returns true, unless either is known. A StatefulSet that was scaled by hand creates pods, and
+    /// leaves claims, whose ordinals are the ids of other nodes.
+    fn record(&mut self, pod: &str, id: i32) -> bool {
+        let is_new = !self.known.contains_key(pod) && self.taken.insert(id);
+        self.known.extend(is_new.then(|| (pod.to_owned(), id)));
+        is_new
     }
 
     /// Returns `count` nodes for a pool. Existing nodes keep their ids, and new ones take the `wanted` ids first.
     pub(super) fn of_pool(&mut self, cluster: &str, pool: &str, count: i64, wanted: &[i32]) -> Vec<Node> {
         let count = i32::try_from(count).unwrap_or(0).max(0);
-        let set = names::pool(cluster, pool);
-        let ordinal = |pod: &str| pod.strip_prefix(&set)?.strip_prefix('-')?.parse::<i32>().ok();
+        let recorded = self.recorded_ordinals(&names::pool(cluster, pool));
+        let is_free =
+            |start: &i32| *start <= i32::MAX - count && (*start..*start + count).all(|id| !self.taken.contains(&id));
+        let next = recorded.last().map(|last| last.saturating_add(1));
+        let next = next.or_else(|| wanted.iter().copied().chain(0..).find(is_free)).unwrap_or(0);
+        let ordinals = recorded.into_iter().chain(next..i32::MAX).take(usize::try_from(count).unwrap_or(0));
+        ordinals.map(|ordinal| self.node(names::pod(cluster, pool, ordinal), ordinal, wanted)).collect()
+    }
+
+    /// Returns the ordinals with which the pods of a StatefulSet begin, if it has ever had any.
+    fn recorded_ordinals(&self, set: &str) -> BTreeSet<i32> {
+        let ordinal = |pod: &str| pod.strip_prefix(set)?.strip_prefix('-')?.parse::<i32>().ok();
         // A claim that appears later must not shift a running pool: Kubernetes would delete its last pods undrained.
-        let first = self.listed.iter().filter_map(|pod| ordinal(pod)).min();
-        let first = first.or_else(|| self.known.keys().filter_map(|pod| ordinal(pod)).min());
-        let run = |start: i32| start..start.saturating_add(count);
-        let is_free = |start: &i32| *start <= i32::MAX - count && run(*start).all(|id| !self.taken.contains(&id));
-        let start = first.or_else(|| wanted.iter().copied().chain(0..).find(is_free)).unwrap_or(0);
-        run(start).map(|ordinal| self.node(names::pod(cluster, pool, ordinal), ordinal, wanted)).collect()
+        let listed: BTreeSet<i32> = self.listed.iter().filter_map(|pod| ordinal(pod)).collect();
+        let known = self.known.keys().filter_map(|pod| Some((self.spare.contains(pod), ordinal(pod)?, pod)));
+        let Some((_, first, pod)) = known.min().filter(|_| listed.is_empty()) else { return listed };
+        // The first node is the last to leave, so its claims are up to date.
+        let later = self.claimed_ordinals.get(pod).into_iter().flatten().copied().filter(|later| first < *later);
+        later.chain([first]).collect()
     }
 
     fn node(&mut self, pod: String, ordinal: i32, wanted: &[i32]) -> Node {
@@ -111,11 +150,11 @@ fn claimed(cluster: &str, (name, claim): (&str, Claim<'_>)) -> Option<(String, i
     Some((pod.to_owned(), id.parse().ok().filter(|id| 0 <= *id)?))
 }
 
-/// Returns the pods that a StatefulSet creates, with their ordinals as default node ids.
+/// Returns the pods of a StatefulSet, including the detached ones, with their ordinals as default node ids.
 pub(crate) fn made((name, set): (&str, StatefulSet<'_>)) -> Vec<(String, i32)> {
     let start = whole(&set.body()["spec"]["ordinals"]["start"]).unwrap_or(0);
     let count = whole(&set.body()["spec"]["replicas"]).unwrap_or(0);
-    let ordinals = (start..start.saturating_add(count)).take(IDS_MAX);
+    let ordinals = (start..start.saturating_add(count)).chain(detached::ordinals(set)).take(IDS_MAX);
     ordinals.map(|ordinal| (format!("{name}-{ordinal}"), ordinal)).collect()
 }
 
@@ -123,11 +162,12 @@ fn whole(value: &Value) -> Option<i32> {
     value.as_i64().and_then(|number| i32::try_from(number).ok()).filter(|number| 0 <= *number)
 }
 
-/// Refuses to adopt Strimzi's claims if a new pool would leave out the data of a node. Strimzi's ids may have gaps, and
-/// a StatefulSet's ordinals cannot. `status` is that of the KafkaNodePool, where Strimzi lists its nodes.
+/// Refuses to adopt Strimzi's claims if a new pool would leave out the data of a node. Claims alone do not tell a gap
+/// from a lost claim, or a node from a removed one. `status` is that of the KafkaNodePool, where Strimzi lists its nodes.
 pub(super) fn check_adoption(kafka: &Kafka, pool: &Pool, status: &Value, world: &World, findings: &mut Findings) {
     let config = world.pool_config(kafka.name(), &pool.name);
-    if kafka.annotation(names::ADOPT_CLAIMS).is_none() || config.is_some() {
+    let is_running = !world.pod_sets(kafka.name()).is_empty();
+    if kafka.annotation(names::ADOPT_CLAIMS).is_none() || config.is_some() || is_running {
         return;
     }
     let claims = world
@@ -146,8 +186,8 @@ pub(super) fn check_adoption(kafka: &Kafka, pool: &Pool, status: &Value, world: 
     };
     if let Some((id, claim)) = claims.iter().find(|(id, _)| !adopted.contains(*id) && is_needed(**id)) {
         let message = format!(
-            "annotation {}: pool {} would start without node {id} and its claim {claim}, because the ids of a pool must be \
-             consecutive. Delete the claims of all nodes that Strimzi had removed, or renumber the nodes with Strimzi first",
+            "annotation {}: pool {} would start without node {id} and its claim {claim}, because the ids of a stopped pool must be \
+             consecutive. Delete the claims of all nodes that Strimzi had removed, or adopt the cluster while it runs",
             names::ADOPT_CLAIMS,
             pool.name
         );

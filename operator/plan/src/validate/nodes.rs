@@ -14,7 +14,7 @@ use super::ids::{self, Ids};
 use super::{inherited, storage, template, unread};
 use crate::layout;
 use crate::model::Pool;
-use crate::rules::add_volume;
+use crate::rules::{add_volume, detached};
 use crate::settings::Settings;
 use crate::world::World;
 
@@ -252,6 +252,9 @@ fn complete(pool: &mut Pool, cluster: &str, world: &World) {
     let last = pool.nodes.last().map(|node| node.ordinal);
     pool.nodes.extend(ids::started(cluster, &pool.name, world).into_iter().filter(|node| last < Some(node.ordinal)));
     pool.started = pool.nodes.len();
+    if detached::has_gap(&pool.nodes) {
+        pool.templates.claim.annotations.insert(detached::POOL_ORDINALS.to_owned(), detached::text(&pool.nodes));
+    }
     pool.storage_now = add_volume::storage_of_new_pods(pool, world);
 }
 

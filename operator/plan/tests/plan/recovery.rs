@@ -39,6 +39,7 @@ fn nodes(namespace: &Namespace) -> Vec<String> {
 /// Applies the claims and the manifests of a recovery.
 fn restore(recovery: &Recovery) -> (Namespace, Kafka, Vec<KafkaNodePool>) {
     let mut namespace = Namespace::default();
+    namespace.may_create_pods = true;
     recovery.claims.iter().for_each(|claim| namespace.act(&Action::Apply(claim.clone())));
     let manifests: Vec<String> = recovery.manifests.iter().map(Value::to_string).collect();
     let Resources { kafkas, pools, .. } = Resources::read(&manifests.join("\n---\n"));
@@ -190,6 +191,14 @@ fn a_cluster_that_was_being_adopted_returns_with_its_voters_and_its_user() {
     }
     let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-b-3").unwrap();
     assert_eq!((state(&kafka.status).as_str(), &pod["spec"]["securityContext"]["runAsUser"]), ("Ready", &json!(1001)));
+}
+
+#[test]
+fn a_pool_returns_with_its_gap() {
+    let mut cluster = Strimzi::without_broker(4);
+    cluster.finish();
+    cluster.namespace.world.remove(&ObjectKind::PersistentVolumeClaim.named("data-my-cluster-b-4"));
+    check(&cluster.namespace, &volumes(&cluster.namespace, ""));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! A running Strimzi cluster is adopted and returned. The operator is interrupted after every write.
 
+mod gaps;
 mod releases;
 
 use ottla_model::ObjectKind;

@@ -9,6 +9,13 @@ impl Namespace {
     pub fn act(&mut self, action: &Action) {
         match action {
             Action::Apply(object) => self.apply(object),
+            Action::Create(Object { key, body }) => {
+                assert!(self.may_create_pods && self.world.get(key).is_none(), "{key} cannot be created");
+                match key.kind {
+                    ObjectKind::Pod => self.start_pod(&key.name, body.clone()),
+                    _ => self.provision(key.clone(), body.clone(), true),
+                }
+            }
             Action::Delete { key, uid } => {
                 assert_eq!(self.uid(key), *uid, "a precondition fails on {key}");
                 if key.kind == ObjectKind::PersistentVolumeClaim && self.user_of(&key.name).is_some() {

@@ -1,5 +1,7 @@
 //! The simulated Kubernetes controllers, which create pods and claims and assign addresses.
 
+use ottla_model::view::Pod;
+
 use super::*;
 
 impl Namespace {
@@ -11,16 +13,21 @@ impl Namespace {
             set["status"]["observedGeneration"] = set["metadata"]["generation"].clone();
             let start = set["spec"]["ordinals"]["start"].as_i64().unwrap_or(0);
             let count = set["spec"]["replicas"].as_i64().unwrap_or(1);
+            let excluded = set["spec"]["selector"]["matchExpressions"][0]["key"].as_str().unwrap_or_default();
+            let others = self.world.pods().filter(|(_, pod)| pod.label(excluded).is_some());
+            let others: BTreeSet<String> = others.map(|(name, _)| name.to_owned()).collect();
+            others.iter().for_each(|pod| self.load_certificates(pod));
             if count == 0 && ottla_plan::hibernation::is_asleep(&set) {
                 // These pods will be back, so they may hold replicas and votes.
                 let pods = self.files.keys().filter(|pod| pod.rsplit_once('-').is_some_and(|(set, _)| set == name));
-                pods.for_each(|pod| drop(self.world.remove(&ObjectKind::Pod.named(pod))));
+                pods.filter(|pod| !others.contains(*pod))
+                    .for_each(|pod| drop(self.world.remove(&ObjectKind::Pod.named(pod))));
             }
             // The real controller stops at the first pod that lacks a claim of its templates.
             if (start..start + count).all(|ordinal| self.make_node(&name, &set, ordinal)) {
                 self.stop(|pod, _| {
                     let ordinal = pod.strip_prefix(&format!("{name}-")).and_then(|rest| rest.parse::<i64>().ok());
-                    ordinal.is_some_and(|ordinal| !(start..start + count).contains(&ordinal))
+                    !others.contains(pod) && ordinal.is_some_and(|ordinal| !(start..start + count).contains(&ordinal))
                 });
             }
             self.world.insert(Object { key: ObjectKind::StatefulSet.named(name), body: set });
@@ -41,13 +48,8 @@ impl Namespace {
             let name = format!("{}-{pod}", template["metadata"]["name"].as_str().expect("templates have names"));
             let key = ObjectKind::PersistentVolumeClaim.named(&name);
             if self.world.get(&key).is_none() {
-                let mut body = template.clone();
-                body["metadata"]["name"] = json!(name);
-                body["metadata"]["uid"] = json!(self.next_uid());
-                if self.is_out_of_disks_for.is_none_or(|volume| template["metadata"]["name"] != volume) {
-                    body["spec"]["volumeName"] = json!("pv");
-                }
-                self.world.insert(Object { key, body });
+                let is_bound = self.is_out_of_disks_for.is_none_or(|volume| template["metadata"]["name"] != volume);
+                self.provision(key, template.clone(), is_bound);
             }
         }
         let key = ObjectKind::Pod.named(&pod);
@@ -65,30 +67,44 @@ impl Namespace {
             }
             None => {
                 let mut body = set["spec"]["template"].clone();
-                body["metadata"]["name"] = json!(pod);
-                body["metadata"]["uid"] = json!(self.next_uid());
                 body["metadata"]["ownerReferences"] = owner;
-                let is_ready = if self.is_without_image { "False" } else { "True" };
-                body["status"] = json!({"conditions": [{"type": "Ready", "status": is_ready}]});
-                if self.is_without_image {
-                    body["status"]["containerStatuses"] = json!([{"state": {"waiting": {"reason": "ErrImagePull"}}}]);
-                }
-                if volumes.iter().any(|volume| self.is_out_of_disks_for.is_some_and(|name| volume["name"] == name)) {
-                    let unscheduled = json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable"});
-                    body["status"] = json!({"conditions": [{"type": "Ready", "status": "False"}, unscheduled]});
-                }
-                body["spec"]["nodeName"] = json!(format!("machine-{}", ordinal % 3));
-                self.files.insert(pod.clone(), self.read_configuration(&pod, &body));
-                let directories = self.files[&pod].get("log.dirs").map(|dirs| dirs.split(',').collect::<BTreeSet<_>>());
-                let directories = directories.unwrap_or_default();
-                let mut own = self.lying.iter().filter(|((of, _), _)| *of == pod);
-                assert_eq!(own.find(|(_, path)| !directories.contains(path.as_str())), None, "{pod} lacks its replica");
-                self.load_certificates(&pod);
                 body["spec"]["volumes"].as_array_mut().expect("pods have volumes").extend(volumes);
-                self.world.insert(Object { key, body });
+                self.start_pod(&pod, body);
                 true
             }
         }
+    }
+
+    /// Stores a new claim.
+    pub(super) fn provision(&mut self, key: ObjectKey, mut body: Value, is_bound: bool) {
+        (body["metadata"]["name"], body["metadata"]["uid"]) = (json!(key.name), json!(self.next_uid()));
+        if is_bound {
+            body["spec"]["volumeName"] = json!("pv");
+        }
+        self.world.insert(Object { key, body });
+    }
+
+    /// Stores a new pod, schedules it, and starts its node.
+    pub(super) fn start_pod(&mut self, pod: &str, mut body: Value) {
+        let ordinal: i64 = pod.rsplit('-').next().unwrap().parse().unwrap();
+        (body["metadata"]["name"], body["metadata"]["uid"]) = (json!(pod), json!(self.next_uid()));
+        let is_ready = if self.is_without_image { "False" } else { "True" };
+        body["status"] = json!({"conditions": [{"type": "Ready", "status": is_ready}]});
+        if self.is_without_image {
+            body["status"]["containerStatuses"] = json!([{"state": {"waiting": {"reason": "ErrImagePull"}}}]);
+        }
+        if self.is_out_of_disks_for.is_some_and(|name| Pod::of(&body).has_volume(name)) {
+            let unscheduled = json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable"});
+            body["status"] = json!({"conditions": [{"type": "Ready", "status": "False"}, unscheduled]});
+        }
+        body["spec"]["nodeName"] = json!(format!("machine-{}", ordinal % 3));
+        self.files.insert(pod.to_owned(), self.read_configuration(pod, &body));
+        let directories = self.files[pod].get("log.dirs").map(|dirs| dirs.split(',').collect::<BTreeSet<_>>());
+        let directories = directories.unwrap_or_default();
+        let mut own = self.lying.iter().filter(|((of, _), _)| of == pod);
+        assert_eq!(own.find(|(_, path)| !directories.contains(path.as_str())), None, "{pod} lacks its replica");
+        self.load_certificates(pod);
+        self.world.insert(Object { key: ObjectKind::Pod.named(pod), body });
     }
 
     /// Reads the configuration file that a pod's arguments name.

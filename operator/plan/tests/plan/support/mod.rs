@@ -111,6 +111,8 @@ pub struct Namespace {
     pub webhook: Option<fn(&mut Value)>,
     /// Whether pods are created and never start, as when their image cannot be pulled.
     pub is_without_image: bool,
+    /// Whether the operator has the permission to create pods and claims.
+    pub may_create_pods: bool,
     /// Whether there are load balancers.
     pub has_balancers: bool,
     /// Whether OpenShift Routes exist and are admitted by a router.
@@ -244,6 +246,7 @@ impl Namespace {
                 Answer::MachineAddresses(Ok(addresses.map(|(kind, address)| (kind.to_owned(), address)).into()))
             }
             Question::MissingMachine(_) => Answer::MissingMachine(Ok(self.missing_machine.clone())),
+            Question::MayCreate(_) => Answer::MayCreate(self.may_create_pods),
             Question::Ports(_) => unreachable!("pods have ports of their own"),
             Question::PrivateKey { size, .. } if self.makes_rsa && *size != KeySize::Elliptic => {
                 Answer::PrivateKey(rsa_key())

@@ -25,9 +25,31 @@ impl Strimzi {
         Strimzi::with_listener("cluster-ip")
     }
 
-    /// Builds the cluster with Ottla's operator, and then rewrites its objects as Strimzi has them.
     pub fn with_listener(kind: &str) -> Strimzi {
-        let mut pools = [pool("a", 3, &json!(["controller"])), pool("b", 2, &json!(["broker"]))];
+        Strimzi::build(kind, 2)
+    }
+
+    /// Returns a cluster that had the brokers 3 to 5, of which Strimzi has removed one and kept its claim.
+    pub fn without_broker(id: i32) -> Strimzi {
+        let (mut cluster, pod) = (Strimzi::build("cluster-ip", 3), format!("my-cluster-b-{id}"));
+        cluster.pools[1].spec["replicas"] = json!(2);
+        let namespace = &mut cluster.namespace;
+        namespace.edit(ObjectKind::StrimziPodSet.named("my-cluster-b"), |set| {
+            set["spec"]["pods"].as_array_mut().unwrap().retain(|entry| entry["metadata"]["name"] != pod);
+        });
+        let service = ObjectKind::Service.named(format!("my-cluster-b-outer-{id}"));
+        for key in [ObjectKind::Pod.named(&pod), ObjectKind::ConfigMap.named(&pod), service] {
+            namespace.world.remove(&key).unwrap();
+        }
+        namespace.brokers.remove(&NodeId(id));
+        namespace.partitions.clear();
+        namespace.may_create_pods = true;
+        cluster
+    }
+
+    /// Builds the cluster with Ottla's operator, and then rewrites its objects as Strimzi has them.
+    fn build(kind: &str, brokers: i64) -> Strimzi {
+        let mut pools = [pool("a", 3, &json!(["controller"])), pool("b", brokers, &json!(["broker"]))];
         let mut kafka = with(&pooled(), "/kafka/authorization", json!({"type": "simple"}));
         let outer = json!({"name": "outer", "port": 9095, "type": kind, "tls": true});
         kafka.spec["kafka"]["listeners"].as_array_mut().unwrap().push(outer);
