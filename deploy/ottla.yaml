@@ -196,7 +196,7 @@ rules:
     verbs: [get, list]
   # An adoption pauses Strimzi by annotation, replaces the pods of its StrimziPodSets, and finally deletes its entity operator.
   - apiGroups: [kafka.strimzi.io]
-    resources: [kafkas]
+    resources: [kafkas, kafkabridges]
     verbs: [patch]
   - apiGroups: [core.strimzi.io]
     resources: [strimzipodsets]

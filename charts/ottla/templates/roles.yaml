@@ -87,7 +87,7 @@ rules:
   {{- if dig "adoption" true .Values.rbac }}
   # An adoption pauses Strimzi by annotation, replaces the pods of its StrimziPodSets, and finally deletes its entity operator.
   - apiGroups: [kafka.strimzi.io]
-    resources: [kafkas]
+    resources: [kafkas{{ if dig "kafkaBridge" true .Values.rbac }}, kafkabridges{{ end }}]
     verbs: [patch]
   - apiGroups: [core.strimzi.io]
     resources: [strimzipodsets]

@@ -3,10 +3,11 @@
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, bail, ensure};
-use ottla_crds::{Kafka, KafkaNodePool};
+use ottla_connect_plan::adoption::{KINDS, kafka_of};
+use ottla_crds::{Kafka, KafkaNodePool, WorkerResource};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, names};
-use ottla_plan::adoption::{self, ADOPT, Preview};
+use ottla_plan::adoption::{self, ADOPT, Change, Preview};
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::rules::metrics;
 use ottla_plan::{Answer, Question, Settings, World};
@@ -21,7 +22,12 @@ pub(super) fn run(name: &str, namespace: &str, output: Output) -> Result<()> {
     ensure!(names::is_valid(name), "the cluster must be the name of a Kafka resource (got {name:?})");
     let kubectl = Kubectl { namespace };
     let settings = kubectl.operator_settings()?;
-    let Preview { changes, findings, .. } = preview(&kubectl, name, &settings)?;
+    let Preview { mut changes, findings, .. } = preview(&kubectl, name, &settings)?;
+    match followers(&kubectl, name) {
+        Ok(followers) => changes.extend(followers),
+        Err(error) => output.remark(&format!("the workers and bridges that would follow cannot be listed: {error:#}")),
+    }
+    changes.sort_by_key(|change| change.is_final);
     let changes =
         changes.iter().map(|one| json!([if one.is_final { "confirm" } else { "adopt" }, one.object, one.what]));
     let warnings = findings.warnings.iter().map(|one| json!(["warning", one.reason.name(), one.message]));
@@ -67,6 +73,22 @@ fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<Pre
         }
     }
     bail!("the check still has questions after {ROUNDS_MAX} rounds; report this as a bug")
+}
+
+/// Lists the workers and bridges of the namespace that would follow a Kafka.
+fn followers(kubectl: &Kubectl<'_>, kafka: &str) -> Result<Vec<Change>> {
+    let (mut changes, followed) = (Vec::new(), Some((kubectl.namespace.to_owned(), kafka.to_owned())));
+    for kind in KINDS {
+        for body in kubectl.list(&[&format!("{}.{}", kind.plural(), kind.group())])? {
+            let name = body["metadata"]["name"].as_str().unwrap_or_default();
+            let resource = WorkerResource::new(kind, kubectl.namespace, name, body["spec"].clone());
+            if kafka_of(&resource) == followed && Meta::of(&body).annotation(ADOPT).is_none() {
+                let what = "paused for Strimzi, and restarted with Ottla once that runs all nodes";
+                changes.push(Change { is_final: false, object: format!("{} {name}", kind.name()), what });
+            }
+        }
+    }
+    Ok(changes)
 }
 
 /// Returns kubectl's unambiguous name of a kind.

@@ -46,6 +46,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         | Question::MachineAddresses(_)
         | Question::MissingMachine(_)
         | Question::MayCreate(_)
+        | Question::Custody { .. }
         | Question::MetricsRules(_)
         | Question::Ports(_)
         | Question::Password(_)

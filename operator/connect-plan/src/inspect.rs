@@ -1,5 +1,6 @@
 //! Checks the rendered objects against each other and against the world, before anything is written.
 
+use ottla_crds::WorkerResource;
 use ottla_model::condition::Trouble;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names::{APPLIED, NAME};
@@ -9,11 +10,13 @@ use ottla_plan::question::Inquiry;
 use ottla_plan::{Failure, World, difference};
 use serde_json::Value;
 
+use crate::adoption;
 use crate::trouble::{IMAGE_VOLUMES_NEEDED, NO_IMAGE_VOLUMES};
 use crate::workload::Workload;
 
 /// Refuses the resource if its objects are invalid, or if foreign objects are in the way.
 pub fn check(
+    resource: &WorkerResource,
     workload: &Workload<'_>,
     objects: &[Object],
     job: Option<&Object>,
@@ -27,6 +30,7 @@ pub fn check(
     let others = others.chain([ObjectKind::StrimziPodSet.named(names.component())]);
     let others = others.map(|key| (key.clone(), world.get(&key)));
     let present = wanted.chain(others).filter_map(|(key, body)| Some((key, body?)));
+    let present = present.filter(|(_, body)| !(adoption::has_begun(resource) && names.has_strimzis_labels(body)));
     let foreign: Vec<String> =
         present.filter(|(key, body)| !is_ours(workload, key, body)).map(|(key, _)| key.to_string()).collect();
     if !foreign.is_empty() {

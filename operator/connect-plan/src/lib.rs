@@ -10,6 +10,7 @@
 //!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` and `revisions` the next restart.
 //!   `interim` decides what changes during a build. `trouble`, `status` and `applied` report.
 //! - [`connector`] decides the REST calls for one connector, and builds its status.
+//! - [`adoption`] takes workers and bridges over from Strimzi, and gives them back.
 //!
 //! `ottla-http-plan` uses the parts that are not specific to workers, starting with [`workload`].
 
@@ -20,6 +21,7 @@ pub mod names;
 pub mod validate;
 pub mod workload;
 
+pub mod adoption;
 pub mod plan;
 
 mod applied;

@@ -189,8 +189,17 @@ impl Names<'_> {
 
     /// Returns whether an object's labels say that this operator manages it for this resource.
     pub fn has_labels(self, body: &serde_json::Value) -> bool {
+        self.is_managed_by(shared::OPERATOR, body)
+    }
+
+    /// Returns whether an object's labels say that Strimzi manages it for this resource.
+    pub fn has_strimzis_labels(self, body: &serde_json::Value) -> bool {
+        self.is_managed_by(shared::STRIMZI_OPERATOR, body)
+    }
+
+    fn is_managed_by(self, operator: &str, body: &serde_json::Value) -> bool {
         let label = |key| Meta::of(body).label(key);
-        label(shared::MANAGED_BY) == Some(shared::OPERATOR)
+        label(shared::MANAGED_BY) == Some(operator)
             && label(shared::CLUSTER) == Some(self.resource)
             && label(shared::KIND) == Some(self.kind.name())
     }

@@ -24,7 +24,7 @@ use crate::references::{self, Entries, References};
 use crate::render::{self, Wanted, WantedWorker};
 use crate::status::{self, Report};
 use crate::trouble;
-use crate::{applied, configuration, image, inspect, interim, revisions, roll, validate};
+use crate::{adoption, applied, configuration, image, inspect, interim, revisions, roll, validate};
 
 /// The interval between plans while something is awaited that no watch reports: a Secret, a Job, a deadline, or the
 /// end of another resource's workers.
@@ -89,7 +89,12 @@ pub struct Api {
 /// A plan with questions has no actions: answer them with [`World::learn`] and plan again.
 pub fn plan_workers(inputs: &Inputs<'_>) -> WorkersPlan {
     let inquiry = Inquiry::new(inputs.world);
-    let mut planned = plan(inputs, &inquiry);
+    // While Strimzi serves the KafkaConnectors, its NetworkPolicy stays, because ours would lock it out.
+    let keeps_policy = adoption::has_begun(inputs.resource) && !adoption::takes_connectors(inputs.resource);
+    let without_policy = keeps_policy.then(|| Settings { network_policies: false, ..inputs.settings.clone() });
+    let settings = without_policy.as_ref().unwrap_or(inputs.settings);
+    let own = |resource: &WorkerResource| plan(&Inputs { resource, settings, ..*inputs }, &inquiry);
+    let mut planned = adoption::plan(inputs.resource, &inquiry, inputs.now, own);
     planned.plan.questions = inquiry.questions();
     if !planned.plan.questions.is_empty() {
         planned.plan.actions.clear();
@@ -108,6 +113,7 @@ impl WorkersPlan {
 
     /// Updates the status with the outcome of the actions.
     pub fn conclude(&mut self, resource: &WorkerResource, progress: &Progress, now: Timestamp) {
+        self.plan.adoption.iter_mut().for_each(|report| report.conclude(progress));
         let Plan { status, objects, .. } = &mut self.plan;
         *status = with_failures(status, &resource.status, &progress.failures, now);
         if let Some(why) = progress.failures.iter().find_map(|failure| inspect::refused_image_volumes(failure, objects))
@@ -115,6 +121,12 @@ impl WorkersPlan {
             *status = condition::not_ready(status, &resource.status, trouble::NO_IMAGE_VOLUMES, &why, now);
         }
         status::observe_rejection(&mut self.plan, resource.metadata.generation, progress);
+    }
+}
+
+impl AsMut<Plan> for WorkersPlan {
+    fn as_mut(&mut self) -> &mut Plan {
+        &mut self.plan
     }
 }
 
@@ -197,7 +209,7 @@ fn decide(
     let started = if stop.is_some() { 0 } else { workers.replicas };
     let mut objects = Vec::from_iter(build.account.clone());
     objects.extend(render::objects(&wanted, template.clone(), started));
-    inspect::check(&workers.workload(), &objects, build.job.as_ref(), inquiry, findings);
+    inspect::check(resource, &workers.workload(), &objects, build.job.as_ref(), inquiry, findings);
 
     let (mut planned, obstacle) = if is_frozen {
         let objects = build.account.into_iter().chain(interim::frozen_objects(workers, &objects, world));

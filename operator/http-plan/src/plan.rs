@@ -8,7 +8,7 @@ use ottla_connect_plan::names::{Names, WORKER_GROUP};
 use ottla_connect_plan::references::{self, References};
 use ottla_connect_plan::status::{CREATING, observe_rejection};
 use ottla_connect_plan::validate::{Address, WORKERS};
-use ottla_connect_plan::{WantedWorker, inspect, roll};
+use ottla_connect_plan::{WantedWorker, adoption, inspect, roll};
 use ottla_crds::{Kafka, ServerResource};
 use ottla_model::condition::Trouble;
 use ottla_model::console::{Publication, Publishing};
@@ -79,7 +79,8 @@ pub struct RegistryApi {
 /// A plan with questions has no actions: answer them with [`World::learn`] and plan again.
 pub fn plan_servers(inputs: &Inputs<'_>) -> ServersPlan {
     let inquiry = Inquiry::new(inputs.world);
-    let mut planned = plan(inputs, &inquiry);
+    let own = |resource: &ServerResource| plan(&Inputs { resource, ..*inputs }, &inquiry);
+    let mut planned = adoption::plan(inputs.resource, &inquiry, inputs.now, own);
     planned.plan.questions = inquiry.questions();
     if !planned.plan.questions.is_empty() {
         (planned.plan.actions, planned.processes, planned.api) = (Vec::new(), None, None);
@@ -90,8 +91,15 @@ pub fn plan_servers(inputs: &Inputs<'_>) -> ServersPlan {
 impl ServersPlan {
     /// Updates the status with the outcome of the actions.
     pub fn conclude(&mut self, resource: &ServerResource, progress: &Progress, now: Timestamp) {
+        self.plan.adoption.iter_mut().for_each(|report| report.conclude(progress));
         self.plan.status = with_failures(&self.plan.status, &resource.status, &progress.failures, now);
         observe_rejection(&mut self.plan, resource.metadata.generation, progress);
+    }
+}
+
+impl AsMut<Plan> for ServersPlan {
+    fn as_mut(&mut self) -> &mut Plan {
+        &mut self.plan
     }
 }
 
@@ -169,7 +177,7 @@ fn decide(
     let attached = cluster::attach(servers, inputs, inquiry, findings);
     let (servers, mut objects) = (&*servers, Vec::from_iter(attached.user));
     if attached.awaited.is_some() || !findings.refusals.is_empty() {
-        inspect::check(&servers.workload(), &objects, None, inquiry, findings);
+        inspect::check(inputs.resource, &servers.workload(), &objects, None, inquiry, findings);
         let plan = Plan { actions: difference::changes(&objects, world).actions, objects, ..Plan::default() };
         return (
             ServersPlan { plan, ..ServersPlan::default() },
@@ -189,7 +197,7 @@ fn decide(
     let must_stop = has_other_storage(servers, &template, world);
     let started = if must_stop { 0 } else { servers.replicas };
     objects.extend(render::objects(servers, &configuration, &template, started, world, settings));
-    inspect::check(&servers.workload(), &objects, None, inquiry, findings);
+    inspect::check(inputs.resource, &servers.workload(), &objects, None, inquiry, findings);
 
     let difference::Changes { mut actions, mut waits } = difference::changes(&objects, world);
     if must_stop {

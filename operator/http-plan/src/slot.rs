@@ -46,9 +46,10 @@ impl Slot {
         }
     }
 
-    /// Returns whether a pod mounts the slot.
+    /// Returns whether a pod mounts the slot. During an adoption, Strimzi's pods mount slot 0.
     pub(crate) fn is_used(self, names: Names<'_>, world: &World) -> bool {
-        pods(names, world).any(|pod| Slot::of_pod(names, pod) == self)
+        let theirs = world.pods().filter(|(_, pod)| names.has_strimzis_labels(pod.body()) && !pod.has_ended());
+        pods(names, world).chain(theirs.map(|(_, pod)| pod.body())).any(|pod| Slot::of_pod(names, pod) == self)
     }
 
     pub(crate) fn config(self, names: Names<'_>) -> ObjectKey {

@@ -6,6 +6,7 @@
 //!
 //! Strimzi overwrites the status of a paused resource, so the stage and the progress are annotations.
 
+mod custody;
 mod exchange;
 mod handover;
 mod members;
@@ -15,6 +16,7 @@ mod preview;
 
 use std::collections::BTreeMap;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::Kafka;
 use ottla_model::condition::PAUSED;
 use ottla_model::finding::Findings;
@@ -23,12 +25,14 @@ use ottla_model::view::{Meta, Status};
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
+pub use self::custody::Custody;
 pub(crate) use self::members::node_ids;
 pub(crate) use self::nodes::{FROM_STRIMZI, is_from_strimzi, keep_user};
 pub use self::preview::{Change, Preview, preview};
 
 use self::members::Member;
 use crate::plan::{Action, Plan};
+use crate::progress::Progress;
 use crate::rules::Pass;
 use crate::world::World;
 use crate::{difference, suspended};
@@ -38,37 +42,41 @@ pub const ADOPT: &str = "ottla.io/adopt";
 /// The progress, for people to read.
 pub const PROGRESS: &str = "ottla.io/adoption";
 /// [`MIXED`] or [`CONFIRMED`]. It also shows that the pause was set by the operator, and is meant only for Strimzi.
-pub(crate) const STAGE: &str = "ottla.io/adoption-stage";
+pub const STAGE: &str = "ottla.io/adoption-stage";
 /// Strimzi's `controller.quorum.voters`, until the metadata log lists the voters.
 pub(crate) const VOTERS: &str = "ottla.io/adoption-voters";
 /// The stage in which the cluster can return to Strimzi.
-pub(crate) const MIXED: &str = "mixed";
+pub const MIXED: &str = "mixed";
 /// The stage after that.
-const CONFIRMED: &str = "confirmed";
+pub const CONFIRMED: &str = "confirmed";
 /// The polling interval while nodes are replaced. Strimzi's objects are not watched.
-const POLL_MS: i64 = 2_000;
+pub const POLL_MS: i64 = 2_000;
 /// The polling interval while the user has to act.
-const BLOCKED_MS: i64 = 15_000;
+pub const BLOCKED_MS: i64 = 15_000;
 
-/// What a plan writes to a Kafka resource that Strimzi runs, or ran until recently.
+/// What a plan writes to a resource that Strimzi runs, or ran until recently.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
     /// The wanted annotations; `None` removes one.
-    annotations: BTreeMap<&'static str, Option<String>>,
+    pub annotations: BTreeMap<&'static str, Option<String>>,
     /// Whether the status is left to Strimzi. Each operator would otherwise answer the other's write with its own.
     pub leaves_status: bool,
 }
 
 impl Report {
     /// Returns the annotations that have to be set or removed.
-    pub fn changes(&self, kafka: &Kafka) -> BTreeMap<&'static str, Option<&str>> {
+    pub fn changes(&self, resource: &ObjectMeta) -> BTreeMap<&'static str, Option<&str>> {
         let wanted = self.annotations.iter().map(|(key, value)| (*key, value.as_deref()));
-        wanted.filter(|(key, value)| kafka.annotation(key) != *value).collect()
+        let present = |key: &str| resource.annotations.as_ref()?.get(key).map(String::as_str);
+        wanted.filter(|(key, value)| present(key) != *value).collect()
     }
 
-    /// Reports an obstacle in place of everything else.
-    pub(crate) fn block(&mut self, why: &str) {
-        self.annotations = [(PROGRESS, Some(format!("Blocked: {why}")))].into();
+    /// Reports the first refused step, if there is one, in place of everything else.
+    pub fn conclude(&mut self, progress: &Progress) {
+        if let Some((object, why)) = progress.failures.iter().find_map(|one| Some((&one.object, one.reason.as_ref()?)))
+        {
+            self.annotations = [(PROGRESS, Some(format!("Blocked: {object}: {why}")))].into();
+        }
     }
 }
 
@@ -78,10 +86,11 @@ struct Adoption<'a> {
     members: Vec<Member<'a>>,
 }
 
-/// Returns whether Strimzi runs the workers or servers of a resource, and so writes its status.
-pub fn is_run_by_strimzi(world: &World) -> bool {
+/// Returns whether Strimzi writes the status of a resource with workers or servers.
+pub fn leaves_status(plan: &Plan, world: &World) -> bool {
     let is_workload = |kind| matches!(kind, ObjectKind::Pod | ObjectKind::StrimziPodSet | ObjectKind::Deployment);
-    world.iter().any(|(key, body)| is_workload(key.kind) && Meta::of(body).is_strimzis())
+    let is_strimzis = || world.iter().any(|(key, body)| is_workload(key.kind) && Meta::of(body).is_strimzis());
+    plan.adoption.as_ref().map_or_else(is_strimzis, |report| report.leaves_status)
 }
 
 /// Plans for a cluster that Strimzi runs, or whose adoption is unfinished. Returns `None` for any other.

@@ -368,11 +368,7 @@ impl Action {
 impl Plan {
     /// Updates the statuses with the outcome of the actions.
     pub fn conclude(&mut self, kafka: &Kafka, pools: &[KafkaNodePool], progress: &Progress, now: Timestamp) {
-        let refusal =
-            progress.failures.iter().find_map(|one| Some(format!("{}: {}", one.object, one.reason.as_ref()?)));
-        if let Some((report, why)) = self.adoption.as_mut().zip(refusal) {
-            report.block(&why);
-        }
+        self.adoption.iter_mut().for_each(|report| report.conclude(progress));
         let is_rest_done = self.actions.len() <= progress.missing();
         let conclude = |status: &mut Value, old: &Value, generation: Option<i64>| {
             *status = status::with_failures(status, old, &progress.failures, now);

@@ -21,6 +21,7 @@ use ottla_vocabulary::{NodeId, Secret, Uuid};
 use serde_json::Value;
 
 use crate::access::Access;
+use crate::adoption::Custody;
 use crate::platform::Socket;
 use crate::quotas::Quotas;
 use crate::rules::metrics::{self, CheckedRules};
@@ -81,6 +82,13 @@ pub enum Question {
     MissingMachine(String),
     /// Whether the operator has the permission to create objects of this kind in the namespace.
     MayCreate(ObjectKind),
+    /// Which operator runs a Kafka.
+    Custody {
+        /// Its namespace.
+        namespace: String,
+        /// Its name.
+        name: String,
+    },
     /// The result of [`metrics::check_rules`] for this text. It is slow to compute, so the shell remembers it.
     MetricsRules(String),
     /// The local ports that the machine assigns to these sockets.
@@ -129,6 +137,8 @@ pub enum Answer {
     MissingMachine(Result<Option<String>, String>),
     /// To [`Question::MayCreate`].
     MayCreate(bool),
+    /// To [`Question::Custody`]: `None` if there is no such Kafka, or the operator may not read it.
+    Custody(Option<Custody>),
     /// To [`Question::MetricsRules`]: what the rules match, or why they are invalid.
     MetricsRules(Result<CheckedRules, String>),
     /// To [`Question::Ports`]: a port for each socket.
@@ -453,6 +463,7 @@ impl Question {
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
             Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
             Question::MayCreate(_) => Some(Answer::MayCreate(false)),
+            Question::Custody { .. } => Some(Answer::Custody(None)),
             Question::MetricsRules(text) => Some(Answer::MetricsRules(metrics::check_rules(text))),
             Question::Ports(_) | Question::Password(_) | Question::PrivateKey { .. } => None,
         }

@@ -14,6 +14,7 @@ use kube::api::{Api, DynamicObject, ListParams, PostParams};
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
+use ottla_plan::adoption::{Custody, STAGE};
 use ottla_plan::rules::lost_disks::{self, MachineSelector};
 use ottla_plan::{Answer, Question, World};
 use serde::Serialize;
@@ -142,6 +143,10 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             machine => Answer::MissingMachine(machine.map_err(|error| error.to_string())),
         },
         Question::MayCreate(kind) => Answer::MayCreate(may_create(client, namespace, *kind).await?),
+        Question::Custody { namespace, name } => match Box::pin(custody(client, namespace, name)).await {
+            Err(error) if error.denial().is_some() => Answer::Custody(None),
+            custody => Answer::Custody(custody?),
+        },
         Question::MetricsRules(text) => Answer::MetricsRules(metrics_rules::check(text).await),
         Question::Password(_) => Answer::Password(ottla_vocabulary::Secret::new(ottla_pki::random_password()?)),
         Question::Ports(_) => unreachable!("pods have ports of their own"),
@@ -149,6 +154,18 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             Answer::PrivateKey(keys.give(namespace, owner.name(), holder, *size).await)
         }
     })
+}
+
+/// Finds out which operator runs a Kafka, if it exists.
+async fn custody(client: &Client, namespace: &str, name: &str) -> Result<Option<Custody>, Error> {
+    let kafka = Api::<Kafka>::namespaced(client.clone(), namespace).get_opt(name).await;
+    let kafka = kafka.attempt(|| format!("read Kafka {namespace}/{name}"))?;
+    let Some(kafka) = kafka.filter(|_| is_label_value(name)) else { return Ok(None) };
+    let (mut world, pods) = (World::default(), kafka.annotation(STAGE).map(|_| ObjectKind::Pod));
+    for kind in pods.into_iter().chain([ObjectKind::StrimziPodSet]) {
+        list(client, namespace, kind, name).await?.into_iter().for_each(|object| world.insert(object));
+    }
+    Ok(Some(Custody::of(&kafka, &world)))
 }
 
 /// Asks the API server for a permission of the operator. Every account may do that.

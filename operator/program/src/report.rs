@@ -24,20 +24,26 @@ use crate::owner::{Owner, reference};
 
 /// Writes the statuses of a Kafka resource and its pools, and the progress of its adoption.
 pub(crate) async fn cluster(client: &Client, seen: &Observed, plan: &Plan) -> Result<(), Error> {
-    let (owner, adoption) = (Owner::from(&seen.kafka), plan.adoption.clone().unwrap_or_default());
-    let annotations = adoption.changes(&seen.kafka);
-    if !annotations.is_empty() && plan.questions.is_empty() {
-        // The user may have withdrawn the request since the plan saw it.
-        let patched = annotate(client, owner, owner.metadata.resource_version.clone(), json!(annotations)).await;
-        patched.attempt(|| format!("record the adoption of {owner}"))?;
-    }
-    if !adoption.leaves_status {
+    let owner = Owner::from(&seen.kafka);
+    adoption(client, owner, plan).await?;
+    if !plan.adoption.as_ref().is_some_and(|report| report.leaves_status) {
         status(client, owner, &plan.status).await?;
     }
     for (pool, planned) in of_pools(seen, plan) {
         status(client, pool.into(), planned).await?;
     }
     Ok(())
+}
+
+/// Writes the annotations of a resource that is being adopted.
+pub(crate) async fn adoption(client: &Client, owner: Owner<'_>, plan: &Plan) -> Result<(), Error> {
+    let annotations = plan.adoption.as_ref().map(|report| report.changes(owner.metadata)).unwrap_or_default();
+    if annotations.is_empty() || !plan.questions.is_empty() {
+        return Ok(());
+    }
+    // The user may have withdrawn the request since the plan saw it.
+    let patched = annotate(client, owner, owner.metadata.resource_version.clone(), json!(annotations)).await;
+    patched.attempt(|| format!("record the adoption of {owner}"))
 }
 
 /// Returns whether the Kafka resource and its pools already have the planned statuses.

@@ -136,14 +136,18 @@ impl<'a> Servers<'a> {
             return Ok(Some(kafka::AFTER_ACTIONS));
         };
         plan.conclude(&resource, &applied.progress, now());
-        if !ottla_plan::adoption::is_run_by_strimzi(&world) {
+        report::adoption(&self.context.client, Owner::from(&resource), &plan.plan).await?;
+        if !ottla_plan::adoption::leaves_status(&plan.plan, &world) {
             report::status(&self.context.client, Owner::from(&resource), &plan.plan.status).await?;
         }
         console::publish(self.context, id.kind, &id.namespace, &id.name, &plan.plan.console).await;
         if let Some(error) = applied.error {
             return Err(error);
         }
-        watched.expect(id, &plan.plan, &world);
+        // The caches lack Strimzi's objects.
+        if plan.plan.adoption.is_none() {
+            watched.expect(id, &plan.plan, &world);
+        }
         Ok(Some(kafka::requeue_delay(self.context, &plan.plan)))
     }
 
@@ -159,6 +163,7 @@ impl<'a> Servers<'a> {
         if let Some(mut world) = watched.world(id)
             && let Ok(plan) = self.answered_plan(&resource, &mut world).await
             && plan.plan.actions.is_empty()
+            && plan.plan.adoption.is_none()
             && plan.plan.status == resource.status
         {
             return Ok(Some((resource, world, plan)));

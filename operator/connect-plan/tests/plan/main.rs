@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+mod adoption;
 mod applied;
 mod bad_input;
 mod builds;

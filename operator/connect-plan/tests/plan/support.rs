@@ -10,6 +10,7 @@ use ottla_connect_plan::{Inputs, WorkersPlan, plan_workers};
 use ottla_crds::{Kind, WorkerResource};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
+use ottla_plan::adoption::Custody;
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::{Action, Answer, Progress, Question, Settings, World};
 use ottla_vocabulary::Timestamp;
@@ -36,6 +37,8 @@ pub struct Namespace {
     pub restarted: Vec<String>,
     /// The resources with which the planned one may conflict.
     pub others: Vec<WorkerResource>,
+    /// Which operator runs the Kafka `c`.
+    pub custody: Option<Custody>,
     uids: u32,
 }
 
@@ -128,6 +131,7 @@ impl Default for Namespace {
             refused: BTreeMap::new(),
             restarted: Vec::new(),
             others: Vec::new(),
+            custody: None,
             uids: 0,
         }
     }
@@ -164,6 +168,7 @@ impl Namespace {
             Question::MachineLabel { machine, .. } => Answer::MachineLabel(Ok(Some(format!("zone-of-{machine}")))),
             Question::Ports(sockets) => Answer::Ports(sockets.iter().cloned().zip(20000..).collect()),
             Question::PrivateKey { .. } => Answer::PrivateKey(ottla_pki::PrivateKey::sample().unwrap()),
+            Question::Custody { name, .. } if name == "c" => Answer::Custody(self.custody),
             other => other.unanswered().unwrap(),
         }
     }
@@ -180,7 +185,14 @@ impl Namespace {
             }
         }
         planned.conclude(resource, &progress, self.now);
-        resource.status = planned.plan.status.clone();
+        let report = planned.plan.adoption.clone().unwrap_or_default();
+        for (key, value) in report.changes(&resource.metadata) {
+            resource.metadata.annotations.get_or_insert_default().remove(key);
+            value.into_iter().for_each(|value| annotate(resource, key, value));
+        }
+        if !report.leaves_status {
+            resource.status = planned.plan.status.clone();
+        }
         for (key, _) in &planned.answered {
             resource.metadata.annotations.get_or_insert_default().remove(key);
         }
@@ -219,6 +231,7 @@ impl Namespace {
                 self.remove_pods(|_, pod| Meta::of(pod).is_owned_by(uid));
                 self.restarted.extend(matches!(action, Action::RestartPod { .. }).then_some(key.name));
             }
+            Action::Replace { .. } => drop(self.world.remove(&key).unwrap()),
             Action::Annotate { annotation, value, .. } => {
                 self.patch(&key, &json!({"metadata": {"annotations": {*annotation: value}}}));
             }

@@ -198,6 +198,28 @@ fn the_deployment_of_another_operator_is_not_taken_over() {
 }
 
 #[test]
+fn an_adopted_bridge_leaves_strimzis_servers_their_configuration_until_they_have_stopped() {
+    let (mut namespace, mut bridge) = (Namespace::new(), bridge());
+    let labels = json!({
+        "app.kubernetes.io/managed-by": "strimzi-cluster-operator", "strimzi.io/cluster": "my", "strimzi.io/kind": "KafkaBridge",
+    });
+    let (pod, config) = (ObjectKind::Pod.named("theirs"), ObjectKind::ConfigMap.named("my-bridge-config"));
+    for key in [ObjectKind::Deployment.named("my-bridge"), pod.clone(), config.clone()] {
+        namespace.put(key, json!({"metadata": {"labels": labels}}));
+    }
+    let annotations = [("ottla.io/adoption-stage", "mixed"), ("strimzi.io/pause-reconciliation", "true")];
+    bridge.metadata.annotations = Some(ottla_model::names::keys(annotations));
+    bridge.status = json!({"conditions": [{"type": "ReconciliationPaused", "status": "True"}]});
+    assert!(matches!(namespace.reconcile(&mut bridge).plan.actions[..], [ottla_plan::Action::Replace { .. }]));
+    let written = changed(&mut namespace, &mut bridge);
+    assert!(written.contains(&ObjectKind::Deployment), "{written:?}");
+    assert!(namespace.world.get(&config).unwrap()["data"].is_null());
+    namespace.world.remove(&pod);
+    namespace.reconcile(&mut bridge);
+    assert!(namespace.world.get(&config).unwrap()["data"].is_object());
+}
+
+#[test]
 fn on_a_machine_servers_know_their_peers_and_restart_one_at_a_time() {
     let (mut namespace, mut bridge) = (Namespace::new(), bridge());
     namespace.world.platform =

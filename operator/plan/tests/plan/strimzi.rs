@@ -5,7 +5,7 @@ mod releases;
 
 use ottla_model::ObjectKind;
 use ottla_model::view::Meta;
-use ottla_plan::adoption;
+use ottla_plan::adoption::{self, Custody};
 use ottla_plan::question::ObservedPartition;
 use ottla_vocabulary::NodeId;
 use serde_json::json;
@@ -263,4 +263,20 @@ fn an_adopted_pool_grows_onto_a_claim_that_strimzi_has_left() {
     cluster.pools[1].spec["replicas"] = json!(3);
     cluster.namespace.converge(&mut cluster.kafka, &mut cluster.pools);
     assert_eq!((state(&cluster.kafka.status).as_str(), cluster.adopted().len()), ("Ready", 6));
+}
+
+#[test]
+fn the_custody_shows_workers_and_bridges_when_to_follow() {
+    let mut cluster = Strimzi::new();
+    let custody = |cluster: &Strimzi| Custody::of(&cluster.kafka, &cluster.namespace.world);
+    for (request, expected) in [("false", Custody::Strimzi), ("4", Custody::Mixed), ("true", Custody::Adopted)] {
+        cluster.ask(request);
+        assert_eq!(custody(&cluster), expected, "{request}");
+    }
+    cluster.annotate(adoption::ADOPT, "false");
+    assert_eq!(custody(&cluster), Custody::Strimzi, "they need not wait for the nodes");
+    cluster.ask("confirm");
+    assert_eq!(custody(&cluster), Custody::Confirmed);
+    cluster.finish();
+    assert_eq!(custody(&cluster), Custody::Ottla);
 }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_connect_plan::{Inputs, WorkersPlan, plan_workers};
+use ottla_connect_plan::{Inputs, WorkersPlan, adoption, plan_workers};
 use ottla_crds::{Kind, WorkerResource};
 use ottla_plan::World;
 use ottla_plan::question::ROUNDS_MAX;
@@ -39,23 +39,27 @@ impl Connect<'_> {
             self.forget(id);
             return Ok(None);
         };
-        let is_strimzis = ottla_plan::adoption::is_run_by_strimzi(&world);
+        let is_strimzis = ottla_plan::adoption::leaves_status(&plan.plan, &world);
+        let is_suspended = is_strimzis && !adoption::takes_connectors(&resource);
         // Connectors are served even if actions fail.
-        self.learn(id, Link::new(compact, &resource, &plan, is_strimzis, self.link(id).as_deref()));
+        self.learn(id, Link::new(compact, &resource, &plan, is_suspended, self.link(id).as_deref()));
         let (client, owner) = (&self.context.client, Owner::from(&resource));
         let Some(applied) = apply(self.context, owner, &plan.plan, &world).await? else {
             return Ok(Some(kafka::AFTER_ACTIONS));
         };
         plan.conclude(&resource, &applied.progress, now());
+        let status = self.status(id, &resource, &plan);
+        adoption::report_connectors(&mut plan.plan, &status);
+        report::adoption(client, owner, &plan.plan).await?;
         if !is_strimzis {
-            report::status(client, owner, &self.status(id, &resource, &plan)).await?;
+            report::status(client, owner, &status).await?;
         }
         if let Some(error) = applied.error {
             return Err(error);
         }
         report::answered(client, owner, &plan.answered.iter().cloned().collect()).await?;
         // The caches lack Strimzi's objects.
-        if !is_strimzis {
+        if !is_strimzis && plan.plan.adoption.is_none() {
             self.watched(id).expect(id, &plan.plan, &world);
         }
         Ok(Some(kafka::requeue_delay(self.context, &plan.plan)))
@@ -70,6 +74,7 @@ impl Connect<'_> {
             let resource = compact.workers(id.kind);
             if let Ok(plan) = self.answered_plan(&resource, &mut world).await
                 && plan.plan.actions.is_empty()
+                && plan.plan.adoption.is_none()
                 && plan.answered.is_empty()
                 && self.status(id, &resource, &plan) == resource.status
             {

@@ -24,6 +24,7 @@ const NOT_PROVOKED: &[(&str, &str)] = &[
     ("delete kafkarebalances", "when running brokers have been scaled or healed"),
     ("delete kafkausers", "when the running servers of a registry no longer need their user"),
     ("patch kafkas", "during an adoption; see tests/end-to-end"),
+    ("patch kafkabridges", "during an adoption; see tests/end-to-end"),
     ("patch strimzipodsets", "during an adoption; see tests/end-to-end"),
     ("delete strimzipodsets", "during an adoption; see tests/end-to-end"),
     ("delete deployments", "during an adoption; see tests/end-to-end"),

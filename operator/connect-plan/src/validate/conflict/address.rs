@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use ottla_model::names;
+
 /// The suffixes of the Services of a Kafka resource. All their ports lead to the same cluster.
 const SERVICES: [&str; 2] = ["-kafka-bootstrap", "-kafka-brokers"];
 
@@ -15,6 +17,12 @@ impl Address {
     pub fn new(bootstrap_servers: &str, namespace: &str) -> Address {
         let known = bootstrap_servers.split(',').filter(|address| !address.contains("${"));
         Address(known.filter_map(|address| normalize(&address.trim().to_lowercase(), namespace)).collect())
+    }
+
+    /// Returns the namespace and the name of the Kafka resource to whose Service an address leads.
+    pub(crate) fn kafka(&self) -> Option<(String, String)> {
+        let (namespace, name) = self.0.iter().find_map(|address| address.strip_prefix("Kafka ")?.split_once('/'))?;
+        (names::is_valid(namespace) && names::is_valid(name)).then(|| (namespace.to_owned(), name.to_owned()))
     }
 
     /// Returns whether the two lists have an address in common.

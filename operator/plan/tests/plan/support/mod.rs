@@ -247,6 +247,7 @@ impl Namespace {
             }
             Question::MissingMachine(_) => Answer::MissingMachine(Ok(self.missing_machine.clone())),
             Question::MayCreate(_) => Answer::MayCreate(self.may_create_pods),
+            Question::Custody { .. } => unreachable!("only workers and bridges follow a Kafka"),
             Question::Ports(_) => unreachable!("pods have ports of their own"),
             Question::PrivateKey { size, .. } if self.makes_rsa && *size != KeySize::Elliptic => {
                 Answer::PrivateKey(rsa_key())
@@ -329,7 +330,7 @@ pub fn rsa_key() -> PrivateKey {
 /// Writes the statuses of a plan into its resources, as the shell does.
 pub fn report(kafka: &mut Kafka, pools: &mut [KafkaNodePool], plan: &Plan) {
     let adoption = plan.adoption.clone().unwrap_or_default();
-    for (key, value) in adoption.changes(kafka) {
+    for (key, value) in adoption.changes(&kafka.metadata) {
         let annotations = kafka.metadata.annotations.get_or_insert_default();
         annotations.remove(key);
         annotations.extend(value.map(|value| (key.to_owned(), value.to_owned())));
