@@ -106,6 +106,7 @@ impl Kubernetes {
         helm.args(["--set", "resources.requests.cpu=2m"]);
         // A test that needs the settling time sets it on its Kafka. An older chart may not know the value.
         helm.args((checkout == self::checkout()).then_some("--set=settlingSeconds=0"));
+        helm.args((checkout == self::checkout()).then_some("--set=rbac.createPods=true"));
         let selector = json!([{"name": "STRIMZI_CUSTOM_RESOURCE_SELECTOR", "value": format!("!{OWN_OPERATOR}")}]);
         helm.args(["--set-json", &format!("extraEnvs={selector}")]);
         // In the order in which the images are listed.

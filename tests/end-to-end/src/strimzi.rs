@@ -1,28 +1,35 @@
-//! Reproduces a cluster that Strimzi 1.2 runs: three dual-role nodes of Apache Kafka with two volumes each, static voters
-//! and mutual TLS, a topic, and a SCRAM user. Strimzi's own images are not available to the tests.
+//! Reproduces a cluster that Strimzi runs: three dual-role nodes of Apache Kafka with a gap in their ids, two volumes each,
+//! static voters and mutual TLS, a topic, a SCRAM user, a mirror and a bridge. Strimzi's own images are not available to
+//! the tests.
 //!
-//! The names, labels, owners and field managers are those of a real cluster. `operator` plays Strimzi's controllers. The
-//! nodes run on the JVM of our Connect image, without Strimzi's agent, and the entity operator's pod does nothing.
+//! The names, labels, owners and field managers are those of Strimzi 1.2. The API version of StrimziPodSets and the voters'
+//! addresses are those of 0.45 to 0.48. `operator` and `followers` play Strimzi's controllers. The nodes run on the JVM of
+//! our Connect image, without Strimzi's agent, and all other pods do nothing.
 
+mod followers;
 mod objects;
 mod operator;
 mod secrets;
 
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Mutex;
 
 use anyhow::{Context, Result};
 use ottla_harness::java::Jars;
 use serde_json::{Value, json};
 
+pub use self::followers::{BRIDGE, MIRROR};
 use self::objects::{Writer, ready_status, set_status};
 use crate::kubernetes::{OPERATOR_NAMESPACE, kubernetes, run};
 use crate::load::{await_names, kafka};
 use crate::namespace::{CLUSTER, Namespace, condition};
 use crate::repeater::Repeater;
 
+/// The node ids.
+pub const IDS: [i32; 3] = [0, 1, 5];
 /// The pods, in the order of their node ids.
-pub const PODS: [&str; 3] = ["my-cluster-dual-role-0", "my-cluster-dual-role-1", "my-cluster-dual-role-2"];
+pub const PODS: [&str; 3] = ["my-cluster-dual-role-0", "my-cluster-dual-role-1", "my-cluster-dual-role-5"];
 /// The StrimziPodSet's name for kubectl.
 pub const POD_SET: &str = "strimzipodset/my-cluster-dual-role";
 /// The annotation that pauses Strimzi's reconciliation.
@@ -61,9 +68,7 @@ impl Strimzi {
     /// # Errors
     /// When an object is refused, or a node does not start.
     pub fn start(namespace: &Namespace, release: Release) -> Result<Strimzi> {
-        if namespace.get("customresourcedefinition/strimzipodsets.core.strimzi.io")?.is_null() {
-            namespace.apply(include_str!("strimzi/definition.yaml"))?;
-        }
+        define_pod_sets(namespace)?;
         ottla_harness::definitions::await_listed(|| kubernetes().command("kubectl"))?;
         let variables = vec![
             ("NAMESPACE", namespace.name().to_owned()),
@@ -77,7 +82,9 @@ impl Strimzi {
         let mut writer = Writer::new(namespace, variables);
         let (secrets, authority) = secrets::generate(namespace.name())?;
         create_cluster(&mut writer, secrets)?;
-        let operator = operator::start(namespace.name().to_owned(), kafka_status(namespace, release, &authority));
+        let followers = followers::create(&mut writer)?;
+        let operator =
+            operator::start(namespace.name().to_owned(), kafka_status(namespace, release, &authority), followers);
         for pod in PODS {
             namespace.wait(&format!("pod/{pod}"), "ready", is_ready)?;
         }
@@ -111,6 +118,17 @@ pub fn create_topic(namespace: &Namespace, topic: &str) -> Result<()> {
 fn administer(namespace: &Namespace, tool: &str, arguments: &str) -> Result<String> {
     let arguments = format!("--bootstrap-server {} {arguments}", bootstrap(namespace, 9092));
     namespace.kafka_tool(&format!("org.apache.kafka.tools.{tool}"), &Vec::from_iter(arguments.split(' ')))
+}
+
+/// Installs the definition of StrimziPodSet. One that has stored another version cannot be updated.
+fn define_pod_sets(namespace: &Namespace) -> Result<()> {
+    static TURN: Mutex<()> = Mutex::new(());
+    let (_turn, name) = (TURN.lock(), "customresourcedefinition/strimzipodsets.core.strimzi.io");
+    if namespace.get(name)?["spec"]["versions"][0]["name"] == "v1beta2" {
+        return Ok(());
+    }
+    namespace.ask(&["delete", name, "--ignore-not-found"])?;
+    namespace.apply(include_str!("strimzi/definition.yaml"))
 }
 
 /// Returns the Connect image of the installed chart.
@@ -148,7 +166,7 @@ fn create_cluster(writer: &mut Writer<'_>, secrets: Vec<Value>) -> Result<()> {
     writer.create_as_user(include_str!("strimzi/kafka.yaml"))?;
     writer.set_owner(POD_SET, "KafkaNodePool")?;
     let pool = json!({
-        "clusterId": CLUSTER_ID, "nodeIds": [0, 1, 2], "replicas": 3, "roles": ["controller", "broker"],
+        "clusterId": CLUSTER_ID, "nodeIds": IDS, "replicas": 3, "roles": ["controller", "broker"],
         "conditions": [], "observedGeneration": 1,
     });
     set_status(writer.namespace.name(), "kafkanodepool/dual-role", &pool)?;

@@ -5,21 +5,25 @@
 #![allow(clippy::print_stdout)] // the long run reads its figures from the output
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_harness::process;
 use ottla_test_end_to_end::Namespace;
 use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, kubernetes, run};
-use ottla_test_end_to_end::load::{kafka, pods};
-use ottla_test_end_to_end::namespace::CLUSTER;
+use ottla_test_end_to_end::load::{await_names, kafka, pods};
+use ottla_test_end_to_end::namespace::{CLUSTER, condition};
 use ottla_test_end_to_end::pipeline::Pipeline;
 use ottla_test_end_to_end::strimzi::{
-    CLUSTER_ID, KAFKA_4_3, KAFKA_4_4, PAUSE, POD_SET, PODS, Release, Strimzi, is_ready,
+    BRIDGE, CLUSTER_ID, IDS, KAFKA_4_3, KAFKA_4_4, MIRROR, PAUSE, POD_SET, PODS, Release, Strimzi, bootstrap, is_ready,
 };
 use serde_json::{Value, json};
 
 /// An adoption whose progress changes more often than this after one request is going in circles.
 const STEPS_MAX: usize = 200;
+/// The owners of the pods after the adoption. The last pod follows the gap.
+const OWNERS: [&str; 3] = ["StatefulSet", "StatefulSet", "Kafka"];
+/// The resources that follow the cluster.
+const FOLLOWERS: [&str; 2] = [MIRROR, BRIDGE];
 
 #[test]
 fn a_strimzi_cluster_is_adopted_in_part_returned_and_adopted_for_good() {
@@ -70,13 +74,19 @@ impl Trial {
             } else {
                 self.ask(request, |progress| progress.starts_with(&format!("Adopted {count} of 3 nodes")));
             }
-            self.expect_pods(count, "StrimziPodSet");
+            self.expect_pods(count, ["StrimziPodSet"; 3]);
+            self.expect_followers((count == PODS.len()).then_some("Adopted"));
             pipeline.await_progress().unwrap();
         }
 
+        namespace.ask(&["annotate", MIRROR, BRIDGE, "ottla.io/adopt=false"]).unwrap();
+        self.expect_followers(None);
+        namespace.ask(&["annotate", MIRROR, BRIDGE, "ottla.io/adopt-"]).unwrap();
+
         self.ask("confirm", |progress| progress.starts_with("Confirmed"));
+        self.expect_followers(Some("Confirmed"));
         drop(strimzi);
-        namespace.ask(&["annotate", &kafka(), &format!("{PAUSE}-"), "ottla.io/adopt-"]).unwrap();
+        namespace.ask(&["annotate", &kafka(), MIRROR, BRIDGE, &format!("{PAUSE}-"), "ottla.io/adopt-"]).unwrap();
         namespace.wait(&kafka(), "adopted for good", |found| progress(found).is_empty()).unwrap();
         self.expect_ottla_in_charge();
         let has_version = |found: &Value| found["status"]["kafkaMetadataVersion"] == release.metadata_version;
@@ -85,14 +95,56 @@ impl Trial {
         pipeline.await_progress().unwrap();
         let (records, kills) = (pipeline.finish().unwrap(), self.kills.get());
         println!("Kafka {}: {records} records arrived once, with {kills} kills of the operator", release.version);
+        self.expect_records("own.my-topic", records);
+        namespace.ask(&["delete", MIRROR, BRIDGE]).unwrap();
+        self.scale_and_hibernate();
+        self.expect_records("my-topic", records);
         namespace.discard().unwrap();
+    }
+
+    /// Checks that the pool with its gap grows, shrinks, stops and starts. The confirmation has already rolled it.
+    fn scale_and_hibernate(&self) {
+        let (namespace, pool) = (&self.namespace, "kafkanodepool/dual-role");
+        for ids in [&[0, 1, 5, 6][..], &IDS] {
+            namespace.patch(pool, &json!({"spec": {"replicas": ids.len()}})).unwrap();
+            assert_eq!(namespace.wait_ready(pool).unwrap()["status"]["nodeIds"], json!(ids));
+            assert!(pods(namespace).into_keys().eq(ids.iter().map(|id| format!("{CLUSTER}-dual-role-{id}"))));
+        }
+        namespace.ask(&["annotate", &kafka(), "ottla.io/hibernate=true"]).unwrap();
+        namespace.wait(&kafka(), "hibernated", |found| condition(found, "Hibernated").is_some()).unwrap();
+        assert!(pods(namespace).is_empty());
+        namespace.ask(&["annotate", &kafka(), "ottla.io/hibernate-"]).unwrap();
+        namespace.wait_ready(&kafka()).unwrap();
+        self.expect_pods(PODS.len(), OWNERS);
+    }
+
+    /// Checks that a topic begins with this many different records.
+    fn expect_records(&self, topic: &str, count: usize) {
+        await_names(&self.namespace);
+        let read = self.namespace.consume(&bootstrap(&self.namespace, 9092), topic, &format!("last-{topic}"), count);
+        assert_eq!(BTreeSet::from_iter(read.unwrap().into_iter().map(|record| record.value)).len(), count, "{topic}");
+    }
+
+    /// Waits until the progress of the mirror and the bridge begins with a word or, without one, until they are Strimzi's.
+    fn expect_followers(&self, word: Option<&str>) {
+        let is_done = |found: &Value| word.map_or(progress(found).is_empty(), |word| progress(found).starts_with(word));
+        for follower in FOLLOWERS {
+            self.namespace.wait(follower, word.unwrap_or("Strimzi's"), is_done).unwrap();
+        }
+        let other = if word.is_some() { "strimzi-cluster-operator" } else { "ottla-operator" };
+        let selector = format!("--selector=strimzi.io/cluster=my,app.kubernetes.io/managed-by={other}");
+        let kinds = "statefulsets,strimzipodsets,deployments,services,configmaps,secrets";
+        assert_eq!(self.namespace.ask(&["get", kinds, &selector, "--output=name"]).unwrap(), "");
     }
 
     fn check(&self) {
         let program = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
         let mut ottla = kubernetes().command(program.to_str().unwrap());
         let report = run(ottla.args(["adopt", CLUSTER, "-n", self.namespace.name(), "--check"])).unwrap();
-        assert!(PODS.iter().all(|pod| report.contains(pod)), "{report}");
+        assert!(
+            PODS.iter().chain(&["KafkaBridge my", "rbac.createPods"]).all(|part| report.contains(part)),
+            "{report}"
+        );
     }
 
     /// Makes a request and follows its progress. Each step has its own timeout.
@@ -128,19 +180,26 @@ impl Trial {
         run(kubernetes().command("kubectl").args(leases)).unwrap();
     }
 
-    /// Checks that the pods are ready and have an owner of this kind, and that `count` of them run Ottla's broker.
-    fn expect_pods(&self, count: usize, owner: &str) {
+    /// Checks that the pods are ready and have owners of these kinds, and that `count` of them run Ottla's broker.
+    fn expect_pods(&self, count: usize, owners: [&str; 3]) {
         let pods = PODS.map(|pod| self.namespace.wait(&format!("pod/{pod}"), "ready", is_ready).unwrap());
         let images = pods.each_ref().map(|pod| pod["spec"]["containers"][0]["image"].as_str().unwrap());
         assert_eq!(images.iter().filter(|image| image.contains("broker:")).count(), count, "{images:?}");
-        assert_eq!(pods.each_ref().map(|pod| &pod["metadata"]["ownerReferences"][0]["kind"]), [owner; 3]);
+        assert_eq!(pods.each_ref().map(|pod| &pod["metadata"]["ownerReferences"][0]["kind"]), owners);
     }
 
     fn expect_ottla_in_charge(&self) {
         let namespace = &self.namespace;
         assert_eq!(namespace.wait_ready(&kafka()).unwrap()["status"]["clusterId"], CLUSTER_ID);
-        self.expect_pods(PODS.len(), "StatefulSet");
-        assert_eq!(namespace.ask(&["get", "strimzipodsets,deployments", "--output=name"]).unwrap(), "");
+        self.expect_pods(PODS.len(), OWNERS);
+        assert_eq!(
+            namespace.ask(&["get", "strimzipodsets,deployments", "--output=name"]).unwrap().trim(),
+            "deployment.apps/my-bridge"
+        );
+        for follower in FOLLOWERS {
+            namespace.wait(follower, "adopted for good", |found| progress(found).is_empty()).unwrap();
+            namespace.wait_ready(follower).unwrap();
+        }
         // Strimzi left both ready, so only a change shows that they are still managed.
         for (resource, spec) in [
             ("kafkatopic/my-topic", json!({"config": {"retention.ms": 86_400_000}})),

@@ -6,7 +6,8 @@ spec:
   scope: Namespaced
   names: {kind: StrimziPodSet, plural: strimzipodsets, singular: strimzipodset}
   versions:
-    - name: v1
+    # Strimzi before 0.49 serves no other version, so the operator has to fall back to this one.
+    - name: v1beta2
       served: true
       storage: true
       subresources: {status: {}}

@@ -17,7 +17,7 @@ data:
   server.config: |
     node.id=<ID>
     process.roles=broker,controller
-    controller.quorum.voters=0@my-cluster-dual-role-0.my-cluster-kafka-brokers.<NAMESPACE>.svc:9090,1@my-cluster-dual-role-1.my-cluster-kafka-brokers.<NAMESPACE>.svc:9090,2@my-cluster-dual-role-2.my-cluster-kafka-brokers.<NAMESPACE>.svc:9090
+    controller.quorum.voters=0@my-cluster-dual-role-0.my-cluster-kafka-brokers.<NAMESPACE>.svc.cluster.local:9090,1@my-cluster-dual-role-1.my-cluster-kafka-brokers.<NAMESPACE>.svc.cluster.local:9090,5@my-cluster-dual-role-5.my-cluster-kafka-brokers.<NAMESPACE>.svc.cluster.local:9090
     log.dirs=/var/lib/kafka/data-0/kafka-log<ID>,/var/lib/kafka/data-1/kafka-log<ID>
     metadata.log.dir=/var/lib/kafka/data-0/kafka-log<ID>
 

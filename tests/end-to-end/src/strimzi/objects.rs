@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
-use super::PODS;
+use super::{IDS, PODS};
 use crate::kubernetes::{feed, kubernetes};
 use crate::namespace::{CLUSTER, Namespace};
 
@@ -41,7 +41,7 @@ impl<'a> Writer<'a> {
     /// Parses a template once for each node, with its `<POD>` and `<ID>`.
     pub(super) fn parse_for_nodes(&self, template: &str) -> Result<Vec<Value>> {
         let mut objects = Vec::new();
-        for (id, pod) in PODS.iter().enumerate() {
+        for (id, pod) in IDS.into_iter().zip(PODS) {
             objects.extend(self.parse(&template.replace("<POD>", pod).replace("<ID>", &id.to_string()))?);
         }
         Ok(objects)
@@ -69,8 +69,7 @@ impl<'a> Writer<'a> {
         let (applied, created): (Vec<Value>, _) =
             objects.into_iter().partition(|object| APPLIED.iter().any(|kind| object["kind"] == *kind));
         if !applied.is_empty() {
-            let apply = ["apply", "--server-side", "--field-manager=strimzi-kafka-operator", "--filename=-"];
-            kubectl(self.namespace.name(), &apply, &applied)?;
+            apply(self.namespace.name(), &applied)?;
         }
         create(self.namespace.name(), &created)
     }
@@ -107,6 +106,11 @@ pub(super) fn references_to(owner: &Value) -> Value {
     }])
 }
 
+/// Returns an object's name for kubectl.
+pub(super) fn name_of(object: &Value) -> String {
+    [&object["kind"], &object["metadata"]["name"]].map(|part| part.as_str().unwrap_or_default()).join("/")
+}
+
 /// Completes the status of a new resource that is ready.
 pub(super) fn ready_status(mut status: Value) -> Value {
     status["conditions"] = json!([{"type": "Ready", "status": "True"}]);
@@ -119,6 +123,11 @@ pub(super) fn set_status(namespace: &str, resource: &str, status: &Value) -> Res
     let patch = json!([{"op": "add", "path": "/status", "value": status}]).to_string();
     kubectl(namespace, &["patch", resource, MANAGER, "--subresource=status", "--type=json", "--patch", &patch], &[])
         .map(drop)
+}
+
+pub(super) fn apply(namespace: &str, objects: &[Value]) -> Result<()> {
+    let manager = "--field-manager=strimzi-kafka-operator";
+    kubectl(namespace, &["apply", "--server-side", "--force-conflicts", manager, "--filename=-"], objects).map(drop)
 }
 
 pub(super) fn create(namespace: &str, objects: &[Value]) -> Result<()> {

@@ -1,4 +1,4 @@
-//! Plays the two controllers of Strimzi that matter to an adoption. One creates the pods of the StrimziPodSet, also during
+//! Plays the two controllers of Strimzi that matter to an adoption. One creates the pods of StrimziPodSets, also during
 //! a pause. The other acknowledges a pause, and answers any foreign status of the Kafka resource with its own.
 
 use std::time::Duration;
@@ -6,8 +6,8 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
-use super::objects::{create, references_to, set_status};
-use super::{PAUSE, POD_SET, is_ready};
+use super::objects::{create, name_of, references_to, set_status};
+use super::{PAUSE, followers, is_ready};
 use crate::kubernetes::kubernetes;
 use crate::load;
 use crate::repeater::Repeater;
@@ -15,18 +15,23 @@ use crate::repeater::Repeater;
 /// The time between two reconciliations.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Starts reconciling. `ready` is the status of the Kafka resource once all pods are ready.
-pub(super) fn start(namespace: String, ready: Value) -> Repeater {
-    Repeater::start(INTERVAL, move || reconcile(&namespace, &ready).context("act as Strimzi's operator"))
+/// Starts reconciling. `ready` is the status of the Kafka resource once all pods are ready, and `followers` are the
+/// objects of the mirror and the bridge.
+pub(super) fn start(namespace: String, ready: Value, followers: Vec<Value>) -> Repeater {
+    Repeater::start(INTERVAL, move || reconcile(&namespace, &ready, &followers).context("act as Strimzi's operator"))
 }
 
-fn reconcile(namespace: &str, ready: &Value) -> Result<()> {
-    let objects = kubernetes().reader().list(namespace, "kafka,pod,strimzipodset", "")?;
+fn reconcile(namespace: &str, ready: &Value, followers: &[Value]) -> Result<()> {
+    let objects = kubernetes().reader().list(namespace, "kafka,kafkabridge,kafkamirrormaker2,pod,strimzipodset", "")?;
     let of_kind = |kind: &'static str| objects.iter().filter(move |object| object["kind"] == kind);
-    let are_ready = match of_kind("StrimziPodSet").find(|set| set["metadata"]["deletionTimestamp"].is_null()) {
-        Some(set) => reconcile_pods(namespace, set, &Vec::from_iter(of_kind("Pod")))?,
-        None => false,
-    };
+    for resource in of_kind("KafkaBridge").chain(of_kind("KafkaMirrorMaker2")) {
+        followers::reconcile(namespace, resource, followers)?;
+    }
+    let mut are_ready = false;
+    for set in of_kind("StrimziPodSet").filter(|set| set["metadata"]["deletionTimestamp"].is_null()) {
+        let is_of_nodes = set["metadata"]["labels"]["strimzi.io/kind"] == "Kafka";
+        are_ready |= reconcile_pods(namespace, set, &Vec::from_iter(of_kind("Pod")))? && is_of_nodes;
+    }
     let kafka = of_kind("Kafka").next().context("find the Kafka resource")?;
     let status = if kafka["metadata"]["annotations"][PAUSE] == "true" {
         // The listeners and the versions disappear during a pause.
@@ -60,7 +65,7 @@ fn reconcile_pods(namespace: &str, set: &Value, pods: &[&Value]) -> Result<bool>
     let status =
         json!({"observedGeneration": set["metadata"]["generation"], "pods": entries.len(), "readyPods": ready});
     if set["status"] != status {
-        set_status(namespace, POD_SET, &status)?;
+        set_status(namespace, &name_of(set), &status)?;
     }
     Ok(ready == entries.len())
 }

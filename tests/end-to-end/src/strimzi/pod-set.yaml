@@ -1,4 +1,4 @@
-apiVersion: core.strimzi.io/v1
+apiVersion: core.strimzi.io/v1beta2
 kind: StrimziPodSet
 metadata:
   name: my-cluster-dual-role
