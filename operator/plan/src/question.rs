@@ -270,7 +270,7 @@ impl<'a> Inquiry<'a> {
         if !ottla_model::names::is_valid(name) {
             return Err(format!("valueFrom.configMapKeyRef.name must name a ConfigMap (got {name:?}); correct it"));
         }
-        let object = ottla_model::ObjectKind::ConfigMap.named(name);
+        let object = ObjectKind::ConfigMap.named(name);
         let found = self.object(&object).ok_or_else(|| match self.world.why_unreadable(&object) {
             Some(why) => format!("{object} cannot be read ({why}); allow the operator to get it"),
             None => format!("{object} does not exist; create it in the namespace of this resource"),
