@@ -21,6 +21,14 @@ pub enum Jars {
     Kafka,
     /// Kafka's command-line tools, and a whole Kafka, of 4.3.1: newer tools are not published.
     Tools,
+    /// Apache Kafka 4.2.2.
+    Kafka4_2,
+    /// Apache Kafka 4.1.2.
+    Kafka4_1,
+    /// Apache Kafka 4.0.2.
+    Kafka4_0,
+    /// Apache Kafka 3.9.2.
+    Kafka3_9,
     /// The token validators of Apache Kafka and of Strimzi.
     OAuth,
     /// The archive of the Keycloak server.
@@ -56,6 +64,10 @@ impl Jars {
         match self {
             Jars::Kafka => "kafka",
             Jars::Tools => "tools",
+            Jars::Kafka4_2 => "kafka-4-2",
+            Jars::Kafka4_1 => "kafka-4-1",
+            Jars::Kafka4_0 => "kafka-4-0",
+            Jars::Kafka3_9 => "kafka-3-9",
             Jars::OAuth => "oauth",
             Jars::Keycloak => "keycloak",
             Jars::Streams => "streams",
