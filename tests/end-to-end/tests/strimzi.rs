@@ -14,7 +14,8 @@ use ottla_test_end_to_end::load::{await_names, kafka, pods};
 use ottla_test_end_to_end::namespace::{CLUSTER, condition};
 use ottla_test_end_to_end::pipeline::Pipeline;
 use ottla_test_end_to_end::strimzi::{
-    BRIDGE, CLUSTER_ID, IDS, KAFKA_4_3, KAFKA_4_4, MIRROR, PAUSE, POD_SET, PODS, Release, Strimzi, bootstrap, is_ready,
+    BRIDGE, CLUSTER_ID, IDS, KAFKA_3_9, KAFKA_4_0, KAFKA_4_3, KAFKA_4_4, MIRROR, PAUSE, POD_SET, PODS, Release,
+    Strimzi, bootstrap, is_ready,
 };
 use serde_json::{Value, json};
 
@@ -35,13 +36,15 @@ fn a_strimzi_cluster_is_adopted_in_part_returned_and_adopted_for_good() {
 fn a_cluster_changes_hands_repeatedly_while_the_operator_is_killed() {
     let mut requests = [("true", 3), ("false", 0)].repeat(3);
     requests.push(("true", 3));
-    // Both mostly wait for pods.
-    std::thread::scope(|scope| {
-        for release in [KAFKA_4_4, KAFKA_4_3] {
-            let (name, requests) = (format!("adoption-{}", release.version.replace('.', "-")), &requests);
-            scope.spawn(move || Trial::new(&name, true).run(release, requests));
-        }
-    });
+    // A trial mostly waits for pods, so two run at a time.
+    for pair in [[KAFKA_4_4, KAFKA_4_3], [KAFKA_4_0, KAFKA_3_9]] {
+        std::thread::scope(|scope| {
+            for release in pair {
+                let (name, requests) = (format!("adoption-{}", release.version.replace('.', "-")), &requests);
+                scope.spawn(move || Trial::new(&name, true).run(release, requests));
+            }
+        });
+    }
 }
 
 struct Trial {
