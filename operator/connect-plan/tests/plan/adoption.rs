@@ -160,7 +160,7 @@ fn a_worker_that_does_not_start_leaves_the_others_running() {
 #[test]
 fn strimzi_keeps_its_pods_until_the_image_is_built() {
     let mut shared = Shared::connect();
-    let plugin = json!({"name": "p", "artifacts": [{"type": "jar", "url": "https://example.com/p.jar"}]});
+    let plugin = json!({"name": "plugin", "artifacts": [{"type": "jar", "url": "https://example.com/p.jar"}]});
     let build = json!({"output": {"type": "docker", "image": "example.com/c:1"}, "plugins": [plugin]});
     change(&mut shared.resource, &json!({"build": build}));
     let before = shared.objects();

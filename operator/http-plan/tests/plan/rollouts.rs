@@ -210,7 +210,7 @@ fn an_adopted_bridge_leaves_strimzis_servers_their_configuration_until_they_have
     let annotations = [("ottla.io/adoption-stage", "mixed"), ("strimzi.io/pause-reconciliation", "true")];
     bridge.metadata.annotations = Some(ottla_model::names::keys(annotations));
     bridge.status = json!({"conditions": [{"type": "ReconciliationPaused", "status": "True"}]});
-    assert!(matches!(namespace.reconcile(&mut bridge).plan.actions[..], [ottla_plan::Action::Replace { .. }]));
+    assert!(matches!(namespace.reconcile(&mut bridge).plan.actions[..], [Action::Replace { .. }]));
     let written = changed(&mut namespace, &mut bridge);
     assert!(written.contains(&ObjectKind::Deployment), "{written:?}");
     assert!(namespace.world.get(&config).unwrap()["data"].is_null());
