@@ -33,7 +33,7 @@ pub use self::preview::{Change, Preview, preview};
 use self::members::Member;
 use crate::plan::{Action, Plan};
 use crate::progress::Progress;
-use crate::rules::Pass;
+use crate::rules::{Pass, detached};
 use crate::world::World;
 use crate::{difference, suspended};
 
@@ -149,9 +149,10 @@ impl Adoption<'_> {
     fn begin(&self) -> Plan {
         let (rendered, mut findings) = self.render();
         self.pass.inquiry.withdraw_key_requests();
-        let pods = rendered.map(|rendered| rendered.pods).unwrap_or_default();
-        self.check_permissions(&pods, &mut findings);
-        self.check_machines(pods, &mut findings);
+        if let Some(rendered) = rendered {
+            detached::inspect(&self.pass, &rendered.nodes, &mut findings);
+            self.check_machines(rendered.pods, &mut findings);
+        }
         self.check_rest(&mut findings);
         if !findings.refusals.is_empty() {
             return self.refused(&findings);
@@ -168,7 +169,7 @@ impl Adoption<'_> {
         }
         let (rendered, mut findings) = self.render();
         if let Some(rendered) = rendered.as_ref().filter(|_| self.is_confirming()) {
-            self.check_permissions(&rendered.pods, &mut findings);
+            detached::inspect(&self.pass, &rendered.nodes, &mut findings);
         }
         let Some(rendered) = rendered.filter(|_| findings.refusals.is_empty()) else {
             self.pass.inquiry.withdraw_key_requests();

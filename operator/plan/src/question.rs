@@ -462,7 +462,7 @@ impl Question {
             Question::MachineLabel { .. } => Some(Answer::MachineLabel(Err(ABSENCE.to_owned()))),
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
             Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
-            Question::MayCreate(_) => Some(Answer::MayCreate(false)),
+            Question::MayCreate(_) => Some(Answer::MayCreate(true)),
             Question::Custody { .. } => Some(Answer::Custody(None)),
             Question::MetricsRules(text) => Some(Answer::MetricsRules(metrics::check_rules(text))),
             Question::Ports(_) | Question::Password(_) | Question::PrivateKey { .. } => None,

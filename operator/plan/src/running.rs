@@ -9,9 +9,9 @@ use crate::rules::certificates::{self, Certificates};
 use crate::rules::evictions::{self, Evictions};
 use crate::rules::logging::{self, OperatorLevels};
 use crate::rules::{
-    Pass, Steps, absences, addresses, backup, capacities, checks, console, controllers, default_quotas, founding,
-    guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning, removal, remove_volume, roll,
-    services,
+    Pass, Steps, absences, addresses, backup, capacities, checks, console, controllers, default_quotas, detached,
+    founding, guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning, removal, remove_volume,
+    roll, services,
 };
 use crate::upkeep::Upkeep;
 use crate::{access, platform, render, status};
@@ -47,6 +47,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     let mut objects = render::objects(pass, &cluster, &certificates, &budget, &records);
     objects.extend(console.secret);
     checks::inspect(pass, &cluster, &objects, findings);
+    detached::inspect(pass, &cluster.nodes, findings);
     let (objects, applying) = guards::decide(pass, &cluster, objects);
 
     // Removals come first in the plan, because a node may leave its ConfigMap only after it was unregistered.

@@ -34,6 +34,7 @@ pub(super) struct Rendered {
     pub(super) objects: Vec<Object>,
     /// The entries for the StrimziPodSets, in the order of the members.
     pub(super) pods: Vec<Value>,
+    pub(super) nodes: Nodes,
 }
 
 impl Adoption<'_> {
@@ -53,7 +54,7 @@ impl Adoption<'_> {
         let objects: Vec<Object> = all.iter().filter_map(|object| self.beside_strimzi(object)).collect();
         self.check(&cluster, &all, &mut findings);
         let pods: Option<Vec<Value>> = self.members.iter().map(|member| render_pod(member, &cluster, &all)).collect();
-        (pods.map(|pods| Rendered { objects, pods }), findings)
+        (pods.map(|pods| Rendered { objects, pods, nodes: cluster.nodes }), findings)
     }
 
     /// Changes the spec so that its nodes get along with Strimzi's.

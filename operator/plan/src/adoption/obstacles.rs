@@ -13,8 +13,7 @@ use serde_json::Value;
 use super::Adoption;
 use super::members::{Member, ORIGINAL};
 use crate::model::{Cluster, VolumeSource};
-use crate::question::{Answer, Question};
-use crate::rules::{checks, detached, hosts, ownership, pool_size, racks};
+use crate::rules::{checks, hosts, ownership, pool_size, racks};
 use crate::settings::WATCHED_NAMESPACES;
 use crate::{inspect, render, validate};
 
@@ -32,15 +31,6 @@ pub(super) const NO_POD_SETS: &str = "the StrimziPodSets are gone; set ottla.io/
 pub(super) const STRIMZI_IS_BACK: &str = "Strimzi has created StrimziPodSets for a cluster that Ottla runs; stop Strimzi \
     from watching this resource, delete them with --cascade=orphan, and then delete Strimzi's pods one at a time";
 
-/// Says what the operator needs for the first detached pod, if there is one.
-pub(super) fn describe_gap(pods: &[Value]) -> Option<String> {
-    let pod = pods.iter().map(Pod::of).find(|pod| pod.label(detached::LABEL).is_some())?.label(names::POD_NAME)?;
-    Some(format!(
-        "pod {pod} follows a gap in the node ids of its pool, so the operator must be allowed to create pods and claims; \
-         set rbac.createPods in the chart"
-    ))
-}
-
 impl Adoption<'_> {
     /// Checks that Strimzi has finished its work, so that the cluster matches its spec and a later report of a pause is new.
     pub(super) fn check_rest(&self, findings: &mut Findings) {
@@ -55,16 +45,6 @@ impl Adoption<'_> {
             return;
         };
         findings.refuse_as(&Subject::Kafka, Reason::MissingResource, why);
-    }
-
-    /// Checks that the operator could create those of the pods that no StatefulSet will run.
-    pub(super) fn check_permissions(&self, pods: &[Value], findings: &mut Findings) {
-        let Some(why) = describe_gap(pods) else { return };
-        let kinds = [ObjectKind::Pod, ObjectKind::PersistentVolumeClaim];
-        let answers = kinds.map(|kind| self.pass.inquiry.answer(Question::MayCreate(kind)));
-        if answers.contains(&Some(&Answer::MayCreate(false))) {
-            findings.refuse_as(&Subject::Kafka, Reason::MissingResource, why);
-        }
     }
 
     /// Checks that these pods would learn their racks and addresses where Strimzi's run. This depends on the operator's

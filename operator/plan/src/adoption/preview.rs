@@ -6,10 +6,10 @@ use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 
-use super::{Adoption, members, obstacles};
+use super::{Adoption, members};
 use crate::layout::Layout;
 use crate::question::{Inquiry, Question};
-use crate::rules::Pass;
+use crate::rules::{Pass, detached};
 use crate::settings::Settings;
 use crate::world::World;
 
@@ -55,7 +55,7 @@ pub fn preview(
         let message = "spec.cruiseControl gets no metrics from Ottla's nodes; let running KafkaRebalances finish, and start none until you confirm";
         findings.warn(&Subject::Kafka, Reason::CruiseControl, message.to_owned());
     }
-    if let Some(message) = rendered.as_ref().and_then(|rendered| obstacles::describe_gap(&rendered.pods)) {
+    if let Some(message) = rendered.as_ref().and_then(|rendered| detached::describe_need(&rendered.nodes)) {
         findings.warn(&Subject::Kafka, Reason::MissingResource, message);
     }
     let mut changes = Vec::new();

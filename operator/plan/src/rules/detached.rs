@@ -5,12 +5,14 @@
 //! state of the cluster, and the other rules treat all pods alike. See docs/internals/design/lifecycle.md#gaps.
 
 use ottla_crds::Kind;
+use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::{Pod, StatefulSet};
 use ottla_model::{Object, ObjectKind, names};
 use serde_json::{Value, json};
 
 use crate::model::{Node, Nodes};
 use crate::plan::{Action, Plan};
+use crate::question::{Answer, Question};
 use crate::rules::Pass;
 use crate::validate;
 
@@ -50,6 +52,25 @@ pub(crate) fn parse(text: Option<&str>) -> Vec<i32> {
 /// Returns the ordinals of the detached pods that should run. A StatefulSet without replicas stops them too.
 pub(crate) fn ordinals(set: StatefulSet<'_>) -> Vec<i32> {
     parse(set.annotation(ORDINALS).filter(|_| set.replicas() != Some(0)))
+}
+
+/// Says what the operator needs for the first detached node, if there is one.
+pub(crate) fn describe_need(all: &Nodes) -> Option<String> {
+    Some(format!(
+        "pod {} follows a gap in the node ids of its pool, so the operator must be allowed to create pods and claims; \
+         set rbac.createPods in the chart",
+        nodes(all).next()?.pod
+    ))
+}
+
+/// Refuses a cluster with detached pods unless the operator may create them. A restart would leave them down.
+pub(crate) fn inspect(pass: &Pass<'_>, all: &Nodes, findings: &mut Findings) {
+    let Some(why) = describe_need(all) else { return };
+    let kinds = [ObjectKind::Pod, ObjectKind::PersistentVolumeClaim];
+    let answers = kinds.map(|kind| pass.inquiry.answer(Question::MayCreate(kind)));
+    if answers.contains(&Some(&Answer::MayCreate(false))) {
+        findings.refuse_as(&Subject::Kafka, Reason::MissingResource, why);
+    }
 }
 
 /// Adds the steps for detached pods to a plan. They come first, so that no failed step keeps a node down.

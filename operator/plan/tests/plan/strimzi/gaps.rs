@@ -152,3 +152,12 @@ fn a_cluster_that_is_created_again_tells_its_claims_from_those_of_removed_nodes(
         assert_brokers(&cluster, &ids);
     }
 }
+
+#[test]
+fn no_pod_is_restarted_once_the_permission_is_lost() {
+    let mut cluster = ADOPTED.clone();
+    cluster.namespace.may_create_pods = false;
+    cluster.pools[1].spec["resources"] = json!({"requests": {"memory": "1Gi"}});
+    assert_eq!(restarted(&converge(&mut cluster)), [""; 0]);
+    assert!(cluster.kafka.status.to_string().contains("set rbac.createPods"), "{}", cluster.kafka.status);
+}
