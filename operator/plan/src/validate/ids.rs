@@ -29,7 +29,7 @@ const IDS_MAX: usize = 1000;
 pub(super) struct Ids {
     /// The recorded ids, by pod.
     known: BTreeMap<String, i32>,
-    /// The pods that a ConfigMap or a StrimziPodSet lists.
+    /// The pods that a ConfigMap lists, or Strimzi.
     listed: BTreeSet<String>,
     /// The pods of which nothing is known but claims that Strimzi has left.
     spare: BTreeSet<String>,
@@ -80,6 +80,15 @@ impl Ids {
         let is_new = !self.known.contains_key(pod) && self.taken.insert(id);
         self.known.extend(is_new.then(|| (pod.to_owned(), id)));
         is_new
+    }
+
+    /// Takes the nodes of a stopped pool from the status that Strimzi has left, if all of them have Strimzi's claims.
+    pub(super) fn recall(&mut self, cluster: &str, pool: &KafkaNodePool) {
+        let ids = pool.status["nodeIds"].as_array().into_iter().flatten().filter_map(whole);
+        let pods: BTreeSet<String> = ids.map(|id| names::pod(cluster, pool.name(), id)).collect();
+        if pods.is_subset(&self.spare) {
+            self.listed.extend(pods);
+        }
     }
 
     /// Returns `count` nodes for a pool. Existing nodes keep their ids, and new ones take the `wanted` ids first.
@@ -186,8 +195,8 @@ pub(super) fn check_adoption(kafka: &Kafka, pool: &Pool, status: &Value, world: 
     };
     if let Some((id, claim)) = claims.iter().find(|(id, _)| !adopted.contains(*id) && is_needed(**id)) {
         let message = format!(
-            "annotation {}: pool {} would start without node {id} and its claim {claim}, because the ids of a stopped pool must be \
-             consecutive. Delete the claims of all nodes that Strimzi had removed, or adopt the cluster while it runs",
+            "annotation {}: pool {} would start without node {id} and its claim {claim}; its spec.replicas and \
+             status.nodeIds must be as Strimzi left them. Restore them, or adopt the cluster while it runs",
             names::ADOPT_CLAIMS,
             pool.name
         );

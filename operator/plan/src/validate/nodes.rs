@@ -207,6 +207,7 @@ fn read_pool(
     }
     let count = spec.field("replicas").whole().unwrap_or(0);
     let storage = storage::read(&spec.field("storage"), &subject, world, kafka.name(), name, findings);
+    ids.recall(kafka.name(), resource);
     let wanted_ids = ids::next(resource, &subject, findings);
     let mut labels = inherited(&kafka.metadata, settings);
     labels.extend(inherited(&resource.metadata, settings));

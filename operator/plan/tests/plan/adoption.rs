@@ -141,9 +141,12 @@ fn an_adoption_that_would_leave_out_a_node_of_strimzi_is_refused() {
         (&[2, 4], Value::Null, Some(4)),
         // Strimzi has removed one of the nodes and kept its claim.
         (&[0, 1, 2], json!([0, 1]), None),
-        (&[0, 1, 2], json!([1, 2]), Some(2)),
+        (&[0, 1, 2], json!([1, 2]), None),
+        (&[0, 1, 2], json!([0, 2]), None),
+        (&[0, 1, 2], json!([0, 1, 2]), Some(2)),
     ] {
         let mut namespace = Namespace::default();
+        namespace.may_create_pods = true;
         for pod in brokers.iter().map(|id| format!("b-{id}")).chain(["c-3".to_owned()]) {
             let key = ObjectKind::PersistentVolumeClaim.named(format!("data-my-cluster-{pod}"));
             let body = json!({"metadata": {"name": key.name, "uid": pod, "labels": labels}});
@@ -156,6 +159,8 @@ fn an_adoption_that_would_leave_out_a_node_of_strimzi_is_refused() {
         assert_eq!(state(&plan.status), expected, "{brokers:?}: {:#}", plan.status);
         if let Some(id) = left_out {
             assert!(messages(&plan.status)[0].contains(&format!("data-my-cluster-b-{id}")), "{:#}", plan.status);
+        } else {
+            assert_eq!(plan.pool_statuses["b"]["nodeIds"], listed);
         }
     }
 }
