@@ -23,7 +23,11 @@ pub(super) fn run(name: &str, namespace: &str, output: Output) -> Result<()> {
     let kubectl = Kubectl { namespace };
     let settings = kubectl.operator_settings()?;
     let Preview { mut changes, findings, .. } = preview(&kubectl, name, &settings)?;
-    match followers(&kubectl, name) {
+    let in_namespace = |_| {
+        output.remark("workers and bridges of other namespaces may follow too, and cannot be listed");
+        followers(&kubectl, name, false)
+    };
+    match followers(&kubectl, name, true).or_else(in_namespace) {
         Ok(followers) => changes.extend(followers),
         Err(error) => output.remark(&format!("the workers and bridges that would follow cannot be listed: {error:#}")),
     }
@@ -75,16 +79,18 @@ fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<Pre
     bail!("the check still has questions after {ROUNDS_MAX} rounds; report this as a bug")
 }
 
-/// Lists the workers and bridges of the namespace that would follow a Kafka.
-fn followers(kubectl: &Kubectl<'_>, kafka: &str) -> Result<Vec<Change>> {
+/// Lists the workers and bridges that would follow a Kafka.
+fn followers(kubectl: &Kubectl<'_>, kafka: &str, in_all_namespaces: bool) -> Result<Vec<Change>> {
     let (mut changes, followed) = (Vec::new(), Some((kubectl.namespace.to_owned(), kafka.to_owned())));
+    let scope = format!("--all-namespaces={in_all_namespaces}");
     for kind in KINDS {
-        for body in kubectl.list(&[&format!("{}.{}", kind.plural(), kind.group())])? {
-            let name = body["metadata"]["name"].as_str().unwrap_or_default();
-            let resource = WorkerResource::new(kind, kubectl.namespace, name, body["spec"].clone());
+        for body in kubectl.list(&[&format!("{}.{}", kind.plural(), kind.group()), &scope])? {
+            let [namespace, name] =
+                ["namespace", "name"].map(|field| body["metadata"][field].as_str().unwrap_or_default());
+            let resource = WorkerResource::new(kind, namespace, name, body["spec"].clone());
             if kafka_of(&resource) == followed && Meta::of(&body).annotation(ADOPT).is_none() {
-                let what = "paused for Strimzi, and restarted with Ottla once that runs all nodes";
-                changes.push(Change { is_final: false, object: format!("{} {name}", kind.name()), what });
+                let what = "restarted with Ottla after the nodes, if the operator watches and accepts it";
+                changes.push(Change { is_final: false, object: format!("{} {namespace}/{name}", kind.name()), what });
             }
         }
     }

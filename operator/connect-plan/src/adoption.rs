@@ -27,6 +27,8 @@ use crate::names::Names;
 pub const KINDS: [Kind; 3] = [Kind::KafkaConnect, Kind::KafkaMirrorMaker2, Kind::KafkaBridge];
 /// The stage in which Strimzi has resumed. Without it, the ordinary plan would create its workload again.
 const RETURNING: &str = "returning";
+const LEFT_BEHIND: &str =
+    "Blocked: it has not followed its Kafka; set ottla.io/adopt to true, or to confirm if Strimzi is gone";
 
 /// The inputs of the rules in this module.
 struct Adoption<'a> {
@@ -52,10 +54,12 @@ pub fn plan<P: Default + AsMut<Plan>>(
     }
     let step = match (stage, request::read(resource, inquiry)) {
         (_, Err(why)) => adoption.blocked(&why),
-        (None, Ok(Request::Stay | Request::Return)) => {
+        (None, Ok(request @ (Request::Stay | Request::Return))) => {
             let mut refused = own(resource);
             let plan = refused.as_mut();
-            plan.adoption = adoption.annotate([(PROGRESS, None)]).adoption;
+            // A resource that was blocked must not look as if it had followed.
+            let is_behind = matches!(request, Request::Stay) && resource.annotation(PROGRESS).is_some();
+            plan.adoption = adoption.annotate([(PROGRESS, is_behind.then_some(LEFT_BEHIND))]).adoption;
             plan.again_at.get_or_insert(Timestamp(now.0 + BLOCKED_MS));
             return refused;
         }
@@ -107,24 +111,32 @@ impl Adoption<'_> {
         if trial.objects.is_empty() {
             return self.blocked(explain(&trial.status));
         }
+        // The report of an earlier pause would pass for the answer to this one, while Strimzi still replaces pods.
+        if let Some(wait) = self.await_strimzi("finish its work").filter(|_| self.is_pause_reported()) {
+            return wait;
+        }
         self.annotate([(PAUSE, Some("true")), (STAGE, Some(MIXED)), (PROGRESS, Some("Adopting: pausing Strimzi"))])
     }
 
     /// Returns the step that must precede the ordinary plan, if there is one.
     fn make_room(&self, own: &Plan) -> Option<Plan> {
-        // The resource's own confirmation also serves users whose Strimzi is gone.
-        let is_awaited =
-            self.workload(Operator::Strimzi).is_some() && self.resource.annotation(ADOPT) != Some("confirm");
-        if is_awaited && !self.is_pause_reported() {
-            return Some(
-                self.moving("Adopting: waiting for Strimzi's operator to report that it has paused", Vec::new()),
-            );
+        if let Some(wait) = self.await_strimzi("report that it has paused").filter(|_| !self.is_pause_reported()) {
+            return Some(wait);
         }
         // While an image is being built, Strimzi's pods stay as they are.
         own.objects.iter().find(|object| object.key.kind.has_pods())?;
         let (text, action) = self.release(Operator::Strimzi)?;
         // With the objects, the shell checks the new Deployment before it deletes the old one.
         Some(Plan { objects: own.objects.clone(), ..self.moving(&format!("Adopting: {text}"), Vec::from_iter(action)) })
+    }
+
+    /// Returns the plan that waits for Strimzi, unless it has no workload, or the resource's own confirmation says not to.
+    fn await_strimzi(&self, what: &str) -> Option<Plan> {
+        self.workload(Operator::Strimzi).filter(|_| self.resource.annotation(ADOPT) != Some("confirm"))?;
+        let text = format!(
+            "Adopting: waiting for Strimzi's operator to {what}; if it is gone, set {ADOPT} of this resource to confirm"
+        );
+        Some(self.moving(&text, Vec::new()))
     }
 
     /// Adds the progress to the ordinary plan, and ends the adoption once Strimzi is dismissed.

@@ -45,6 +45,8 @@ pub const PROGRESS: &str = "ottla.io/adoption";
 pub const STAGE: &str = "ottla.io/adoption-stage";
 /// Strimzi's `controller.quorum.voters`, until the metadata log lists the voters.
 pub(crate) const VOTERS: &str = "ottla.io/adoption-voters";
+/// Shows that workers and bridges follow. An adoption that an operator before 1.0 began has promised to leave them alone.
+pub(crate) const FOLLOWED: &str = "ottla.io/adoption-followed";
 /// The stage in which the cluster can return to Strimzi.
 pub const MIXED: &str = "mixed";
 /// The stage after that.
@@ -158,8 +160,9 @@ impl Adoption<'_> {
             return self.refused(&findings);
         }
         let progress = Some("Adopting: pausing Strimzi".to_owned());
-        let (pause, stage) = (Some("true".to_owned()), Some(MIXED.to_owned()));
-        self.annotate([(names::PAUSE, pause), (STAGE, stage), (VOTERS, self.voters()), (PROGRESS, progress)])
+        let marks = [(names::PAUSE, "true"), (STAGE, MIXED), (FOLLOWED, "true")]
+            .map(|(key, value)| (key, Some(value.to_owned())));
+        self.annotate(marks.into_iter().chain([(VOTERS, self.voters()), (PROGRESS, progress)]))
     }
 
     /// Plans the next step towards a cluster whose first `count` nodes are Ottla's.
@@ -208,7 +211,7 @@ impl Adoption<'_> {
         if !deletions.is_empty() {
             return self.moving("Returning: deleting Ottla's objects", deletions);
         }
-        let keys = [PROGRESS, STAGE, VOTERS].into_iter().chain(has_begun.then_some(names::PAUSE));
+        let keys = [PROGRESS, STAGE, VOTERS, FOLLOWED].into_iter().chain(has_begun.then_some(names::PAUSE));
         self.annotate(keys.map(|key| (key, None)))
     }
 

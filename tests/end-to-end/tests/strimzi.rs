@@ -144,10 +144,7 @@ impl Trial {
         let program = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
         let mut ottla = kubernetes().command(program.to_str().unwrap());
         let report = run(ottla.args(["adopt", CLUSTER, "-n", self.namespace.name(), "--check"])).unwrap();
-        assert!(
-            PODS.iter().chain(&["KafkaBridge my", "rbac.createPods"]).all(|part| report.contains(part)),
-            "{report}"
-        );
+        assert!(PODS.iter().chain(&["KafkaBridge", "rbac.createPods"]).all(|part| report.contains(part)), "{report}");
     }
 
     /// Makes a request and follows its progress. Each step has its own timeout.

@@ -184,6 +184,21 @@ fn an_obstacle_is_named_and_nothing_changes() {
     blocks(|it| annotate(&mut it.resource, PAUSE, "true"), "remove it");
     blocks(|it| annotate(&mut it.resource, ADOPT, "2"), "(got \"2\")");
     blocks(|it| it.is_strimzi_running = false, "report that it has paused");
+    let resume = |it: &mut Shared| {
+        it.resource.status["conditions"][0]["type"] = json!("ReconciliationPaused");
+        it.is_strimzi_running = false;
+    };
+    blocks(resume, "finish its work");
+}
+
+#[test]
+fn a_resource_that_was_left_behind_says_so() {
+    let mut shared = Shared::connect();
+    annotate(&mut shared.resource, PAUSE, "true");
+    shared.follow(Custody::Confirmed);
+    assert!(shared.follow(Custody::Ottla).starts_with("Blocked: it has not followed"));
+    annotate(&mut shared.resource, ADOPT, "false");
+    assert_eq!(shared.follow(Custody::Ottla), "");
 }
 
 #[test]

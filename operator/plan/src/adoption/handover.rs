@@ -7,7 +7,7 @@ use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Map, Value, json};
 
-use super::{Adoption, POLL_MS, PROGRESS, Report, STAGE, VOTERS, members, nodes, obstacles};
+use super::{Adoption, FOLLOWED, POLL_MS, PROGRESS, Report, STAGE, VOTERS, members, nodes, obstacles};
 use crate::plan::{Action, Plan};
 use crate::rules::Pass;
 
@@ -140,7 +140,7 @@ impl<'a> Adoption<'a> {
         } else if self.has_paused() {
             Some(format!("Confirmed; stop Strimzi from watching this resource, and only then remove {}", names::PAUSE))
         } else {
-            report.annotations.insert(STAGE, None);
+            report.annotations.extend([(STAGE, None), (FOLLOWED, None)]);
             None
         };
         report.annotations.insert(PROGRESS, progress);

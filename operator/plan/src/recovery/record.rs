@@ -22,10 +22,11 @@ pub(crate) const ENTRY: &str = "recovery.json";
 /// A larger record leaves out the manifests: a Secret holds 1 MiB, and the certificates of a whole pool have to fit.
 const BYTES_MAX: usize = 128 * 1024;
 /// Annotations that ask for a single operation, which a recovery must not repeat.
-const TRANSIENT: [&str; 9] = [
+const TRANSIENT: [&str; 10] = [
     crate::adoption::ADOPT,
     crate::adoption::PROGRESS,
     crate::adoption::STAGE,
+    crate::adoption::FOLLOWED,
     names::FOUND_ANEW,
     names::SKIP_SCALE_DOWN_CHECK,
     names::ADOPT_CLAIMS,
