@@ -9,27 +9,8 @@ impl Namespace {
     pub fn act(&mut self, action: &Action) {
         match action {
             Action::Apply(object) => self.apply(object),
-            Action::Create(Object { key, body }) => {
-                assert!(self.may_create_pods && self.world.get(key).is_none(), "{key} cannot be created");
-                match key.kind {
-                    ObjectKind::Pod => self.start_pod(&key.name, body.clone()),
-                    _ => self.provision(key.clone(), body.clone(), true),
-                }
-            }
-            Action::Delete { key, uid } => {
-                assert_eq!(self.uid(key), *uid, "a precondition fails on {key}");
-                if key.kind == ObjectKind::PersistentVolumeClaim && self.user_of(&key.name).is_some() {
-                    // Protected until its pod has gone.
-                    let mut body = self.world.get(key).expect("it is there").clone();
-                    body["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
-                    self.world.insert(Object { key: key.clone(), body });
-                    return;
-                }
-                self.world.remove(key);
-                if key.kind == ObjectKind::StatefulSet {
-                    self.stop(|_, owner| owner == uid);
-                }
-            }
+            Action::Create(object) => self.create(object),
+            Action::Delete { key, uid } => self.delete(key, uid),
             Action::Replace { key, uid, .. } => {
                 assert_eq!(self.uid(key), *uid, "a precondition fails on {key}");
                 self.world.remove(key);
@@ -81,6 +62,29 @@ impl Namespace {
                 self.free_claims(pod);
             }
             _ => self.send_to_brokers(action),
+        }
+    }
+
+    fn create(&mut self, Object { key, body }: &Object) {
+        assert!(self.may_create_pods && self.world.get(key).is_none(), "{key} cannot be created");
+        match key.kind {
+            ObjectKind::Pod => self.start_pod(&key.name, body.clone()),
+            _ => self.provision(key.clone(), body.clone(), true),
+        }
+    }
+
+    fn delete(&mut self, key: &ObjectKey, uid: &str) {
+        assert_eq!(self.uid(key), uid, "a precondition fails on {key}");
+        if key.kind == ObjectKind::PersistentVolumeClaim && self.user_of(&key.name).is_some() {
+            // Protected until its pod has gone.
+            let mut body = self.world.get(key).expect("it is there").clone();
+            body["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
+            self.world.insert(Object { key: key.clone(), body });
+            return;
+        }
+        self.world.remove(key);
+        if key.kind == ObjectKind::StatefulSet {
+            self.stop(|_, owner| owner == uid);
         }
     }
 
