@@ -87,7 +87,7 @@ rules:
   {{- if dig "adoption" true .Values.rbac }}
   # An adoption pauses Strimzi by annotation, replaces the pods of its StrimziPodSets, and finally deletes its entity operator.
   - apiGroups: [kafka.strimzi.io]
-    resources: [kafkas]
+    resources: [kafkas{{ if dig "kafkaBridge" true .Values.rbac }}, kafkabridges{{ end }}]
     verbs: [patch]
   - apiGroups: [core.strimzi.io]
     resources: [strimzipodsets]
@@ -146,6 +146,12 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch, delete]
+  {{- if dig "createPods" false .Values.rbac }}
+  # A StatefulSet cannot run the nodes after a gap in the ids of an adopted pool.
+  - apiGroups: [""]
+    resources: [pods, persistentvolumeclaims]
+    verbs: [create]
+  {{- end }}
   # The certificate authorities of clusters, the certificates of their nodes, and the certificates and passwords of users. They are
   # read by name: none is listed or watched. Those of a pool are deleted with the pool, and that of a user who needs none any more;
   # all else goes with its resource.

@@ -75,6 +75,8 @@ pub struct Plan {
 pub enum Action {
     /// Server-side apply of a whole object, taking fields from other managers.
     Apply(Object),
+    /// Create a pod or a claim in place of the StatefulSet controller. A later `Apply` of a part keeps the other fields.
+    Create(Object),
     /// Delete an object of ours that is no longer wanted.
     Delete {
         /// The object.
@@ -347,7 +349,7 @@ impl Action {
     /// Returns the object that the action changes.
     pub fn target(&self) -> ObjectKey {
         match self {
-            Action::Apply(object) => object.key.clone(),
+            Action::Apply(object) | Action::Create(object) => object.key.clone(),
             Action::Delete { key, .. }
             | Action::Replace { key, .. }
             | Action::Annotate { key, .. }
@@ -370,11 +372,7 @@ impl Action {
 impl Plan {
     /// Updates the statuses with the outcome of the actions.
     pub fn conclude(&mut self, kafka: &Kafka, pools: &[KafkaNodePool], progress: &Progress, now: Timestamp) {
-        let refusal =
-            progress.failures.iter().find_map(|one| Some(format!("{}: {}", one.object, one.reason.as_ref()?)));
-        if let Some((report, why)) = self.adoption.as_mut().zip(refusal) {
-            report.block(&why);
-        }
+        self.adoption.iter_mut().for_each(|report| report.conclude(progress));
         let is_rest_done = self.actions.len() <= progress.missing();
         let conclude = |status: &mut Value, old: &Value, generation: Option<i64>| {
             *status = status::with_failures(status, old, &progress.failures, now);

@@ -15,12 +15,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::ByteString;
 use ottla_authorization::Rule;
-use ottla_model::{Object, ObjectKey};
+use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::{KeySize, PrivateKey};
 use ottla_vocabulary::{NodeId, Secret, Uuid};
 use serde_json::Value;
 
 use crate::access::Access;
+use crate::adoption::Custody;
 use crate::platform::Socket;
 use crate::quotas::Quotas;
 use crate::rules::metrics::{self, CheckedRules};
@@ -79,6 +80,15 @@ pub enum Question {
     MachineAddresses(String),
     /// Whether this PersistentVolume is tied to a machine that no longer exists.
     MissingMachine(String),
+    /// Whether the operator has the permission to create objects of this kind in the namespace.
+    MayCreate(ObjectKind),
+    /// Which operator runs a Kafka.
+    Custody {
+        /// Its namespace.
+        namespace: String,
+        /// Its name.
+        name: String,
+    },
     /// The result of [`metrics::check_rules`] for this text. It is slow to compute, so the shell remembers it.
     MetricsRules(String),
     /// The local ports that the machine assigns to these sockets.
@@ -125,6 +135,10 @@ pub enum Answer {
     MachineAddresses(Result<BTreeMap<String, String>, String>),
     /// To [`Question::MissingMachine`]: that machine, if there is one, or why the volume or the machines cannot be read.
     MissingMachine(Result<Option<String>, String>),
+    /// To [`Question::MayCreate`].
+    MayCreate(bool),
+    /// To [`Question::Custody`]: `None` if there is no such Kafka, or the operator may not read it.
+    Custody(Option<Custody>),
     /// To [`Question::MetricsRules`]: what the rules match, or why they are invalid.
     MetricsRules(Result<CheckedRules, String>),
     /// To [`Question::Ports`]: a port for each socket.
@@ -258,7 +272,7 @@ impl<'a> Inquiry<'a> {
         if !ottla_model::names::is_valid(name) {
             return Err(format!("valueFrom.configMapKeyRef.name must name a ConfigMap (got {name:?}); correct it"));
         }
-        let object = ottla_model::ObjectKind::ConfigMap.named(name);
+        let object = ObjectKind::ConfigMap.named(name);
         let found = self.object(&object).ok_or_else(|| match self.world.why_unreadable(&object) {
             Some(why) => format!("{object} cannot be read ({why}); allow the operator to get it"),
             None => format!("{object} does not exist; create it in the namespace of this resource"),
@@ -450,6 +464,8 @@ impl Question {
             Question::MachineLabel { .. } => Some(Answer::MachineLabel(Err(ABSENCE.to_owned()))),
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
             Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
+            Question::MayCreate(_) => Some(Answer::MayCreate(true)),
+            Question::Custody { .. } => Some(Answer::Custody(None)),
             Question::MetricsRules(text) => Some(Answer::MetricsRules(metrics::check_rules(text))),
             Question::Ports(_) | Question::Password(_) | Question::PrivateKey { .. } => None,
         }

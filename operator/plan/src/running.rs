@@ -10,9 +10,9 @@ use crate::rules::evictions::{self, Evictions};
 use crate::rules::logging::{self, OperatorLevels};
 use crate::rules::upgrade::{self, Upgrading};
 use crate::rules::{
-    Pass, Steps, absences, addresses, backup, capacities, checks, console, controllers, default_quotas, founding,
-    guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning, removal, remove_volume, roll,
-    services,
+    Pass, Steps, absences, addresses, backup, capacities, checks, console, controllers, default_quotas, detached,
+    founding, guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning, removal, remove_volume,
+    roll, services,
 };
 use crate::upkeep::Upkeep;
 use crate::{access, platform, render, status};
@@ -50,6 +50,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     objects.extend(console.secret);
     let (objects, upgrading, checking) = upgrade::decide(pass, &cluster, &upkeep, objects, findings);
     checks::inspect(pass, &cluster, &objects, findings);
+    detached::inspect(pass, &cluster.nodes, findings);
     let (objects, applying) = guards::decide(pass, &cluster, objects);
 
     // Removals come first in the plan, because a node may leave its ConfigMap only after it was unregistered.

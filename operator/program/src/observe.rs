@@ -7,12 +7,14 @@
 use std::collections::BTreeMap;
 
 use futures::future::try_join_all;
+use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use kube::Client;
-use kube::api::{Api, DynamicObject, ListParams};
+use kube::api::{Api, DynamicObject, ListParams, PostParams};
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
+use ottla_plan::adoption::{Custody, STAGE};
 use ottla_plan::rules::lost_disks::{self, MachineSelector};
 use ottla_plan::{Answer, Question, World};
 use serde::Serialize;
@@ -140,6 +142,11 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             Err(error) if !error.is_answer() => return Err(error),
             machine => Answer::MissingMachine(machine.map_err(|error| error.to_string())),
         },
+        Question::MayCreate(kind) => Answer::MayCreate(may_create(client, namespace, *kind).await?),
+        Question::Custody { namespace, name } => match Box::pin(custody(client, namespace, name)).await {
+            Err(error) if error.denial().is_some() => Answer::Custody(None),
+            custody => Answer::Custody(custody?),
+        },
         Question::MetricsRules(text) => Answer::MetricsRules(metrics_rules::check(text).await),
         Question::Password(_) => Answer::Password(ottla_vocabulary::Secret::new(ottla_pki::random_password()?)),
         Question::Ports(_) => unreachable!("pods have ports of their own"),
@@ -147,6 +154,33 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             Answer::PrivateKey(keys.give(namespace, owner.name(), holder, *size).await)
         }
     })
+}
+
+/// Finds out which operator runs a Kafka, if it exists.
+async fn custody(client: &Client, namespace: &str, name: &str) -> Result<Option<Custody>, Error> {
+    let kafka = Api::<Kafka>::namespaced(client.clone(), namespace).get_opt(name).await;
+    let kafka = kafka.attempt(|| format!("read Kafka {namespace}/{name}"))?;
+    let Some(kafka) = kafka.filter(|_| is_label_value(name)) else { return Ok(None) };
+    let (mut world, pods) = (World::default(), kafka.annotation(STAGE).map(|_| ObjectKind::Pod));
+    for kind in pods.into_iter().chain([ObjectKind::StrimziPodSet]) {
+        list(client, namespace, kind, name).await?.into_iter().for_each(|object| world.insert(object));
+    }
+    Ok(Some(Custody::of(&kafka, &world)))
+}
+
+/// Asks the API server for a permission of the operator. Every account may do that.
+async fn may_create(client: &Client, namespace: &str, kind: ObjectKind) -> Result<bool, Error> {
+    let mut review = SelfSubjectAccessReview::default();
+    review.spec.resource_attributes = Some(ResourceAttributes {
+        namespace: Some(namespace.to_owned()),
+        verb: Some("create".to_owned()),
+        group: Some(kubernetes::resource(kind).group),
+        resource: Some(kind.plural().to_owned()),
+        ..ResourceAttributes::default()
+    });
+    let reviewed = Api::all(client.clone()).create(&PostParams::default(), &review).await;
+    let reviewed = reviewed.attempt(|| format!("check the permission to create {}", kind.plural()))?;
+    Ok(reviewed.status.is_some_and(|status| status.allowed))
 }
 
 /// Returns the node that a volume is tied to, if that node no longer exists.
@@ -210,10 +244,9 @@ pub(crate) async fn get(client: &Client, namespace: &str, key: &ObjectKey) -> Re
 /// Returns the APIs for a kind. Only StrimziPodSet has several, one for each possible version.
 fn apis(client: &Client, namespace: &str, kind: ObjectKind) -> Vec<Api<DynamicObject>> {
     match kind {
-        ObjectKind::StrimziPodSet => POD_SET_VERSIONS
-            .iter()
-            .map(|version| Api::namespaced_with(client.clone(), namespace, &kubernetes::resource_in(kind, version)))
-            .collect(),
+        ObjectKind::StrimziPodSet => {
+            POD_SET_VERSIONS.iter().map(|version| kubernetes::objects_in(client, namespace, kind, version)).collect()
+        }
         _ => vec![kubernetes::objects(client, namespace, kind)],
     }
 }
@@ -236,7 +269,9 @@ fn observed_item(kind: ObjectKind, item: &impl Serialize) -> Option<Object> {
 /// unused and make up half of an object's size.
 pub(crate) fn observed(kind: ObjectKind, mut body: Value) -> Option<Object> {
     body["kind"] = Value::from(kind.name());
-    body["apiVersion"] = Value::from(kind.api_version());
+    if !body["apiVersion"].is_string() {
+        body["apiVersion"] = Value::from(kind.api_version());
+    }
     body["metadata"].as_object_mut()?.remove("managedFields");
     Object::observed(body)
 }

@@ -7,7 +7,7 @@ use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Map, Value, json};
 
-use super::{Adoption, POLL_MS, PROGRESS, Report, STAGE, VOTERS, members, nodes, obstacles};
+use super::{Adoption, FOLLOWED, POLL_MS, PROGRESS, Report, STAGE, VOTERS, members, nodes, obstacles};
 use crate::plan::{Action, Plan};
 use crate::rules::Pass;
 
@@ -62,7 +62,9 @@ impl<'a> Adoption<'a> {
         let cluster = self.pass.kafka.name();
         let mut keys = COMPONENTS.map(|name| ObjectKind::Deployment.named(format!("{cluster}-{name}"))).to_vec();
         keys.extend(nodes::CLIENTS.map(|name| ObjectKind::Secret.named(format!("{cluster}-{name}-certs"))));
-        keys.push(ObjectKind::Secret.named(format!("{cluster}-trustbundle")));
+        keys.extend(
+            [format!("{cluster}-trustbundle"), self.shared_secret()].map(|name| ObjectKind::Secret.named(name)),
+        );
         keys.extend(nodes::CLIENTS.map(|name| ObjectKind::ConfigMap.named(format!("{cluster}-{name}-config"))));
         for member in &self.members {
             keys.extend([ObjectKind::ConfigMap, ObjectKind::Secret].map(|kind| kind.named(member.name)));
@@ -138,7 +140,7 @@ impl<'a> Adoption<'a> {
         } else if self.has_paused() {
             Some(format!("Confirmed; stop Strimzi from watching this resource, and only then remove {}", names::PAUSE))
         } else {
-            report.annotations.insert(STAGE, None);
+            report.annotations.extend([(STAGE, None), (FOLLOWED, None)]);
             None
         };
         report.annotations.insert(PROGRESS, progress);

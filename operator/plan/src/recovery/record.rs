@@ -15,17 +15,18 @@ use serde_json::{Value, json};
 
 use crate::model::{Nodes, Pool, Spec, Storage};
 use crate::render;
-use crate::rules::founding;
+use crate::rules::{detached, founding};
 
 /// The entry of the Secret.
 pub(crate) const ENTRY: &str = "recovery.json";
 /// A larger record leaves out the manifests: a Secret holds 1 MiB, and the certificates of a whole pool have to fit.
 const BYTES_MAX: usize = 128 * 1024;
 /// Annotations that ask for a single operation, which a recovery must not repeat.
-const TRANSIENT: [&str; 9] = [
+const TRANSIENT: [&str; 10] = [
     crate::adoption::ADOPT,
     crate::adoption::PROGRESS,
     crate::adoption::STAGE,
+    crate::adoption::FOLLOWED,
     names::FOUND_ANEW,
     names::SKIP_SCALE_DOWN_CHECK,
     names::ADOPT_CLAIMS,
@@ -88,7 +89,8 @@ pub(crate) fn render(kafka: &Kafka, resources: &[&KafkaNodePool], spec: &Spec, n
         manifest.spec["replicas"] = json!(pool.nodes.len());
         manifest.spec["storage"] = storage(&pool.storage);
         let mut claims = render::claim_templates(spec, pool);
-        if let Some((key, value)) = pool.templates.claim.annotations.get_key_value(crate::adoption::FROM_STRIMZI) {
+        let kept = [crate::adoption::FROM_STRIMZI, detached::POOL_ORDINALS];
+        for (key, value) in kept.into_iter().filter_map(|key| pool.templates.claim.annotations.get_key_value(key)) {
             for claim in &mut claims {
                 claim.metadata.annotations.get_or_insert_default().insert(key.clone(), value.clone());
             }

@@ -1,8 +1,11 @@
 //! A running Strimzi cluster is adopted and returned. The operator is interrupted after every write.
 
+mod gaps;
+mod releases;
+
 use ottla_model::ObjectKind;
 use ottla_model::view::Meta;
-use ottla_plan::adoption;
+use ottla_plan::adoption::{self, Custody};
 use ottla_plan::question::ObservedPartition;
 use ottla_vocabulary::NodeId;
 use serde_json::json;
@@ -255,13 +258,27 @@ fn an_adopted_pool_grows_onto_a_claim_that_strimzi_has_left() {
     let mut body = cluster.namespace.world.named(key.kind, "data-my-cluster-b-4").unwrap().clone();
     (body["metadata"]["name"], body["metadata"]["uid"]) = (json!(key.name), json!("left"));
     cluster.namespace.world.insert(ottla_model::Object { key, body });
-    cluster.namespace.has_static_quorum = false;
-    assert!(cluster.ask("confirm").starts_with("Confirmed"));
-    cluster.is_running = false;
-    cluster.kafka.metadata.annotations.as_mut().unwrap().remove(PAUSE);
-    cluster.ask("confirm");
+    cluster.finish();
     assert_eq!(cluster.adopted().len(), 5);
     cluster.pools[1].spec["replicas"] = json!(3);
     cluster.namespace.converge(&mut cluster.kafka, &mut cluster.pools);
     assert_eq!((state(&cluster.kafka.status).as_str(), cluster.adopted().len()), ("Ready", 6));
+}
+
+#[test]
+fn the_custody_shows_workers_and_bridges_when_to_follow() {
+    let mut cluster = Strimzi::new();
+    let custody = |cluster: &Strimzi| Custody::of(&cluster.kafka, &cluster.namespace.world);
+    for (request, expected) in [("false", Custody::Strimzi), ("4", Custody::Mixed), ("true", Custody::Adopted)] {
+        cluster.ask(request);
+        assert_eq!(custody(&cluster), expected, "{request}");
+    }
+    cluster.annotate(adoption::ADOPT, "false");
+    assert_eq!(custody(&cluster), Custody::Strimzi, "they need not wait for the nodes");
+    cluster.ask("confirm");
+    assert_eq!(custody(&cluster), Custody::Confirmed);
+    cluster.kafka.metadata.annotations.as_mut().unwrap().remove("ottla.io/adoption-followed");
+    assert_eq!(custody(&cluster), Custody::Mixed, "an upgrade of the operator moves none");
+    cluster.finish();
+    assert_eq!(custody(&cluster), Custody::Ottla);
 }

@@ -111,6 +111,8 @@ pub struct Namespace {
     pub webhook: Option<fn(&mut Value)>,
     /// Whether pods are created and never start, as when their image cannot be pulled.
     pub is_without_image: bool,
+    /// Whether the operator has the permission to create pods and claims.
+    pub may_create_pods: bool,
     /// Whether there are load balancers.
     pub has_balancers: bool,
     /// Whether OpenShift Routes exist and are admitted by a router.
@@ -246,6 +248,8 @@ impl Namespace {
                 Answer::MachineAddresses(Ok(addresses.map(|(kind, address)| (kind.to_owned(), address)).into()))
             }
             Question::MissingMachine(_) => Answer::MissingMachine(Ok(self.missing_machine.clone())),
+            Question::MayCreate(_) => Answer::MayCreate(self.may_create_pods),
+            Question::Custody { .. } => unreachable!("only workers and bridges follow a Kafka"),
             Question::Ports(_) => unreachable!("pods have ports of their own"),
             Question::PrivateKey { size, .. } if self.makes_rsa && *size != KeySize::Elliptic => {
                 Answer::PrivateKey(rsa_key())
@@ -328,7 +332,7 @@ pub fn rsa_key() -> PrivateKey {
 /// Writes the statuses of a plan into its resources, as the shell does.
 pub fn report(kafka: &mut Kafka, pools: &mut [KafkaNodePool], plan: &Plan) {
     let adoption = plan.adoption.clone().unwrap_or_default();
-    for (key, value) in adoption.changes(kafka) {
+    for (key, value) in adoption.changes(&kafka.metadata) {
         let annotations = kafka.metadata.annotations.get_or_insert_default();
         annotations.remove(key);
         annotations.extend(value.map(|value| (key.to_owned(), value.to_owned())));

@@ -25,9 +25,31 @@ impl Strimzi {
         Strimzi::with_listener("cluster-ip")
     }
 
-    /// Builds the cluster with Ottla's operator, and then rewrites its objects as Strimzi has them.
     pub fn with_listener(kind: &str) -> Strimzi {
-        let mut pools = [pool("a", 3, &json!(["controller"])), pool("b", 2, &json!(["broker"]))];
+        Strimzi::build(kind, 2)
+    }
+
+    /// Returns a cluster that had the brokers 3 to 5, of which Strimzi has removed one and kept its claim.
+    pub fn without_broker(id: i32) -> Strimzi {
+        let (mut cluster, pod) = (Strimzi::build("cluster-ip", 3), format!("my-cluster-b-{id}"));
+        cluster.pools[1].spec["replicas"] = json!(2);
+        let namespace = &mut cluster.namespace;
+        namespace.edit(ObjectKind::StrimziPodSet.named("my-cluster-b"), |set| {
+            set["spec"]["pods"].as_array_mut().unwrap().retain(|entry| entry["metadata"]["name"] != pod);
+        });
+        let service = ObjectKind::Service.named(format!("my-cluster-b-outer-{id}"));
+        for key in [ObjectKind::Pod.named(&pod), ObjectKind::ConfigMap.named(&pod), service] {
+            namespace.world.remove(&key).unwrap();
+        }
+        namespace.brokers.remove(&NodeId(id));
+        namespace.partitions.clear();
+        namespace.may_create_pods = true;
+        cluster
+    }
+
+    /// Builds the cluster with Ottla's operator, and then rewrites its objects as Strimzi has them.
+    fn build(kind: &str, brokers: i64) -> Strimzi {
+        let mut pools = [pool("a", 3, &json!(["controller"])), pool("b", brokers, &json!(["broker"]))];
         let mut kafka = with(&pooled(), "/kafka/authorization", json!({"type": "simple"}));
         let outer = json!({"name": "outer", "port": 9095, "type": kind, "tls": true});
         kafka.spec["kafka"]["listeners"].as_array_mut().unwrap().push(outer);
@@ -78,7 +100,8 @@ impl Strimzi {
         }
     }
 
-    fn add(&mut self, key: ObjectKey, mut body: Value) {
+    /// Adds an object of Strimzi's.
+    pub fn add(&mut self, key: ObjectKey, mut body: Value) {
         body["metadata"]["labels"][names::MANAGED_BY] = names::STRIMZI_OPERATOR.into();
         body["metadata"]["uid"] = self.namespace.next_uid().into();
         self.namespace.world.insert(Object { key, body });
@@ -144,6 +167,16 @@ impl Strimzi {
         self.annotate("ottla.io/adopt", request);
         assert!((0..200).any(|_| !self.step()), "it never ends:\n{}", self.namespace.plan(&self.kafka, &self.pools));
         self.kafka.annotation("ottla.io/adoption").unwrap_or_default().to_owned()
+    }
+
+    /// Confirms the adoption, and dismisses Strimzi.
+    pub fn finish(&mut self) {
+        self.namespace.has_static_quorum = false;
+        let progress = self.ask("confirm");
+        assert!(progress.starts_with("Confirmed"), "{progress}");
+        self.is_running = false;
+        self.kafka.metadata.annotations.as_mut().unwrap().remove(PAUSE);
+        assert_eq!((self.ask("confirm").as_str(), state(&self.kafka.status).as_str()), ("", "Ready"));
     }
 
     /// Returns the pods that run Ottla.
