@@ -5,7 +5,8 @@
 //!   its values.
 //! - [`view`] reads observed objects, and [`condition`] writes the conditions of statuses. Both use [`time`].
 //! - [`fingerprint`] detects changes.
-//! - [`hibernation`], [`users`] and [`console`] hold the facts on which the operator and the console must agree.
+//! - [`hibernation`], [`users`], [`tenancy`] and [`console`] hold the facts on which the operator and the console must
+//!   agree.
 
 pub mod condition;
 pub mod console;
@@ -16,6 +17,7 @@ pub mod hibernation;
 pub mod names;
 mod object;
 pub mod quantity;
+pub mod tenancy;
 pub mod time;
 pub mod users;
 pub mod view;

@@ -21,6 +21,8 @@ pub const OTTLA: &str = "ottla.io/";
 pub const KIND: &str = "strimzi.io/kind";
 /// Label: the cluster that an object belongs to.
 pub const CLUSTER: &str = "strimzi.io/cluster";
+/// Label that tenants set on a topic or a user: the namespace of its cluster.
+pub const CLUSTER_NAMESPACE: &str = "strimzi.io/cluster-namespace";
 /// Label: the component, such as `my-cluster-kafka`.
 pub const NAME: &str = "strimzi.io/name";
 /// Label: the type of the component, such as `kafka`.
