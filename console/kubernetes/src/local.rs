@@ -13,6 +13,7 @@ use ottla_local::{View, folder};
 use ottla_model::console::Publication;
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
+use ottla_plan::tenancy::Tenants;
 use ottla_plan::{Access, World};
 use ottla_vocabulary::Timestamp;
 use serde_json::json;
@@ -155,6 +156,7 @@ fn publication(kafka: &Kafka, world: &World) -> Option<Publication> {
         nodes: nodes.flatten().collect(),
         topics_namespace: served("topicOperator"),
         users_namespace: served("userOperator"),
+        tenants: Tenants::of(kafka).unwrap_or_default().prefixes(),
         is_guarded: kafka.spec["kafka"]["authorization"].is_object(),
     })
 }

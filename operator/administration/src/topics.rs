@@ -1,23 +1,26 @@
 //! Reconciles a batch of topics with their resources, in rounds of describing, planning and changing.
 
 mod brokers;
+mod caps;
 mod replicas;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_balancing::Cluster;
 use ottla_client::{Admin, ClientError};
 use ottla_crds::KafkaTopic;
+use ottla_model::tenancy::tenant_of;
 use ottla_plan::model::TopicController;
-use ottla_plan::topics::{
-    Control, ObservedTopic, TopicCommand, TopicPlan, keep_restored, plan_limited_topic, topic_failed, topic_name,
-    topic_rejected,
-};
+use ottla_plan::topics::tenant::plan_served_topic;
+use ottla_plan::topics::{Control, ObservedTopic, TopicCommand, TopicPlan, topic_failed, topic_name, topic_rejected};
 use ottla_vocabulary::Timestamp;
 use ottla_wire::ErrorCode;
 use serde_json::Value;
+
+use self::caps::Caps;
+pub use self::caps::KnownTopics;
 
 /// Enough rounds to create a topic, configure what its creation did not set, and verify the result. Anything longer is
 /// requeued.
@@ -70,22 +73,16 @@ impl TopicResource for KafkaTopic {
 }
 
 impl<R: TopicResource> Task<R> {
-    /// Returns the verdict if it does not depend on the topic: the resource is paused, unmanaged, invalid or being
-    /// deleted.
-    pub fn early_verdict(&self, now: Timestamp) -> Option<Verdict<R>> {
-        let plan = self.plan(&self.resource.to_kafka_topic(), None, None, now);
+    /// Returns the verdict if it does not depend on the topic: the resource is paused, unmanaged, invalid, not
+    /// granted or being deleted.
+    pub fn early_verdict(&self, controller: &TopicController, now: Timestamp) -> Option<Verdict<R>> {
+        let plan = self.plan(None, controller, now);
         (!plan.depends_on_topic).then(|| self.settled(plan))
     }
 
-    fn plan(
-        &self,
-        resource: &KafkaTopic,
-        observed: Option<&ObservedTopic>,
-        alterable: Option<&BTreeSet<String>>,
-        now: Timestamp,
-    ) -> TopicPlan {
+    fn plan(&self, observed: Option<&ObservedTopic>, controller: &TopicController, now: Timestamp) -> TopicPlan {
         let siblings: Vec<KafkaTopic> = self.siblings.iter().map(|sibling| sibling.to_kafka_topic()).collect();
-        plan_limited_topic(resource, &siblings, observed, alterable, now)
+        plan_served_topic(self.resource.to_kafka_topic(), &siblings, observed, controller, now)
     }
 
     /// Returns the verdict for a plan without commands.
@@ -99,7 +96,15 @@ impl<R: TopicResource> Task<R> {
         let is_final =
             matches!(error, ClientError::Refused { code: ErrorCode::InvalidConfig | ErrorCode::PolicyViolation, .. });
         let report = if is_final { topic_rejected } else { topic_failed };
-        let status = report(&self.resource.to_kafka_topic(), &error.to_string(), now);
+        let resource = self.resource.to_kafka_topic();
+        let message = match &error {
+            // The brokers name the topic that this one collides with.
+            ClientError::Refused { code: ErrorCode::InvalidTopicException, .. } if tenant_of(&resource).is_some() => {
+                "the topic's name is not available, since Kafka treats '.' and '_' alike: choose another".to_owned()
+            }
+            error => error.to_string(),
+        };
+        let status = report(&resource, &message, now);
         Verdict { resource: self.resource, control: Control::Keep, status: Some(status), next: Err(error) }
     }
 
@@ -122,11 +127,13 @@ impl<R: TopicResource> Task<R> {
 /// Reconciles the tasks in `open`, and moves each to `settled` when it is done. `open` must not contain tasks that have
 /// a [early verdict](Task::early_verdict): their topic names may be invalid. Changes of the replication factor follow the
 /// restarts, the scale-downs and the default throttle of `cluster`. Topics keep the settings that `controller` protects.
+/// `known` caches the names of all topics between passes, and is read if a tenant needs it.
 ///
 /// # Errors
 /// When the brokers do not respond. `open` then holds the unsettled tasks.
 pub async fn reconcile<R: TopicResource>(
     admin: &mut Admin,
+    known: &mut Option<KnownTopics>,
     cluster: Option<&Cluster>,
     controller: &TopicController,
     open: &mut Vec<Task<R>>,
@@ -136,30 +143,27 @@ pub async fn reconcile<R: TopicResource>(
     let (mut before, mut last) = (BTreeMap::new(), BTreeMap::new());
     // The places in `settled` of the topics that need other replicas, with their replication factors.
     let mut resized = Vec::new();
+    let mut caps = Caps::new(&controller.tenants, known);
     for _ in 0..ROUNDS_MAX {
         if open.is_empty() {
             break;
         }
-        let names: Vec<&str> = open.iter().map(|task| task.resource.topic_name()).collect();
-        let mut observed = brokers::observe(admin, &names).await?;
+        let plans = plan_round(admin, controller, &mut caps, open, now()).await?;
         let mut commands = BTreeMap::new();
-        for task in std::mem::take(open) {
-            let name = task.resource.topic_name().to_owned();
-            let observed = match observed.remove(&name).transpose() {
-                Ok(observed) => observed,
+        for (task, plan) in std::mem::take(open).into_iter().zip(plans) {
+            let plan = match plan {
+                Ok(plan) => plan,
                 Err(error) => {
                     settled.push(task.refused(error, now()));
                     continue;
                 }
             };
-            let mut resource = task.resource.to_kafka_topic();
-            keep_restored(&mut resource, observed.as_ref(), &controller.restored);
-            let plan = task.plan(&resource, observed.as_ref(), controller.alterable.as_ref(), now());
             if plan.commands.is_empty() {
                 resized.extend(plan.replication_factor.map(|factor| (settled.len(), factor)));
                 settled.push(task.settled(plan));
                 continue;
             }
+            let (name, resource) = (task.resource.topic_name().to_owned(), task.resource.to_kafka_topic());
             let resource = format_args!("{}/{}", resource.namespace(), resource.name());
             tracing::info!(%resource, topic = %name, commands = ?plan.commands, "change a topic");
             commands.insert(name, plan.commands);
@@ -185,6 +189,33 @@ pub async fn reconcile<R: TopicResource>(
     Ok(())
 }
 
+/// Describes the topics, and returns the plan of each task, or the error with which the brokers answered for its topic.
+async fn plan_round<R: TopicResource>(
+    admin: &mut Admin,
+    controller: &TopicController,
+    caps: &mut Caps<'_>,
+    open: &[Task<R>],
+    now: Timestamp,
+) -> Result<Vec<Result<TopicPlan, ClientError>>, ClientError> {
+    let names: Vec<&str> = open.iter().map(|task| task.resource.topic_name()).collect();
+    let mut topics = brokers::observe(admin, &names).await?;
+    let mut plans = Vec::new();
+    for task in open {
+        plans.push(match topics.remove(task.resource.topic_name()).transpose() {
+            Ok(observed) => {
+                let mut plan = task.plan(observed.as_ref(), controller, now);
+                if plan.has_changes() {
+                    let resource = task.resource.to_kafka_topic();
+                    plan = caps.reserve(admin, &resource, observed.as_ref(), &plan, now).await?.unwrap_or(plan);
+                }
+                Ok(plan)
+            }
+            Err(error) => Err(error),
+        });
+    }
+    Ok(plans)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -196,7 +227,8 @@ mod tests {
         let verdict = |annotation: &str, spec: Value| {
             let mut resource = KafkaTopic::new("streams", "orders", spec);
             resource.metadata.annotations = Some([(annotation.to_owned(), "true".to_owned())].into());
-            Task { resource: Arc::new(resource), siblings: Vec::new() }.early_verdict(Timestamp(0))
+            Task { resource: Arc::new(resource), siblings: Vec::new() }
+                .early_verdict(&TopicController::default(), Timestamp(0))
         };
         assert!(verdict("any", json!({"partitions": 3})).is_none());
         assert!(verdict("any", json!({"topicName": "__consumer_offsets"})).is_none());

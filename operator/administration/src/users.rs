@@ -1,6 +1,9 @@
 //! Reconciles a batch of users with their resources: reads the brokers' users, plans each user, and sends all changes
 //! together. It also deletes users that exist on the brokers but have no KafkaUser.
 //!
+//! A batch has the users of one namespace. A tenant's batch deletes only its own users. The owner's batch leaves those
+//! in place while the tenant has a grant, and confines them to it.
+//!
 //! Callers supply the Secrets. Once the brokers have accepted a user's change, they write its Secret and then its status.
 
 mod brokers;
@@ -12,9 +15,10 @@ use futures::{StreamExt, stream};
 use ottla_client::{Admin, ClientError};
 use ottla_crds::KafkaUser;
 use ottla_model::Object;
+use ottla_model::tenancy::{login_of, qualify, split};
 use ottla_plan::Settings;
 use ottla_plan::model::UserController;
-use ottla_plan::users::{ClientsCa, Fresh, Inputs, ObservedUser, UserChange, UserPlan, plan_user};
+use ottla_plan::users::{ClientsCa, Fresh, Inputs, ObservedUser, UserChange, UserPlan, plan_user, tenant};
 use ottla_vocabulary::Timestamp;
 
 use self::brokers::COMPUTED_MAX;
@@ -32,10 +36,12 @@ pub struct Task {
     pub secrets: [Option<Object>; 2],
 }
 
-/// The inputs that all users of a cluster share.
+/// The inputs that all users of a batch share.
 pub struct Common {
     /// The cluster's settings for users.
     pub controller: UserController,
+    /// The namespace of the users, if they are a tenant's.
+    pub tenant: Option<String>,
     /// The CA that issues certificates.
     pub clients_ca: ClientsCa,
     /// The operator's settings.
@@ -58,7 +64,7 @@ pub struct Reconciled {
 /// Plans the users of `tasks`, and applies their changes to the brokers.
 ///
 /// `known` caches the brokers' users between passes: it is read if it is empty, and emptied if it may be wrong. `members`
-/// returns the names of all KafkaUsers of the cluster, due or not. It is called after the planning, so that a resource
+/// returns the names of the cluster's KafkaUsers in that namespace, due or not. It is called after the planning, so that a resource
 /// that has arrived meanwhile keeps its user. `on_removal` is told each other user before that is deleted.
 ///
 /// # Errors
@@ -77,11 +83,22 @@ pub async fn reconcile(
     };
     let common = Arc::new(common);
     let planned = stream::iter(tasks).map(|task| plan(task, &users, Arc::clone(&common)));
-    let mut plans: Vec<Planned> = planned.buffered(COMPUTED_MAX).collect().await;
-    let mut changes = removals(&users, &members(), &common.controller);
+    let mut plans: Vec<(KafkaUser, UserPlan)> = planned.buffered(COMPUTED_MAX).collect().await;
+    let present = users.names(&qualify(common.tenant.as_deref(), ""));
+    let mut changes = removals(&users, &present, &members(), &common);
     changes.keys().for_each(|name| on_removal(name));
     let is_full = changes.len() == REMOVALS_MAX;
-    for Planned { namespace, name, plan } in &mut plans {
+    let mut count = (present.len() - changes.len()) as u64;
+    if common.tenant.is_none() {
+        changes.extend(confinements(&users, &present, &common.controller));
+    }
+    for (user, plan) in &mut plans {
+        let (namespace, name, login) = (user.namespace(), user.name(), login_of(user));
+        if let Some(grant) = common.controller.tenants.grant_of(user).filter(|_| !present.contains(login.as_str()))
+            && let Some(refusal) = tenant::reserve(grant, &mut count, user, plan, (common.now)())
+        {
+            *plan = refusal;
+        }
         let change = std::mem::take(&mut plan.change);
         if change != UserChange::default() {
             tracing::info!(
@@ -93,30 +110,23 @@ pub async fn reconcile(
                 quotas = !change.quotas.is_empty(),
                 "change a user"
             );
-            changes.insert(name.clone(), change);
+            changes.insert(login, change);
         }
     }
     let mut refused = if changes.is_empty() { Refused::new() } else { users.change(admin, &changes).await? };
     let has_more_removals = is_full && refused.len() < REMOVALS_MAX;
     *known = refused.is_empty().then_some(users);
-    let verdicts = plans.into_iter().map(|Planned { name, plan, .. }| {
-        let verdict = refused.remove(&name).map_or(Ok(plan), Err);
-        (name, verdict)
+    let verdicts = plans.into_iter().map(|(user, plan)| {
+        let verdict = refused.remove(&login_of(&user)).map_or(Ok(plan), Err);
+        (user.name().to_owned(), verdict)
     });
     Ok(Reconciled { verdicts: verdicts.collect(), not_removed: refused, has_more_removals })
 }
 
-/// A user's plan, without its resource and Secrets.
-struct Planned {
-    namespace: String,
-    name: String,
-    plan: UserPlan,
-}
-
 /// Plans a user on another thread, since signing a certificate takes milliseconds.
-async fn plan(task: Task, known: &KnownUsers, common: Arc<Common>) -> Planned {
+async fn plan(task: Task, known: &KnownUsers, common: Arc<Common>) -> (KafkaUser, UserPlan) {
     let Task { user, secrets: [secret, own_password] } = task;
-    let (namespace, name) = (user.namespace().to_owned(), user.name().to_owned());
+    let name = login_of(&user);
     let (rules, quotas) = (known.rules(&name).cloned(), known.quotas(&name).cloned());
     let has_password = known.has_password(&name).map_err(str::to_owned);
     let planned = tokio::task::spawn_blocking(move || {
@@ -127,18 +137,43 @@ async fn plan(task: Task, known: &KnownUsers, common: Arc<Common>) -> Planned {
             quotas: quotas.as_ref(),
             has_password: has_password.as_ref().copied().map_err(String::as_str),
         };
-        let Common { controller, clients_ca, settings, now } = &*common;
-        plan_user(&user, observed, &Inputs { controller, clients_ca, settings, fresh: Fresh::RANDOM }, now())
+        let Common { controller, clients_ca, settings, now, .. } = &*common;
+        let plan =
+            plan_user(&user, observed, &Inputs { controller, clients_ca, settings, fresh: Fresh::RANDOM }, now());
+        (user, plan)
     });
-    Planned { namespace, name, plan: planned.await.expect("planning does not panic") }
+    planned.await.expect("planning does not panic")
 }
 
 /// Returns the changes that delete the rules, quotas and passwords of users without a KafkaUser.
 fn removals(
     known: &KnownUsers,
+    present: &BTreeSet<&str>,
     members: &BTreeSet<String>,
-    controller: &UserController,
+    Common { controller, tenant, .. }: &Common,
 ) -> BTreeMap<String, UserChange> {
-    let strays = known.names().into_iter().filter(|name| !members.contains(*name) && controller.forgets(name));
+    let is_stray = |login: &str| match (tenant, split(login)) {
+        // Only a tenant's own batch knows its KafkaUsers. A namespace that cannot be read has no batch.
+        (None, (Some(namespace), _)) => controller.tenants.get(namespace).is_none(),
+        (_, (_, name)) => !members.contains(name),
+    };
+    let strays = present.iter().copied().filter(|name| is_stray(name) && controller.forgets(name));
     strays.filter_map(|name| Some((name.to_owned(), known.removal(name, controller)?))).take(REMOVALS_MAX).collect()
+}
+
+/// Returns the changes that take from the users of all tenants whatever their grants no longer allow.
+fn confinements(
+    known: &KnownUsers,
+    present: &BTreeSet<&str>,
+    controller: &UserController,
+) -> Vec<(String, UserChange)> {
+    let confine = |name: &str| {
+        let grant = controller.tenants.get(split(name).0?).filter(|_| controller.forgets(name))?;
+        let change = tenant::confine(grant, known.rules(name), known.quotas(name));
+        (change != UserChange::default()).then(|| {
+            tracing::info!(target: "ottla_operator::user", user = name, "confine a user to its grant");
+            (name.to_owned(), change)
+        })
+    };
+    present.iter().copied().filter_map(confine).collect()
 }

@@ -387,6 +387,7 @@ static SCHEMAS: LazyLock<[Schema; Kind::ALL.len()]> = LazyLock::new(|| {
     let mut kinds = notation::parse(&[
         include_str!("../schema/shapes.schema"),
         include_str!("../schema/listeners.schema"),
+        include_str!("../schema/tenant.schema"),
         include_str!("../schema/kafka.schema"),
         include_str!("../schema/node_pool.schema"),
         include_str!("../schema/topic.schema"),

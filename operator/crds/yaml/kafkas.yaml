@@ -3337,6 +3337,27 @@ spec:
                 items:
                   type: string
                 type: array
+              tenants:
+                description: |
+                  other namespaces that may keep topics and users in this cluster
+
+                  Fields of each element of a list:
+                    namespace <string> -required-: the namespace whose KafkaTopics and KafkaUsers may name this cluster
+                    prefix <string>: the start of its topics, groups and transactional ids; the namespace and a dot by default
+                    maxPartitions <integer>: the most partitions of all its topics; 1000 by default
+                    maxStorage <any>: the most that all replicas of its topics may be configured to retain, such as 100Gi
+                    maxUsers <integer>: the most users; 100 by default
+                    quotas <Object>: the default and the maximum for each of its users
+                      producerByteRate <integer>: bytes per second that a user may write to each broker
+                      consumerByteRate <integer>: bytes per second that a user may read from each broker
+                      requestPercentage <integer>: share of one thread's time on each broker
+                      controllerMutationRate <number>: partitions created or deleted per second
+                    topicConfig <[]Object>: further topic settings that it may use, or other bounds for the usual ones
+                      name <string> -required-: the key
+                      min <number>: the least value
+                      max <number>: the greatest value
+                    allowTopicAdmin <boolean>: lets its clients create and alter topics, which no cap restricts; false by default
+                x-kubernetes-preserve-unknown-fields: true
               topicOperator:
                 description: the oldest form of entityOperator.topicOperator
                 properties:
@@ -6571,6 +6592,8 @@ spec:
                 items:
                   type: string
                 type: array
+              tenants:
+                x-kubernetes-preserve-unknown-fields: true
               topicOperator:
                 properties:
                   affinity:
@@ -9737,6 +9760,8 @@ spec:
                 items:
                   type: string
                 type: array
+              tenants:
+                x-kubernetes-preserve-unknown-fields: true
               topicOperator:
                 properties:
                   affinity:
@@ -12903,6 +12928,8 @@ spec:
                 items:
                   type: string
                 type: array
+              tenants:
+                x-kubernetes-preserve-unknown-fields: true
               topicOperator:
                 properties:
                   affinity:

@@ -10,6 +10,7 @@ use ottla_client::ClientError;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka, KafkaTopic};
 use ottla_model::names;
+use ottla_model::tenancy::{cluster_of, home_of};
 use ottla_plan::Access;
 use ottla_plan::model::TopicController;
 use ottla_plan::topics::{topic_name, topic_unserved};
@@ -39,8 +40,11 @@ struct Schedule {
     is_behind: bool,
 }
 
+/// The namespace of a KafkaTopic, its cluster and its topic.
+type Claim<'a> = (&'a str, Option<(&'a str, &'a str)>, &'a str);
+
 /// The KafkaTopics by the topic that they claim.
-pub(crate) struct Claims<'a>(BTreeMap<(&'a str, Option<&'a str>, &'a str), Vec<&'a KafkaTopic>>);
+pub(crate) struct Claims<'a>(BTreeMap<Claim<'a>, Vec<&'a KafkaTopic>>);
 
 impl Topics {
     /// Makes all topics due in the next pass. It must be called when the manifests change.
@@ -69,8 +73,7 @@ impl Topics {
         }
         let due = (0..topics.len()).filter(|place| {
             let topic = &topics[*place];
-            let is_own =
-                topic.namespace() == controller.namespace && topic.label(names::CLUSTER) == Some(&cluster.name);
+            let is_own = cluster_of(topic) == Some((&controller.namespace, &cluster.name));
             is_own && schedule.due.get(place).is_none_or(|due| *due <= began)
         });
         let due: Vec<usize> = due.collect();
@@ -88,12 +91,12 @@ impl Topics {
             }
         }
         let interval = Duration::from_millis(u64::try_from(controller.interval_ms).unwrap_or(u64::MAX));
-        let places: BTreeMap<String, usize> =
-            due.iter().map(|place| (topics[*place].name().to_owned(), *place)).collect();
+        let key = |topic: &KafkaTopic| (topic.namespace().to_owned(), topic.name().to_owned());
+        let places: BTreeMap<_, usize> = due.iter().map(|place| (key(&topics[*place]), *place)).collect();
         let (ended, mut has_changed) = (Instant::now(), false);
         schedule.due.extend(due.iter().map(|place| (*place, ended + RETRY)));
         for Verdict { resource, status, next, .. } in verdicts {
-            let place = places[resource.name()];
+            let place = places[&key(&resource)];
             schedule.due.insert(place, ended + next.unwrap_or(Some(RETRY)).unwrap_or(interval).min(interval));
             if let Some(status) = status.filter(|status| *status != topics[place].status) {
                 has_changed = true;
@@ -116,7 +119,7 @@ impl<'a> Claims<'a> {
 
     /// Returns the other resources that claim the topic of this one.
     pub(crate) fn rivals<'s>(&'s self, topic: &'s KafkaTopic) -> impl Iterator<Item = &'s KafkaTopic> {
-        let claims: &BTreeMap<(&str, Option<&str>, &str), Vec<&KafkaTopic>> = &self.0;
+        let claims: &BTreeMap<Claim<'_>, Vec<&KafkaTopic>> = &self.0;
         claims.get(&claim(topic)).into_iter().flatten().copied().filter(move |other| other.name() != topic.name())
     }
 
@@ -125,8 +128,8 @@ impl<'a> Claims<'a> {
     }
 }
 
-fn claim(topic: &KafkaTopic) -> (&str, Option<&str>, &str) {
-    (topic.namespace(), topic.label(names::CLUSTER), topic_name(topic))
+fn claim(topic: &KafkaTopic) -> Claim<'_> {
+    (topic.namespace(), cluster_of(topic), topic_name(topic))
 }
 
 async fn work(
@@ -138,7 +141,7 @@ async fn work(
 ) -> Result<(), ClientError> {
     let mut open = Vec::new();
     for task in tasks {
-        match task.early_verdict(now()) {
+        match task.early_verdict(controller, now()) {
             Some(verdict) => verdicts.push(verdict),
             None => open.push(task),
         }
@@ -147,7 +150,7 @@ async fn work(
         return Ok(());
     }
     let mut admin = ottla_administration::connect(access).await?;
-    reconcile(&mut admin, Some(cluster), controller, &mut open, verdicts, now).await
+    reconcile(&mut admin, &mut None, Some(cluster), controller, &mut open, verdicts, now).await
 }
 
 /// Writes the reason into the status of each KafkaTopic that no cluster serves.
@@ -170,11 +173,11 @@ pub(crate) fn why_unserved<K: Marker>(
     let Some(cluster) = resource.label(names::CLUSTER) else {
         return Some(format!("the label {} is missing: it must name a Kafka resource", names::CLUSTER));
     };
-    let is_named = |kafka: &&Kafka| kafka.name() == cluster && kafka.namespace() == resource.namespace();
+    let is_named = |kafka: &&Kafka| kafka.name() == cluster && kafka.namespace() == home_of(resource);
     let Some(kafka) = kafkas.iter().find(is_named) else {
         return Some(format!(
             "there is no Kafka {cluster} in the namespace {} of these files: add it, or correct the label {}",
-            resource.namespace(),
+            home_of(resource),
             names::CLUSTER
         ));
     };

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use ottla_administration::users::{self, Common, Reconciled, Task};
+use ottla_administration::users::{self, Common, Task};
 use ottla_client::ClientError;
 use ottla_crds::{Kafka, KafkaUser, Kind};
-use ottla_model::{ObjectKind, names};
+use ottla_model::ObjectKind;
+use ottla_model::tenancy::{cluster_of, tenant_of};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{ClientsCa, UserPlan, secrets, user_failed, user_unserved};
 use ottla_plan::{Access, Settings};
@@ -63,26 +64,14 @@ impl Users {
         if let Some(rest) = unchanged.and_then(|due| due.at.checked_duration_since(Instant::now())) {
             return Ok(rest);
         }
-        let is_of = |user: &&mut KafkaUser| {
-            user.namespace() == controller.namespace && user.label(names::CLUSTER) == Some(kafka.name())
-        };
+        let is_of = |user: &&mut KafkaUser| cluster_of(user) == Some((&controller.namespace, kafka.name()));
         let mut own: Vec<&mut KafkaUser> = users.iter_mut().filter(is_of).collect();
         let mut next = Duration::from_millis(u64::try_from(controller.interval_ms).unwrap_or(u64::MAX));
-        let worked = work(kafka, access, controller, &own, state).await;
+        let worked = work(kafka, access, controller, &mut own, state).await;
         let is_behind = worked.is_err() && !own.is_empty();
         match worked {
-            Ok(Reconciled { mut verdicts, has_more_removals, .. }) => {
-                if has_more_removals
-                    || verdicts.values().any(|verdict| verdict.as_ref().map_or(true, |plan| plan.is_waiting))
-                {
-                    next = next.min(RETRY);
-                }
-                for user in &mut own {
-                    if let Some(verdict) = verdicts.remove(user.name()) {
-                        settle(user, verdict, state);
-                    }
-                }
-            }
+            Ok(true) => {}
+            Ok(false) => next = next.min(RETRY),
             Err(error) => {
                 tracing::debug!("users of {} have to wait: {error}", kafka.name());
                 next = RETRY;
@@ -99,32 +88,49 @@ impl Users {
     }
 }
 
-/// Reconciles the brokers with the users of a cluster, whose Secrets are in the state.
+/// Reconciles the brokers with the users of a cluster, whose Secrets are in the state. Returns whether all have settled.
 async fn work(
     kafka: &Kafka,
     access: &Access,
     controller: &UserController,
-    own: &[&mut KafkaUser],
-    state: &State,
-) -> Result<Reconciled, ClientError> {
+    own: &mut [&mut KafkaUser],
+    state: &mut State,
+) -> Result<bool, ClientError> {
     let mut admin = ottla_administration::connect(access).await?;
     let ca =
         ClientsCa::secrets(kafka.name()).map(|name| state.object(kafka.namespace(), &ObjectKind::Secret.named(name)));
-    let clients_ca = ClientsCa::read(kafka.name(), &ca, controller);
-    let common = Common { controller: controller.clone(), clients_ca, settings: Settings::default(), now };
-    let tasks = own.iter().map(|user| {
-        let (secret, source) = secrets(user, controller);
-        let secrets = [Some(secret), source].map(|key| state.object(user.namespace(), &key?));
-        Task { user: KafkaUser::clone(user), secrets }
-    });
-    let members = || own.iter().map(|user| user.name().to_owned()).collect();
+    // A namespace without users needs a batch too, which removes its last one.
+    let tenants = controller.tenants.namespaces().map(|tenant| Some(tenant.to_owned()));
+    let mut batches: BTreeMap<_, Vec<&mut KafkaUser>> = tenants.chain([None]).map(|key| (key, Vec::new())).collect();
+    for user in own {
+        batches.entry(tenant_of(user).map(str::to_owned)).or_default().push(user);
+    }
     let on_removal = |name: &str| {
         tracing::info!(
             "user {name} of {} is not in the manifests; deleting its ACLs, quotas and password",
             kafka.name()
         );
     };
-    users::reconcile(&mut admin, &mut None, common, tasks, members, on_removal).await
+    let (mut known, mut is_settled) = (None, true);
+    for (tenant, batch) in batches {
+        let clients_ca = ClientsCa::read(kafka.name(), &ca, controller);
+        let common = Common { controller: controller.clone(), tenant, clients_ca, settings: Settings::default(), now };
+        let tasks = batch.iter().map(|user| {
+            let (secret, source) = secrets(user, controller);
+            let secrets = [Some(secret), source].map(|key| state.object(user.namespace(), &key?));
+            Task { user: KafkaUser::clone(user), secrets }
+        });
+        let members = || batch.iter().map(|user| user.name().to_owned()).collect();
+        let mut done = users::reconcile(&mut admin, &mut known, common, tasks, members, on_removal).await?;
+        is_settled &= !done.has_more_removals;
+        for user in batch {
+            if let Some(verdict) = done.verdicts.remove(user.name()) {
+                is_settled &= verdict.as_ref().is_ok_and(|plan| !plan.is_waiting);
+                settle(user, verdict, state);
+            }
+        }
+    }
+    Ok(is_settled)
 }
 
 /// Stores the Secret and the status of a reconciled user.

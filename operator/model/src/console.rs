@@ -25,6 +25,9 @@ pub struct Publication {
     pub topics_namespace: Option<String>,
     /// The namespace whose KafkaUsers are served.
     pub users_namespace: Option<String>,
+    /// The prefix of each tenant, by its namespace.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub tenants: BTreeMap<String, String>,
     /// True if brokers refuse whatever nobody has allowed.
     pub is_guarded: bool,
 }

@@ -14,6 +14,8 @@ pub enum Reason {
     NotSupported,
     /// A referenced resource does not exist, is not ready, or may not be used.
     MissingResource,
+    /// A tenant asks for more than the owner of the cluster has granted.
+    NotGranted,
     /// An object with a name that the operator needs belongs to someone else.
     ForeignObject,
     /// A field of the resource has no effect.
@@ -83,6 +85,7 @@ impl Reason {
             Reason::InvalidResource => "InvalidResourceException",
             Reason::NotSupported => "NotSupported",
             Reason::MissingResource => "MissingKubernetesResource",
+            Reason::NotGranted => "NotGranted",
             Reason::ForeignObject => "ForeignObject",
             Reason::UnsupportedFields => "UnsupportedFields",
             Reason::UnknownFields => "UnknownFields",

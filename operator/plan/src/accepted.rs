@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use ottla_crds::{Kafka, KafkaNodePool};
 use ottla_model::finding::Findings;
 use ottla_model::names::{self, Keys};
+use ottla_model::tenancy::TENANTS;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -21,8 +22,8 @@ use crate::{upkeep, validate};
 pub(crate) const ENTRY: &str = "accepted.json";
 /// A larger record is not kept: a Secret holds 1 MiB, and the certificates have to fit.
 const BYTES_MAX: usize = 512 * 1024;
-/// The annotations that certificates depend on.
-const ANNOTATIONS: [&str; 3] = [names::KEY_ALGORITHM, names::ADOPT_CLAIMS, names::CONSOLE];
+/// The annotations that certificates, topics and users depend on.
+const ANNOTATIONS: [&str; 4] = [names::KEY_ALGORITHM, names::ADOPT_CLAIMS, names::CONSOLE, TENANTS];
 /// The annotations whose present values apply. A user must be able to turn healing off without correcting the spec first.
 const PRESENT: [&str; 3] = [upkeep::HEALING, upkeep::HEALING_GRACES, settling::SECONDS];
 

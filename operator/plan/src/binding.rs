@@ -11,6 +11,7 @@ use ottla_crds::{CustomResource, GROUP, Kafka, KafkaAccess, KafkaUser, Kind};
 use ottla_model::condition::{self, Trouble};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
+use ottla_model::tenancy::{home_of, tenant_of};
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_vocabulary::Timestamp;
@@ -20,6 +21,7 @@ pub use self::listener::ClientListener;
 use crate::difference::is_up_to_date;
 use crate::model::Metadata;
 use crate::plan::Action;
+use crate::tenancy::Tenants;
 use crate::validate;
 
 /// The validated spec of a KafkaAccess.
@@ -55,6 +57,8 @@ pub struct Reference {
 pub struct ObservedBinding {
     /// The cluster.
     pub kafka: Option<Kafka>,
+    /// Its grants in force, if the shell knows them. They differ from its spec while it is paused or refused.
+    pub tenants: Option<Tenants>,
     /// The user.
     pub user: Option<KafkaUser>,
     /// The Secret that [`Binding::credentials`] names.
@@ -130,6 +134,13 @@ impl Binding {
             |secret: &Object| Action::Delete { key: secret.key.clone(), uid: Meta::of(&secret.body).uid().to_owned() };
         let (kafka, user) = match self.sources(observed) {
             Ok(sources) => sources,
+            // The grants in force are unknown, and a slip of the owner must not disconnect all tenants.
+            Err(finding)
+                if observed.tenants.is_none()
+                    && observed.kafka.as_ref().is_some_and(|it| !self.may_use(it) && Tenants::of(it).is_none()) =>
+            {
+                return BindingPlan { actions: Vec::new(), status: failed(finding) };
+            }
             Err(finding) => {
                 // Strimzi requires no consent. Its Secrets are kept, so that a migration does not disconnect
                 // applications.
@@ -208,7 +219,11 @@ impl Binding {
 
     /// Returns the cluster and the user, if both exist and may be used.
     fn sources<'a>(&self, observed: &'a ObservedBinding) -> Result<(&'a Kafka, Option<&'a KafkaUser>), Finding> {
-        let kafka = observed.kafka.as_ref().filter(|kafka| self.may_use(kafka));
+        let grants = |tenants: &Tenants| tenants.get(&self.namespace).is_some();
+        let is_tenant = |kafka: &Kafka| {
+            observed.tenants.as_ref().is_some_and(grants) || Tenants::of(kafka).as_ref().is_some_and(grants)
+        };
+        let kafka = observed.kafka.as_ref().filter(|kafka| self.may_use(kafka) || is_tenant(kafka));
         let kafka = kafka.ok_or_else(|| self.unavailable("spec.kafka", &self.kafka))?;
         let user = observed.user.as_ref().filter(|user| self.may_use(user));
         if let Some((user, credentials)) = user.zip(observed.credentials.as_ref()) {
@@ -250,7 +265,8 @@ impl Binding {
         let Some(user) = user else { return Ok(entries) };
         let named = format!("spec.user: KafkaUser {}/{}", user.namespace(), user.name());
         let watched = &kafka.spec["entityOperator"]["userOperator"]["watchedNamespace"];
-        let is_watched = user.namespace() == kafka.namespace() || watched == user.namespace();
+        let is_watched =
+            home_of(user) == kafka.namespace() || (tenant_of(user).is_none() && watched == user.namespace());
         if !is_watched || user.label(names::CLUSTER) != Some(kafka.name()) {
             return Err(invalid(format!(
                 "{named} is not a user of {cluster}; check its namespace and its label {}",

@@ -16,6 +16,7 @@
 //! - [`upkeep`] and [`cruise_control`] hold the facts and the settings for the balancer.
 //! - [`recovery`] brings a deleted cluster back from its volumes.
 //! - [`topics`], [`users`] and [`binding`] plan for one KafkaTopic, KafkaUser and KafkaAccess.
+//! - [`tenancy`] holds the grants that confine those of other namespaces.
 //!
 //! ```
 //! use ottla_plan::{Settings, World, plan_kafka};
@@ -58,6 +59,7 @@ pub mod settings;
 pub mod status;
 pub mod surroundings;
 mod suspended;
+pub mod tenancy;
 pub mod topics;
 pub mod upkeep;
 pub mod users;

@@ -33,6 +33,7 @@ pub use listener::{Advertised, Authentication, Listener, OwnCertificate};
 
 use crate::platform::Platform;
 use crate::settings::KeyPattern;
+use crate::tenancy::Tenants;
 
 /// The cluster that the resources ask for. No rule changes it.
 #[derive(Debug)]
@@ -358,6 +359,8 @@ pub struct TopicController {
     pub restored: Keys,
     /// The settings of existing topics that KafkaTopics may change, or `None` for all.
     pub alterable: Option<BTreeSet<String>>,
+    /// The other namespaces that it serves.
+    pub tenants: Tenants,
 }
 
 /// The user controller of a cluster, with the cluster settings that it needs.
@@ -367,6 +370,10 @@ pub struct UserController {
     pub namespace: String,
     /// The interval at which it checks every user, even if nothing has changed.
     pub interval_ms: i64,
+    /// The other namespaces that it serves.
+    pub tenants: Tenants,
+    /// Whether their users wait, because some broker has not restarted with the authorizer yet.
+    pub tenants_wait: bool,
     /// The prefix of the names of users' Secrets.
     pub secret_prefix: String,
     /// The length of new passwords, if the cluster asks for one.

@@ -12,7 +12,7 @@ pub type Quotas = BTreeMap<String, f64>;
 pub type QuotaChanges = BTreeMap<String, Option<f64>>;
 
 /// Strimzi's fields, with Kafka's keys.
-const KEYS: [(&str, &str); 4] = [
+pub(crate) const KEYS: [(&str, &str); 4] = [
     ("producerByteRate", "producer_byte_rate"),
     ("consumerByteRate", "consumer_byte_rate"),
     ("requestPercentage", "request_percentage"),

@@ -15,6 +15,8 @@
 
 mod alterable;
 pub mod replicas;
+pub mod tenant;
+pub mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -24,6 +26,7 @@ use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Fault, KafkaTopic, Kind, Path};
 use ottla_model::document::setting_text;
 use ottla_model::finding::Reason;
+use ottla_model::tenancy::cluster_of;
 use ottla_model::{condition, names};
 use ottla_vocabulary::{Timestamp, TopicName, Uuid};
 use serde_json::{Value, json};
@@ -205,7 +208,7 @@ pub fn topic_unserved(resource: &KafkaTopic, message: &str, now: Timestamp) -> V
 pub fn deletes_topic(last: &KafkaTopic, others: &[KafkaTopic]) -> bool {
     let inherits = |other: &KafkaTopic| {
         // A replacement with another cluster label keeps the topic, as changing the label in place does.
-        let is_related = other.label(names::CLUSTER) == last.label(names::CLUSTER) || other.name() == last.name();
+        let is_related = cluster_of(other) == cluster_of(last) || other.name() == last.name();
         is_related && topic_name(other) == topic_name(last) && other.metadata.deletion_timestamp.is_none()
     };
     // Deleting an internal topic would reset all groups or transactions.
@@ -251,8 +254,7 @@ fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Value>, Option<
     } else if !odd.is_empty() {
         Some(("InvalidResourceException", odd.join("; ")))
     } else if let Err(error) = TopicName::new(topic_name(resource)) {
-        let place = if resource.spec["topicName"].is_string() { "spec.topicName" } else { "metadata.name" };
-        Some(("InvalidResourceException", format!("{place} cannot name a topic: {error}")))
+        Some(("InvalidResourceException", format!("{} cannot name a topic: {error}", name_field(resource))))
     } else if let Some(before) = changed_name(resource) {
         let message =
             format!("spec.topicName was {before} and is {}: changing it is not supported", topic_name(resource));
@@ -264,6 +266,11 @@ fn check(resource: &KafkaTopic, siblings: &[KafkaTopic]) -> (Vec<Value>, Option<
         })
     };
     (warnings, refusal)
+}
+
+/// Returns the field that names the topic, for messages.
+fn name_field(resource: &KafkaTopic) -> &'static str {
+    if resource.spec["topicName"].is_string() { "spec.topicName" } else { "metadata.name" }
 }
 
 fn joined<T: ToString>(problems: &[T]) -> String {
@@ -329,7 +336,7 @@ fn claims_same(resource: &KafkaTopic, other: &KafkaTopic) -> bool {
     !is_self
         && is_managed(other)
         && changed_name(other).is_none()
-        && other.label(names::CLUSTER) == resource.label(names::CLUSTER)
+        && cluster_of(other) == cluster_of(resource)
         && topic_name(other) == topic_name(resource)
 }
 

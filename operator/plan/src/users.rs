@@ -11,12 +11,14 @@ mod asked;
 mod borrowed;
 mod clients_ca;
 mod secret;
+pub mod tenant;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::Rule;
 use ottla_crds::{KafkaUser, Kind};
 use ottla_model::finding::{Finding, Findings, Reason, Subject};
+use ottla_model::tenancy::{cluster_of, login_of, tenant_of};
 use ottla_model::view::{Meta, Status};
 use ottla_model::{Object, ObjectKey, ObjectKind, condition, names};
 use ottla_pki::{CryptoError, PrivateKey, random_password};
@@ -32,6 +34,7 @@ use crate::plan::Action;
 use crate::quotas::{self, QuotaChanges, Quotas};
 use crate::rules::certificates;
 use crate::settings::Settings;
+use crate::tenancy::why_ungranted;
 use crate::validate;
 
 /// The inputs that all users of a cluster share.
@@ -123,7 +126,9 @@ pub struct UserPlan {
 
 /// Returns the Secrets to read for a user: its own, and the one with a user-provided password, if any.
 pub fn secrets(resource: &KafkaUser, controller: &UserController) -> (ObjectKey, Option<ObjectKey>) {
-    let own = ObjectKind::Secret.named(format!("{}{}", controller.secret_prefix, resource.name()));
+    // With a prefix, the cluster's owner could choose which of a tenant's Secrets lends its password.
+    let prefix = if tenant_of(resource).is_some() { "" } else { &controller.secret_prefix };
+    let own = ObjectKind::Secret.named(format!("{prefix}{}", resource.name()));
     let source = &resource.spec["authentication"]["password"]["valueFrom"]["secretKeyRef"]["name"];
     (own, source.as_str().filter(|name| names::is_valid(name)).map(|name| ObjectKind::Secret.named(name)))
 }
@@ -145,8 +150,13 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
         let paused = vec![condition::paused()];
         return UserPlan { status: Some(condition::with_conditions(resource, paused, now)), ..UserPlan::default() };
     }
+    if let Some(tenant) = tenant_of(resource).filter(|tenant| around.controller.tenants.get(tenant).is_none()) {
+        let why = why_ungranted(tenant, cluster_of(resource).unwrap_or_default());
+        return UserPlan { status: Some(user_unserved(resource, &why, now)), ..UserPlan::default() };
+    }
     let mut findings = Findings::default();
     validate::check_schema(resource, Kind::KafkaUser, &Subject::User, &mut findings);
+    tenant::check_size(resource, &mut findings);
     if !findings.refusals.is_empty() {
         return refused(resource, &findings, now);
     }
@@ -246,9 +256,11 @@ fn rules(
         }
         return Ok(Default::default());
     }
-    match observed.rules {
+    // A tenant gets no credentials while they would open everything.
+    let is_tenant = tenant_of(resource).is_some();
+    match observed.rules.filter(|_| !(is_tenant && around.controller.tenants_wait)) {
         Some(present) => Ok((&asked.rules - present, present - &asked.rules)),
-        None if asked.rules.is_empty() => Ok(Default::default()),
+        None if asked.rules.is_empty() && !is_tenant => Ok(Default::default()),
         None => {
             let message =
                 "the brokers check no rights yet: they begin to when all have restarted with spec.kafka.authorization";
@@ -278,13 +290,13 @@ fn credentials(
     let unusable = |why| refusal(Reason::CertificateAuthority, why);
     let contents = match &asked.authentication {
         Authentication::Certificate(term) => {
-            Some(secret::with_certificate(resource.name(), *term, &stored, around, now).map_err(unusable)?)
+            Some(secret::with_certificate(&login_of(resource), *term, &stored, around, now).map_err(unusable)?)
         }
         Authentication::Password(source) => {
             let named = source.as_ref().map(|source| (source, observed.own_password));
             let source = named.or_else(|| lent.as_ref().map(|source| (source, observed.secret)));
             let own = source.map(|(source, secret)| own_password(source, secret, findings)).transpose()?;
-            Some(secret::with_password(resource.name(), own, &stored, around).map_err(unusable)?)
+            Some(secret::with_password(&login_of(resource), own, &stored, around).map_err(unusable)?)
         }
         Authentication::ForeignCertificate | Authentication::Other => None,
     };
@@ -296,9 +308,15 @@ fn credentials(
     };
     let is_borrowed = lent.is_some() && stored.data.get(secret::PASSWORD) == contents.data.get(secret::PASSWORD);
     if !is_own && !is_borrowed && present.is_some_and(|secret| !borrowed::is_placeholder(secret)) {
+        let otherwise = match tenant_of(resource) {
+            Some(_) => "give the KafkaUser another name",
+            None => {
+                "have the names of users' Secrets begin with something else, by \
+                 spec.entityOperator.userOperator.secretPrefix of the Kafka resource"
+            }
+        };
         let message = format!(
-            "{key} exists and was not made for this KafkaUser, and its entries would be lost: delete it, or have the names of users' \
-             Secrets begin with something else, by spec.entityOperator.userOperator.secretPrefix of the Kafka resource"
+            "{key} exists and was not made for this KafkaUser, and its entries would be lost: delete it, or {otherwise}"
         );
         return Err(refusal(Reason::ForeignObject, message));
     }
@@ -341,7 +359,9 @@ fn password_change(
     let is_of_cluster = |present: &Value| {
         Meta::of(present).annotation(names::APPLIED).is_some()
             && (restored.is_none() || Meta::of(present).annotation(names::PASSWORD_SENT_TO) == restored)
-            && Meta::of(present).label(names::CLUSTER) == Meta::of(&wanted.body).label(names::CLUSTER)
+            && [names::CLUSTER, names::CLUSTER_NAMESPACE]
+                .iter()
+                .all(|key| Meta::of(present).label(key) == Meta::of(&wanted.body).label(key))
     };
     // Others may have added entries.
     let is_stored = contents.data.iter().all(|(entry, value)| stored.get(entry) == Some(value));

@@ -53,6 +53,7 @@ use crate::image::Image;
 use crate::model::{Draft, Listener, Spec, TopicController};
 use crate::rules::{founding, metadata_version, ownership};
 use crate::settings::{Settings, WATCHED_NAMESPACES};
+use crate::tenancy::{self, Tenants};
 use crate::world::World;
 
 /// The default reconciliation interval for topics and users, as in Strimzi.
@@ -87,6 +88,7 @@ pub(crate) fn validate(
         crate::adoption::keep_user(&mut spec.draft.pools, world, settings);
         providers::declare(&mut spec.draft, &mut findings);
         spec.console = crate::rules::console::read(kafka, spec, settings, &mut findings);
+        tenancy::inspect(kafka, &document.place(), settings, &mut findings);
         annotations::warn(kafka, pools, world, &mut findings);
         unread::report(&document, &Subject::Kafka, &mut findings);
         if !settings.network_policies {
@@ -151,6 +153,7 @@ fn is_about_access(kind: Kind, path: &Path, nearest: Option<&str>) -> bool {
             let container = field(&["spec", "entityOperator", "template", "userOperatorContainer"]);
             let is_of_variables = container.contains(path) && matches!(nearest, Some("env" | "name" | "value"));
             is_of_variables
+                || field(&["spec", "tenants"]).contains(path)
                 || part.field("listeners").contains(path)
                 || (part.contains(path) && nearest == Some("authorization"))
         }
@@ -371,7 +374,8 @@ pub(crate) fn topics(
     let mut variables = entity_variables::Variables::of(spec, "topicOperatorContainer");
     let alterable = variables.alterable_settings(findings);
     variables.warn_of_rest(findings);
-    Some(TopicController { namespace, interval_ms: interval_ms(&section), restored: Keys::new(), alterable })
+    let tenants = Tenants::of(kafka).unwrap_or_default();
+    Some(TopicController { namespace, interval_ms: interval_ms(&section), restored: Keys::new(), alterable, tenants })
 }
 
 /// Returns the namespace whose topics or users a controller serves.

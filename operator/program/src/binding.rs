@@ -109,6 +109,7 @@ impl Bindings {
         let client = &self.context.client;
         let mut observed =
             ObservedBinding { kafka: self.read(access, &binding.kafka).await?, ..ObservedBinding::default() };
+        observed.tenants = self.context.clusters.tenants(&binding.kafka.namespace, &binding.kafka.name);
         if let Some(user) = &binding.user {
             observed.user = self.read(access, user).await?;
             if let Some(key) = observed.user.as_ref().and_then(|user| binding.credentials(user)) {

@@ -7,11 +7,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
 
+use ottla_model::tenancy::{qualify, split};
 use ottla_plan::Access;
 use ottla_plan::model::{TopicController, UserController};
 use ottla_plan::rules::logging::OperatorLevels;
+use ottla_plan::tenancy::Tenants;
 use tokio::sync::watch;
+
+use crate::session::Sessions;
 
 /// A cluster as the topic and user controllers see it.
 #[derive(Debug)]
@@ -28,6 +33,11 @@ pub(crate) struct Link {
     pub(crate) is_dormant: bool,
     /// Whether the cluster has settled.
     pub(crate) is_ready: AtomicBool,
+    /// The connections to its brokers.
+    pub(crate) sessions: Arc<Sessions>,
+    /// When this link was made.
+    pub(crate) since: Instant,
+    is_replaced: AtomicBool,
     /// The namespace of the Kafka resource.
     home: String,
 }
@@ -42,6 +52,9 @@ impl Link {
             log_levels: OperatorLevels::default(),
             is_dormant: false,
             is_ready: is_ready.into(),
+            sessions: Arc::default(),
+            since: Instant::now(),
+            is_replaced: false.into(),
             home: String::new(),
         }
     }
@@ -59,6 +72,16 @@ impl Link {
     /// Returns the namespace of the Kafka resource.
     pub(crate) fn home(&self) -> &str {
         &self.home
+    }
+
+    /// Returns its grants. A cluster with tenants has both controllers.
+    pub(crate) fn tenants(&self) -> Tenants {
+        self.topics.as_ref().map(|topics| topics.tenants.clone()).unwrap_or_default()
+    }
+
+    /// Returns whether the cluster has a newer link, or is gone.
+    pub(crate) fn is_replaced(&self) -> bool {
+        self.is_replaced.load(Ordering::Relaxed)
     }
 
     /// Takes over the readiness of `later`, and returns whether topics and users can ignore the change. They must be
@@ -95,8 +118,13 @@ impl Part {
     }
 }
 
-/// A namespace and the name of a cluster.
+/// A namespace and the name of a cluster. For a tenant, that name is [qualified](qualify) by the cluster's namespace.
 pub(crate) type Key = (String, String);
+
+/// Returns the namespace of a key, if it is a tenant's.
+pub(crate) fn tenant_of(key: &Key) -> Option<&str> {
+    split(&key.1).0.map(|_| key.0.as_str())
+}
 
 /// All clusters that have been reconciled since the process started.
 pub(crate) struct Clusters {
@@ -117,6 +145,13 @@ impl Clusters {
         let key = (namespace.to_owned(), name.to_owned());
         let mut links = self.links();
         if !links.get(&key).is_some_and(|known| known.absorbs(&link)) {
+            if let Some(known) = links.get(&key) {
+                known.is_replaced.store(true, Ordering::Relaxed);
+                // Hibernation ends the connections.
+                if !link.is_dormant {
+                    link.sessions = Arc::clone(&known.sessions);
+                }
+            }
             links.insert(key, Arc::new(link));
             drop(links);
             self.changes.send_replace(());
@@ -126,7 +161,8 @@ impl Clusters {
     /// Removes a cluster.
     pub(crate) fn forget(&self, namespace: &str, name: &str) {
         let forgotten = self.links().remove(&(namespace.to_owned(), name.to_owned()));
-        if forgotten.is_some() {
+        if let Some(link) = forgotten {
+            link.is_replaced.store(true, Ordering::Relaxed);
             self.changes.send_replace(());
         }
     }
@@ -145,6 +181,11 @@ impl Clusters {
         found.map(Arc::clone)
     }
 
+    /// Returns the grants of a cluster that this operator runs.
+    pub(crate) fn tenants(&self, namespace: &str, name: &str) -> Option<Tenants> {
+        self.links().get(&(namespace.to_owned(), name.to_owned())).map(|link| link.tenants())
+    }
+
     /// Returns the namespace whose topics or users a cluster serves, if that is not its own.
     pub(crate) fn served_instead(&self, part: Part, namespace: &str, name: &str) -> Option<String> {
         let links = self.links();
@@ -153,14 +194,21 @@ impl Clusters {
     }
 
     /// Returns all clusters by name and by the namespace of their topics or users, including clusters that do not
-    /// manage them.
+    /// manage them, and once more for each tenant.
     pub(crate) fn by(&self, part: Part) -> BTreeMap<Key, Arc<Link>> {
         let homes_and_served = |((home, name), link): (&Key, &Arc<Link>)| {
             let served = part.served(link).map(|namespace| (namespace.to_owned(), name.clone()));
             [Some((home.clone(), name.clone())), served]
         };
         let keys: BTreeSet<Key> = self.links().iter().flat_map(homes_and_served).flatten().collect();
-        keys.into_iter().filter_map(|key| Some((key.clone(), self.of(part, &key.0, &key.1)?))).collect()
+        let mut all: BTreeMap<Key, Arc<Link>> =
+            keys.into_iter().filter_map(|key| Some((key.clone(), self.of(part, &key.0, &key.1)?))).collect();
+        for ((home, name), link) in self.links().iter() {
+            for tenant in link.tenants().namespaces() {
+                all.insert((tenant.to_owned(), qualify(Some(home), name)), Arc::clone(link));
+            }
+        }
+        all
     }
 
     /// Returns a stream that yields whenever a cluster has changed.

@@ -19,7 +19,7 @@ use ottla_crds::resource::{
 };
 use ottla_crds::shallow::Content;
 use ottla_crds::{CustomResource, Kind, WorkerResource};
-use ottla_model::names;
+use ottla_model::{names, tenancy};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
@@ -88,8 +88,10 @@ impl<K: Marker> From<Delivered> for CompactResource<K> {
             let (labels, annotations) = (metadata.labels.take(), metadata.annotations.take());
             let annotation = |key: &str| annotations.as_ref()?.get(key).map(String::as_str);
             let mut labels = labels.unwrap_or_default();
+            let (label, namespace) = (labels.remove(names::CLUSTER_NAMESPACE), metadata.namespace.as_deref());
+            let home = tenancy::foreign_home(K::KIND, namespace.unwrap_or_default(), label.as_deref());
             marks = Marks {
-                cluster: labels.remove(names::CLUSTER).map(String::into_boxed_str),
+                cluster: labels.remove(names::CLUSTER).map(|name| tenancy::qualify(home, &name).into()),
                 is_paused: names::is_true(annotation(names::PAUSE)),
                 is_unmanaged: names::is_false(annotation(names::MANAGED)),
             };
@@ -131,7 +133,7 @@ impl<K: Marker> CompactResource<K> {
         self.metadata.annotations.as_ref()?.get(key).map(String::as_str)
     }
 
-    /// Returns the cluster that a topic or a user belongs to.
+    /// Returns the cluster that a topic or a user belongs to, as in a [key](crate::clusters::Key).
     pub(crate) fn cluster(&self) -> Option<&str> {
         self.marks.cluster.as_deref()
     }
@@ -156,7 +158,9 @@ impl<K: Marker> CompactResource<K> {
         resource.metadata = self.metadata.clone();
         resource.status = parse(&self.status);
         if let Some(cluster) = &self.marks.cluster {
-            resource.metadata.labels.get_or_insert_default().insert(names::CLUSTER.to_owned(), cluster.to_string());
+            let ((home, name), labels) = (tenancy::split(cluster), resource.metadata.labels.get_or_insert_default());
+            labels.insert(names::CLUSTER.to_owned(), name.to_owned());
+            labels.extend(home.map(|home| (names::CLUSTER_NAMESPACE.to_owned(), home.to_owned())));
         }
         let marks = [(self.marks.is_paused, names::PAUSE, "true"), (self.marks.is_unmanaged, names::MANAGED, "false")];
         for (_, key, value) in marks.into_iter().filter(|(is_set, _, _)| *is_set) {

@@ -45,6 +45,7 @@ mod report;
 mod resources;
 mod run;
 mod servers;
+mod session;
 mod settings;
 mod topic;
 mod unserved;

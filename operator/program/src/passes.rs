@@ -1,9 +1,10 @@
-//! The event loop for KafkaTopics and KafkaUsers. Runs one pass at a time per cluster, and all clusters concurrently,
-//! so an unresponsive cluster delays only its own resources.
+//! The event loop for KafkaTopics and KafkaUsers. Runs one pass at a time per cluster and namespace, and all clusters
+//! concurrently, so an unresponsive cluster delays only its own resources.
 //!
 //! It feeds watch events and cluster changes into [`Members`], and hands the due batches to a [`Reconciler`].
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -14,13 +15,15 @@ use kube::runtime::{WatchStreamExt, watcher};
 use ottla_crds::Kind;
 use ottla_crds::resource::Marker;
 use ottla_watch::Growing;
+use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep_until};
 
-use crate::clusters::{Clusters, Key, Link};
+use crate::clusters::{Clusters, Key, Link, tenant_of};
 use crate::compact::CompactResource;
 use crate::context::Context;
 use crate::members::{Batch, Done, Members};
 use crate::metrics::Present;
+use crate::session::TENANT_PASSES_MAX;
 use crate::{kubernetes, wake};
 
 /// How long to sleep when nothing is due. Any event ends the sleep early.
@@ -83,6 +86,7 @@ pub(crate) async fn run<C: Reconciler>(
         links
     };
     lock(members).follow(&links(), Instant::now());
+    let turns = Turns { ungranted: Semaphore::new(TENANT_PASSES_MAX), is_stopping: false.into() };
     let mut passes = FuturesUnordered::new();
     loop {
         while let Some(batch) = { lock(members).take(Instant::now()) } {
@@ -92,7 +96,7 @@ pub(crate) async fn run<C: Reconciler>(
             let served = if batch.link.is_some() { batch.members.len() } else { 0 };
             let levels = batch.link.as_ref().map(|link| link.log_levels).unwrap_or_default();
             let level = if C::Kind::KIND == Kind::KafkaUser { levels.users } else { levels.topics };
-            let pass = reconciler.pass(batch).inspect(move |done| {
+            let pass = turns.pass(reconciler, batch).inspect(move |done| {
                 tracing::debug!(
                     kind = C::Kind::NAME,
                     namespace = done.key.0,
@@ -112,5 +116,28 @@ pub(crate) async fn run<C: Reconciler>(
             () = sleep_until(next.unwrap_or_else(|| Instant::now() + IDLE)) => {}
         }
     }
+    turns.is_stopping.store(true, Ordering::Relaxed);
     while passes.next().await.is_some() {}
+}
+
+/// Makes the passes of tenants take turns. A waiting one takes no memory but its batch.
+struct Turns {
+    /// Permits for the namespaces that have no grant. Each cluster has permits for its own tenants.
+    ungranted: Semaphore,
+    is_stopping: AtomicBool,
+}
+
+impl Turns {
+    async fn pass<C: Reconciler>(&self, reconciler: &C, batch: Batch<C::Kind, C::Memory>) -> Done<C::Kind, C::Memory> {
+        let link = batch.link.clone();
+        let permits = link.as_ref().map_or(&self.ungranted, |link| &link.sessions.turns);
+        let turn = if tenant_of(&batch.key).is_some() { permits.acquire().await.ok() } else { None };
+        // Hundreds of waiting tenants would delay the next leader, or the passes that follow the new link. Only this
+        // process knows the last state of `gone`.
+        let is_moot = self.is_stopping.load(Ordering::Relaxed) || link.as_ref().is_some_and(|link| link.is_replaced());
+        if turn.is_some() && is_moot && batch.gone.is_empty() {
+            return Done { key: batch.key, memory: batch.memory, next: Vec::new(), gone: Vec::new(), again: None };
+        }
+        Box::pin(reconciler.pass(batch)).await
+    }
 }

@@ -20,20 +20,23 @@ use ottla_administration::topics::{self, TopicResource};
 use ottla_client::{Admin, ClientError};
 use ottla_crds::resource::OfKafkaTopic;
 use ottla_crds::{KafkaTopic, Kind};
+use ottla_model::tenancy;
+use ottla_plan::model::TopicController;
 use ottla_plan::topics::{Control, topic_failed, topic_unserved};
 use ottla_vocabulary::TopicId;
 use serde_json::Value;
 
 use self::departure::Orphan;
-use self::origin::Origin;
+use self::origin::{Origin, Tenant};
 use self::record::Record;
-use crate::clusters::{Clusters, Key, Link, Part};
+use crate::clusters::{Clusters, Key, Link, Part, tenant_of};
 use crate::compact::CompactTopic;
-use crate::connection::{Connection, Unreachable};
+use crate::connection::Unreachable;
 use crate::context::{Context, WRITES_MAX, now};
 use crate::error::{Attempt, Error};
 use crate::members::{Batch, Done, GRACE, Member};
 use crate::passes::{self, Reconciler, Shared, lock};
+use crate::session::State;
 use crate::unserved::{Served, claimed, is_abandoned, served};
 use crate::{finalizer, report};
 
@@ -60,10 +63,9 @@ struct Topics {
 type Task = topics::Task<CompactTopic>;
 type Verdict = topics::Verdict<CompactTopic>;
 
-/// The per-cluster state that is kept between passes.
+/// The state of one cluster and namespace that is kept between passes.
 #[derive(Default)]
 struct Memory {
-    connection: Connection,
     record: Option<Record>,
     /// The cluster's link at the time when the record was read.
     link: Option<Arc<Link>>,
@@ -95,9 +97,13 @@ impl Reconciler for Topics {
         }
         let again = match &link {
             Some(link) => self.abandon(&key, link, &mut memory, &gone).await,
-            // The record is garbage-collected with its Kafka resource.
+            // The record is garbage-collected with its Kafka resource. That of a tenant ends with its grant.
             None => {
-                memory = Memory::default();
+                if let Some(record) = std::mem::take(&mut memory).record.filter(|_| tenant_of(&key).is_some())
+                    && let Err(error) = record.discard(&self.context).await
+                {
+                    tracing::warn!(namespace = key.0, cluster = key.1, %error, "the record of topics was not deleted");
+                }
                 // The cluster may return, and its record does not say which resources were unmanaged.
                 gone.retain(|last| !ottla_plan::topics::deletes_topic(&last.resource(), &[]));
                 let may_return = !gone.is_empty()
@@ -125,9 +131,9 @@ impl Topics {
         gone: Vec<Arc<CompactTopic>>,
     ) -> Gone {
         let (mut missed, later) = self.load(key, link, memory, &gone).await;
-        let mut open = Vec::new();
+        let (mut open, controller) = (Vec::new(), link.topics.clone().unwrap_or_default());
         for task in tasks {
-            match task.early_verdict(now()) {
+            match task.early_verdict(&controller, now()) {
                 Some(verdict) => verdicts.push(verdict),
                 None => open.push(task),
             }
@@ -192,13 +198,20 @@ impl Topics {
     /// Reads the record of a new or changed cluster. Returns the recorded resources that no longer exist, except those
     /// whose final state is already known: `gone`, and any others that are waiting to be handled.
     async fn load(&self, key: &Key, link: &Arc<Link>, memory: &mut Memory, gone: &[Arc<CompactTopic>]) -> Gone {
-        let is_outdated = memory.record.as_ref().is_some_and(Record::is_outdated);
+        let tenant = match Tenant::read(&self.context, key).await {
+            Ok(tenant) => tenant,
+            Err(error) => {
+                tracing::warn!(namespace = key.0, cluster = key.1, %error, "the namespace of a tenant cannot be read");
+                return (Vec::new(), Some(RETRY));
+            }
+        };
+        let is_outdated = memory.record.as_ref().is_some_and(|it| it.is_outdated() || it.origin().tenant != tenant);
         if !is_outdated && memory.link.as_ref().is_some_and(|known| Arc::ptr_eq(known, link)) {
             return Gone::default();
         }
-        let cluster = (link.home().to_owned(), key.1.clone());
+        let cluster = (link.home().to_owned(), tenancy::split(&key.1).1.to_owned());
         let read = async {
-            match Origin::read(&self.context, &cluster, &key.0).await? {
+            match Origin::read(&self.context, &cluster, &key.0, tenant).await? {
                 Some(origin) => Record::load(&self.context, cluster, origin).await.map(Some),
                 None => Ok(None),
             }
@@ -231,13 +244,13 @@ impl Topics {
         verdicts: &mut Vec<Verdict>,
         gone: &[Arc<CompactTopic>],
     ) -> Result<Gone, Unreachable> {
-        let Memory { connection, record, .. } = memory;
+        let State { connection, known, .. } = &mut *link.sessions.topics.lock(link).await?;
         let admin = connection.open(&link.access).await?;
-        let cluster = self.context.balancers.cluster(link.home(), &key.1);
+        let cluster = self.context.balancers.cluster(link.home(), tenancy::split(&key.1).1);
         let asked = async {
             let controller = link.topics.clone().unwrap_or_default();
-            topics::reconcile(admin, cluster.as_deref(), &controller, open, verdicts, now).await?;
-            match record {
+            topics::reconcile(admin, known, cluster.as_deref(), &controller, open, verdicts, now).await?;
+            match &mut memory.record {
                 _ if gone.is_empty() => Ok(Gone::default()),
                 Some(record) => self.delete(key, record, admin, gone).await,
                 None => Ok((gone.to_vec(), Some(GRACE))),
@@ -402,7 +415,7 @@ fn read(members: Vec<Member<OfKafkaTopic>>) -> (Vec<Task>, Vec<Verdict>) {
 fn judged(served: &Served, task: Task) -> Verdict {
     let topic = task.resource.resource();
     let status = served.why_not(&topic).map(|why| {
-        let wrong = task.early_verdict(now()).and_then(|verdict| verdict.status);
+        let wrong = task.early_verdict(&TopicController::default(), now()).and_then(|verdict| verdict.status);
         wrong.unwrap_or_else(|| topic_unserved(&topic, why, now()))
     });
     Verdict { resource: task.resource, control: Control::Keep, status, next: Ok(served.next()) }

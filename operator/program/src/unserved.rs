@@ -7,7 +7,8 @@ use kube::api::ListParams;
 use ottla_crds::CustomResource;
 use ottla_crds::resource::Marker;
 use ottla_model::condition::dated;
-use ottla_model::names;
+use ottla_model::{names, tenancy};
+use ottla_plan::tenancy::{Tenants, why_ungranted};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -64,6 +65,9 @@ pub(crate) async fn served(context: &Context, part: Part, key: &Key, link: Optio
         let why = format!("the label {} is missing: it must name a Kafka resource", names::CLUSTER);
         return nowhere(why, false);
     }
+    if let (Some(home), cluster) = tenancy::split(cluster) {
+        return served_as_tenant(context, namespace, home, cluster).await;
+    }
     if link.is_some() {
         let why = format!(
             "Kafka {namespace}/{cluster} does not manage {things}: add `{controller}: {{}}` to its spec.entityOperator"
@@ -81,6 +85,30 @@ pub(crate) async fn served(context: &Context, part: Part, key: &Key, link: Optio
         return Ok(Served::NotYet);
     }
     Ok(search(context, part, namespace, cluster).await?.served(namespace, cluster))
+}
+
+/// Like [`served`], for resources that name a cluster in the namespace `home`. The answer is the same for a missing
+/// cluster and a missing grant.
+async fn served_as_tenant(context: &Context, namespace: &str, home: &str, cluster: &str) -> Result<Served, Error> {
+    let nowhere = |is_certain| Served::Nowhere { why: why_ungranted(namespace, (home, cluster)), is_certain };
+    if let Some(tenants) = context.clusters.tenants(home, cluster) {
+        return Ok(if tenants.get(namespace).is_some() { Served::NotYet } else { nowhere(true) });
+    }
+    if context.since_start() < SETTLING {
+        return Ok(Served::NotYet);
+    }
+    let is_watched = match &context.settings.scope {
+        Scope::All => true,
+        Scope::Some(served) => served.iter().any(|one| one == home),
+    };
+    if !is_watched || !names::is_valid(home) || !names::is_valid(cluster) {
+        return Ok(nowhere(false));
+    }
+    let api = kubernetes::resources::<CompactKafka>(&context.client, Some(home));
+    let kafka = api.get_opt(cluster).await.attempt(|| format!("look for the Kafka {home}/{cluster}"))?;
+    // The cluster is not reconciled yet, or is another operator's. If it is refused, its earlier grants apply.
+    let may_grant = |kafka: CompactKafka| Tenants::of(&kafka.resource()).is_none_or(|all| all.get(namespace).is_some());
+    Ok(if kafka.is_some_and(may_grant) { Served::Elsewhere } else { nowhere(true) })
 }
 
 /// Returns whether the finalizer of a deleted resource that no cluster serves may be removed. A standalone operator of

@@ -11,37 +11,35 @@ use std::time::{Duration, Instant};
 
 use futures::{StreamExt, stream};
 use kube::Resource;
-use ottla_administration::users::{self, Common, KnownUsers, Reconciled};
+use ottla_administration::users::{self, Common, Reconciled};
 use ottla_client::ClientError;
 use ottla_crds::resource::OfKafkaUser;
 use ottla_crds::{KafkaUser, Kind};
-use ottla_model::{Object, ObjectKey, ObjectKind};
+use ottla_model::{Object, ObjectKey, ObjectKind, tenancy};
 use ottla_plan::REFUSED;
 use ottla_plan::model::UserController;
 use ottla_plan::users::{ClientsCa, UserPlan, secrets, user_failed, user_unserved, user_waiting};
 use serde_json::Value;
 
-use crate::clusters::{Clusters, Key, Link, Part};
+use crate::clusters::{Clusters, Key, Link, Part, tenant_of};
 use crate::compact::CompactUser;
-use crate::connection::{Connection, Unreachable};
+use crate::connection::Unreachable;
 use crate::context::{Context, USERS_MAX, WRITES_MAX, now};
 use crate::error::{Attempt, Error};
 use crate::members::{Batch, Done, Member};
 use crate::passes::{self, Reconciler, Shared, lock};
+use crate::session::State;
 use crate::unserved::{claimed, served};
 use crate::{apply, observe, report};
 
 /// The lower bound of the periodic reconciliation interval.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
-/// How long the users read from the brokers are cached; our own changes update the cache. Thousands of new users thus
-/// cost only a few reads, and a manual change is still seen when its user is next due.
-const KNOWN_MAX: Duration = Duration::from_secs(15);
 /// The retry delay for a problem that is temporary or that a user may have fixed.
 const RETRY: Duration = Duration::from_secs(10);
 
 /// Reconciles the KafkaUsers of one namespace, or of all, until `stop` completes.
 pub(crate) async fn run(context: Arc<Context>, namespace: Option<String>, stop: impl Future<Output = ()>) {
-    let members: Shared<OfKafkaUser, Memory> = Shared::default();
+    let members: Shared<OfKafkaUser, ()> = Shared::default();
     passes::count(&context, &members);
     let users = Users { context: Arc::clone(&context), members: Arc::clone(&members) };
     passes::run(&context, namespace.as_deref(), &members, &users, stop).await;
@@ -49,18 +47,7 @@ pub(crate) async fn run(context: Arc<Context>, namespace: Option<String>, stop: 
 
 struct Users {
     context: Arc<Context>,
-    members: Shared<OfKafkaUser, Memory>,
-}
-
-/// The per-cluster state that is kept between passes.
-#[derive(Default)]
-struct Memory {
-    connection: Connection,
-    known: Option<KnownUsers>,
-    /// When `known` was read.
-    read_at: Option<Instant>,
-    /// The cluster's link at the time when `known` was read.
-    link: Option<Arc<Link>>,
+    members: Shared<OfKafkaUser, ()>,
 }
 
 /// A due user, with its own Secret and the Secret that holds a user-provided password.
@@ -72,45 +59,41 @@ struct Task {
 
 impl Reconciler for Users {
     type Kind = OfKafkaUser;
-    type Memory = Memory;
+    type Memory = ();
 
     fn links(&self, clusters: &Clusters) -> BTreeMap<Key, Arc<Link>> {
         clusters.by(Part::Users)
     }
 
-    async fn pass(&self, batch: Batch<OfKafkaUser, Memory>) -> Done<OfKafkaUser, Memory> {
+    async fn pass(&self, batch: Batch<OfKafkaUser, ()>) -> Done<OfKafkaUser, ()> {
         let began = Instant::now();
         // `gone` is not needed: deleted users are found by comparing with the brokers.
-        let Batch { key, link, mut memory, members, .. } = batch;
-        let done = |memory, next, again| Done { key: key.clone(), memory, next, gone: Vec::new(), again };
+        let Batch { key, link, members, .. } = batch;
+        let done = |next, again| Done { key: key.clone(), memory: (), next, gone: Vec::new(), again };
         let Some((link, controller)) = link.as_ref().and_then(|link| Some((link, link.users.as_ref()?))) else {
             let next = self.report_unserved(&key, link.as_deref(), members, began).await;
-            return done(Memory::default(), next, None);
+            return done(next, None);
         };
         if link.is_dormant {
             // The users are due again when the link changes.
-            return done(Memory::default(), Vec::new(), None);
+            return done(Vec::new(), None);
         }
         let interval = u64::try_from(controller.interval_ms).map_or(INTERVAL_MIN, Duration::from_millis);
         let interval = interval.max(INTERVAL_MIN);
-        if !memory.link.as_ref().is_some_and(|before| Arc::ptr_eq(before, link)) {
-            // The brokers may have restarted, and those without persistent storage have lost all users.
-            (memory.known, memory.link) = (None, Some(Arc::clone(link)));
-        }
         // Connect first, so that no Secrets are read while the brokers are unreachable.
-        let opened = memory.connection.open(&link.access).await.map(drop);
-        if let Err(unreached) = opened {
+        let opened = async { link.sessions.users.lock(link).await?.connection.open(&link.access).await.map(drop) };
+        if let Err(unreached) = opened.await {
             let next = self.postpone(members, &unreached, began).await;
-            return done(memory, next, Some(unreached.wait));
+            return done(next, Some(unreached.wait));
         }
         let count = u32::try_from(members.len()).unwrap_or(u32::MAX).min(USERS_MAX);
         let _permits = self.context.users.acquire_many(count).await;
         let tasks = stream::iter(members).map(|member| self.task(member, controller)).buffered(WRITES_MAX);
         let tasks: Vec<Task> = tasks.collect().await;
-        let clients_ca = self.clients_ca(&key.1, link, controller, &tasks).await;
-        let common =
-            Common { controller: controller.clone(), clients_ca, settings: self.context.settings.plan.clone(), now };
-        match self.control(&key, link, &mut memory, &tasks, common).await {
+        let clients_ca = self.clients_ca(tenancy::split(&key.1).1, link, controller, &tasks).await;
+        let (tenant, settings) = (tenant_of(&key).map(str::to_owned), self.context.settings.plan.clone());
+        let common = Common { controller: controller.clone(), tenant, clients_ca, settings, now };
+        match self.control(&key, link, &tasks, common).await {
             Ok(Reconciled { mut verdicts, not_removed, has_more_removals }) => {
                 for (name, error) in not_removed {
                     tracing::warn!(namespace = key.0, cluster = key.1, user = name, %error, "failed to delete a user without a KafkaUser");
@@ -120,13 +103,12 @@ impl Reconciler for Users {
                     self.conclude(task, verdict, interval, began)
                 });
                 let next = stream::iter(written).buffer_unordered(WRITES_MAX).collect().await;
-                done(memory, next, Some(if has_more_removals { INTERVAL_MIN } else { interval }))
+                done(next, Some(if has_more_removals { INTERVAL_MIN } else { interval }))
             }
             Err(unreached) => {
-                memory.known = None;
                 let members = tasks.into_iter().map(|task| Member { compact: task.compact, siblings: Vec::new() });
                 let next = self.postpone(members.collect(), &unreached, began).await;
-                done(memory, next, Some(unreached.wait))
+                done(next, Some(unreached.wait))
             }
         }
     }
@@ -171,19 +153,9 @@ impl Users {
     }
 
     /// Reconciles the brokers with the users whose resource and Secrets could be read.
-    async fn control(
-        &self,
-        key: &Key,
-        link: &Link,
-        memory: &mut Memory,
-        tasks: &[Task],
-        common: Common,
-    ) -> Result<Reconciled, Unreachable> {
-        let Memory { connection, known, read_at, .. } = memory;
+    async fn control(&self, key: &Key, link: &Link, tasks: &[Task], common: Common) -> Result<Reconciled, Unreachable> {
+        let State { connection, known, .. } = &mut *link.sessions.users.lock(link).await?;
         let admin = connection.open(&link.access).await?;
-        if known.is_none() || read_at.is_none_or(|at| KNOWN_MAX <= at.elapsed()) {
-            (*known, *read_at) = (None, Some(Instant::now()));
-        }
         let readable = tasks.iter().filter(|task| task.compact.is_within_depth_limit());
         let readable = readable.filter_map(|task| {
             Some(users::Task { secrets: task.secrets.as_ref().ok()?.clone(), user: task.user.clone() })

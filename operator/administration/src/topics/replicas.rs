@@ -50,7 +50,7 @@ pub(super) async fn advance<R: TopicResource>(
             Change::Pending(_) => verdict.next = Ok(Some(PENDING)),
             Change::Ongoing => {}
         }
-        report(status, *factor, &change);
+        report(status, *factor, &change.shown_to(&verdict.resource.to_kafka_topic()));
     }
 }
 

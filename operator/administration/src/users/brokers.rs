@@ -33,7 +33,7 @@ pub(super) const COMPUTED_MAX: usize = 4;
 /// The SCRAM mechanism that the operator manages. Credentials for other mechanisms are left alone.
 const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
 
-/// The users on a cluster's brokers, by KafkaUser name. Omits rules for principals that cannot have a KafkaUser.
+/// The users on a cluster's brokers, by login name. Omits rules for principals that cannot have a KafkaUser.
 #[derive(Debug)]
 pub struct KnownUsers {
     /// `None` if the brokers have no authorizer.
@@ -93,11 +93,13 @@ impl KnownUsers {
         self.quotas.as_ref().map(|quotas| quotas.get(name).unwrap_or(NONE))
     }
 
-    /// Returns the names of all users.
-    pub(super) fn names(&self) -> BTreeSet<&str> {
-        let with_rules = self.rules.iter().flat_map(BTreeMap::keys);
-        let with_quotas = self.quotas.iter().flat_map(BTreeMap::keys);
-        with_rules.chain(with_quotas).chain(self.passwords.iter().flatten()).map(String::as_str).collect()
+    /// Returns the names of the users that start with a prefix.
+    pub(super) fn names(&self, prefix: &str) -> BTreeSet<&str> {
+        let (from, is_in) = (|| prefix.to_owned().., |name: &&String| name.starts_with(prefix));
+        let with_rules = self.rules.iter().flat_map(|all| all.range(from()).map(|(name, _)| name).take_while(is_in));
+        let with_quotas = self.quotas.iter().flat_map(|all| all.range(from()).map(|(name, _)| name).take_while(is_in));
+        let with_passwords = self.passwords.iter().flat_map(|all| all.range(from()).take_while(is_in));
+        with_rules.chain(with_quotas).chain(with_passwords).map(String::as_str).collect()
     }
 
     /// Returns the change that removes a user from the brokers, or `None` if nothing is left to remove. Keeps the ACLs

@@ -8,12 +8,16 @@ use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka, KafkaAccess, KafkaRebalance, KafkaTopic, KafkaUser, Kind, Path};
 use ottla_http_plan::schema;
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::tenancy::{self, tenant_of};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_pki::CryptoError;
 use ottla_plan::binding::{Binding, ObservedBinding};
 use ottla_plan::model::UserController;
+use ottla_plan::tenancy::why_ungranted;
+use ottla_plan::topics::tenant::plan_served_topic;
+use ottla_plan::topics::usage::Usage;
 use ottla_plan::topics::{ObservedTopic, TopicCommand, plan_topic};
-use ottla_plan::users::{ClientsCa, Fresh, Inputs, ObservedUser, UserQuotas, plan_user, secrets};
+use ottla_plan::users::{ClientsCa, Fresh, Inputs, ObservedUser, UserQuotas, plan_user, secrets, tenant};
 use ottla_plan::validate::check_spec;
 use ottla_plan::{Action, Plan, World, plan_kafka};
 use ottla_vocabulary::Uuid;
@@ -33,7 +37,10 @@ impl Checker<'_> {
             }
         }
         let claims = Claims::of(&manifests.topics);
-        manifests.topics.iter().for_each(|topic| self.topic(topic, &claims));
+        let mut usages: BTreeMap<_, Usage> = BTreeMap::new();
+        for topic in &manifests.topics {
+            self.topic(topic, &claims, usages.entry((topic.namespace(), tenancy::cluster_of(topic))).or_default());
+        }
         self.users()?;
         manifests.accesses.iter().for_each(|access| self.access(access));
         manifests.rebalances.iter().for_each(|rebalance| self.rebalance(rebalance));
@@ -71,7 +78,7 @@ impl Checker<'_> {
     /// [`why_unserved`].
     fn cluster_of<K: Marker>(&mut self, resource: &CustomResource<K>, served: Option<(&str, &str)>) -> Option<usize> {
         self.require_label(resource, "Kafka");
-        let (home, name) = (resource.namespace(), resource.label(names::CLUSTER)?);
+        let (home, name) = tenancy::cluster_of(resource)?;
         let place = self.place_of(home, Some(name));
         let (level, message) = match place {
             Some(_) => (Level::Error, served.and_then(|served| why_unserved(resource, &self.kafkas, served))),
@@ -87,10 +94,22 @@ impl Checker<'_> {
         place
     }
 
-    fn topic(&mut self, topic: &KafkaTopic, claims: &Claims<'_>) {
+    fn topic(&mut self, topic: &KafkaTopic, claims: &Claims<'_>, usage: &mut Usage) {
         let (resource, place) = (title_of(topic), self.cluster_of(topic, Some(("topics", "topicOperator"))));
         let rivals: Vec<KafkaTopic> = claims.rivals(topic).cloned().collect();
         let mut plan = plan_topic(topic, &rivals, None, now());
+        if let Some(controller) = place.and_then(|place| self.checked.plans[place].plan.topics.clone()) {
+            plan = plan_served_topic(topic.clone(), &rivals, None, &controller, now());
+            match (tenant_of(topic).zip(tenancy::cluster_of(topic)), controller.tenants.grant_of(topic)) {
+                (Some((tenant, cluster)), None) => {
+                    self.add(&resource, Level::Error, ("", &why_ungranted(tenant, cluster)), &[]);
+                }
+                (_, Some(grant)) if plan.has_changes() => {
+                    plan = usage.reserve(grant, topic, None, &plan, now()).unwrap_or(plan);
+                }
+                _ => {}
+            }
+        }
         if plan.depends_on_topic {
             // The status comes once the topic is as wanted. Brokers create internal topics by themselves.
             let config = match plan.commands.pop() {
@@ -145,7 +164,15 @@ impl Checker<'_> {
                 world.get(&key).cloned().map(|body| Object { key, body })
             });
             let clients_ca = ClientsCa::read(&name, &ca, controller);
-            users.into_iter().for_each(|user| self.user(user, controller, &clients_ca));
+            let mut counts = BTreeMap::new();
+            for user in users {
+                let (count, mut user) = (counts.entry(user.namespace()).or_default(), user.clone());
+                // Without its cluster, a tenant's grant is unknown.
+                if let (None, Some(labels)) = (place, &mut user.metadata.labels) {
+                    labels.remove(names::CLUSTER_NAMESPACE);
+                }
+                self.user(&user, controller, &clients_ca, count);
+            }
         }
         Ok(())
     }
@@ -163,7 +190,8 @@ impl Checker<'_> {
         Ok((kafka.name().to_owned(), plan, world))
     }
 
-    fn user(&mut self, user: &KafkaUser, controller: &UserController, clients_ca: &ClientsCa) {
+    /// Checks a user. `count` is the number of users that its namespace has so far.
+    fn user(&mut self, user: &KafkaUser, controller: &UserController, clients_ca: &ClientsCa, count: &mut u64) {
         let (own, source) = secrets(user, controller);
         let world = self.world(user.namespace());
         let read = |key: &ObjectKey| Some(Object { key: key.clone(), body: world.get(key)?.clone() });
@@ -178,6 +206,8 @@ impl Checker<'_> {
         };
         let inputs = Inputs { controller, clients_ca, settings: self.settings, fresh: Fresh::RANDOM };
         let plan = plan_user(user, observed, &inputs, now());
+        let grant = controller.tenants.grant_of(user);
+        let plan = grant.and_then(|grant| tenant::reserve(grant, count, user, &plan, now())).unwrap_or(plan);
         let absent = Vec::from_iter(source.filter(|_| own_password.is_none()));
         self.add_conditions(&title_of(user), &plan.status.unwrap_or_default(), &BOTH, &absent);
         if let Some(Action::Apply(secret)) = plan.secret {

@@ -124,3 +124,30 @@ fn no_example_has_an_error() {
         assert_eq!(remarks, []);
     }
 }
+
+#[test]
+fn the_resources_of_a_tenant_are_checked_against_its_grant_if_that_is_in_the_files() {
+    let grant =
+        "  tenants: [{namespace: a, maxPartitions: 3, maxUsers: 1}]\n  kafka:\n    authorization: {type: simple}\n";
+    let (topic, user) = ("{partitions: 2}", "{authentication: {type: scram-sha-512}}");
+    let members = [
+        ("KafkaTopic", "a.x, namespace: a", topic),
+        ("KafkaTopic", "a.y, namespace: a", topic),
+        ("KafkaTopic", "z, namespace: a", topic),
+        ("KafkaTopic", "b.x, namespace: b", topic),
+        ("KafkaUser", "x, namespace: a", user),
+        ("KafkaUser", "z, namespace: a", user),
+        ("KafkaUser", "x, namespace: b", user),
+    ];
+    let members = members.map(|(kind, name, spec)| member(kind, name, spec)).concat();
+    let members = members.replace("shop", "shop, strimzi.io/cluster-namespace: default");
+    assert_remarks(&members, &[]);
+    let starts = [
+        "Error 10 KafkaTopic a/a.y: spec.partitions must keep",
+        "Error 14 KafkaTopic a/z: metadata.name must start",
+        "Error 20 KafkaTopic b/b.x: Kafka default/shop does not exist, or has no grant",
+        "Error 29 KafkaUser a/z: metadata.namespace may have at most 1",
+        "Error 35 KafkaUser b/x: Kafka default/shop does not exist, or has no grant",
+    ];
+    assert_remarks(&format!("{members}---\n{}", KAFKA.replace("  kafka:\n", grant)), &starts);
+}

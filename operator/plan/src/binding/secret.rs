@@ -7,6 +7,7 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::{KafkaAccess, KafkaUser, Kind};
+use ottla_model::tenancy::login_of;
 use ottla_model::{Object, ObjectKind, names};
 
 use super::{Binding, ClientListener, authentication};
@@ -46,7 +47,7 @@ pub(super) fn of_user(user: &KafkaUser, secret: Option<&Object>) -> Option<Entri
     let required = match authentication(user) {
         Some("tls") => "user.key",
         Some("scram-sha-512") => {
-            set(&mut entries, &["username", "user"], user.name());
+            set(&mut entries, &["username", "user"], &login_of(user));
             set(&mut entries, &["sasl.mechanism", "saslMechanism"], "SCRAM-SHA-512");
             "password"
         }

@@ -42,7 +42,8 @@ impl Case {
             "kafka": {"name": "c", "namespace": "streams"},
             "user": {"kind": "KafkaUser", "apiGroup": GROUP, "name": "alice", "namespace": "streams"},
         });
-        let observed = ObservedBinding { kafka: Some(kafka), user: Some(user), credentials, secrets: Vec::new() };
+        let observed =
+            ObservedBinding { kafka: Some(kafka), user: Some(user), credentials, ..ObservedBinding::default() };
         Case { access: KafkaAccess::new(namespace, "app", spec), observed }
     }
 
@@ -243,5 +244,29 @@ fn a_custom_listener_with_scram_fits_and_is_the_last_choice() {
         assert!(case.settle() == "Ready" && case.entries().contains("servers=scram2"));
         case.access.spec["kafka"]["listener"] = json!("scram1");
         assert_eq!(case.settle() == "Ready", fits, "{mechanisms}");
+    }
+}
+
+#[test]
+fn a_grant_is_the_consent_of_the_cluster_and_not_of_its_users() {
+    let mut case = Case::new("shop", "scram-sha-512");
+    let grant = |case: &mut Case, tenants: Value| {
+        let spec = &mut case.observed.kafka.as_mut().unwrap().spec;
+        (spec["tenants"], spec["kafka"]["authorization"]) = (tenants, json!({"type": "simple"}));
+        spec["entityOperator"] = json!({"topicOperator": {}, "userOperator": {}});
+        case.settle()
+    };
+    assert!(grant(&mut case, json!([{"namespace": "shop"}])).starts_with("spec.user"));
+    let user = &mut case.observed.user.as_mut().unwrap().metadata;
+    user.namespace = Some("shop".to_owned());
+    user.labels = Some(names::keys([(names::CLUSTER, "c"), (names::CLUSTER_NAMESPACE, "streams")]));
+    assert_eq!(case.settle(), "Ready");
+    assert!(case.entries().contains("shop/alice"));
+    case.observed.tenants = Tenants::of(case.observed.kafka.as_ref().unwrap());
+    assert_eq!(grant(&mut case, json!([])), "Ready", "the grant is still in force");
+    case.observed.tenants = None;
+    for (tenants, secrets) in [(json!([{"namespace": "shop", "maxUser": 1}]), 1), (json!([]), 0)] {
+        grant(&mut case, tenants);
+        assert_eq!(case.observed.secrets.len(), secrets);
     }
 }

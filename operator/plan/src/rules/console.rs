@@ -340,6 +340,7 @@ fn publication(cluster: &Cluster, console: &Console, password: &Secret, is_guard
         nodes: nodes.chain(cluster.nodes.departing.iter().map(|node| (node.pod.clone(), node.id.0))).collect(),
         topics_namespace: cluster.topics.as_ref().map(|topics| topics.namespace.clone()),
         users_namespace: cluster.users.as_ref().map(|users| users.namespace.clone()),
+        tenants: cluster.topics.as_ref().map(|topics| topics.tenants.prefixes()).unwrap_or_default(),
         is_guarded,
     }
 }

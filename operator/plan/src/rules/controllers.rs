@@ -5,9 +5,10 @@ use serde_json::Value;
 
 use crate::hibernation;
 use crate::model::{TopicController, UserController};
-use crate::rules::{Pass, backup, certificates};
+use crate::rules::{Pass, backup, certificates, guards};
 
-/// Adds the CA keys that the nodes trust, and the settings and passwords that a restore has written.
+/// Adds the CA keys that the nodes trust, whether they all check rights, and the settings and passwords
+/// that a restore has written.
 pub(crate) fn decide(
     pass: &Pass<'_>,
     topics: Option<TopicController>,
@@ -16,7 +17,9 @@ pub(crate) fn decide(
     let (restored_settings, restored) = backup::restored(pass);
     let trust = certificates::carried_by_pods(pass.kafka.name(), Role::Clients, pass.world).into_values().collect();
     let topics = topics.map(|topics| TopicController { restored: restored_settings, ..topics });
-    (topics, users.map(|users| UserController { trust, restored, ..users }))
+    let has_tenants = users.as_ref().is_some_and(|users| users.tenants.namespaces().next().is_some());
+    let tenants_wait = has_tenants && guards::lack_authorization(pass.kafka.name(), pass.world);
+    (topics, users.map(|users| UserController { trust, restored, tenants_wait, ..users }))
 }
 
 /// Returns whether topics and users must wait, because the brokers hibernate or are being restored. `status` is the

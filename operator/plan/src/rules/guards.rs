@@ -90,6 +90,13 @@ pub(crate) fn outdated_nodes(cluster: &Cluster, objects: &[Object], world: &Worl
     outdated.map(|(name, _)| name.to_owned()).collect()
 }
 
+/// Returns whether a running broker may still let its clients do everything.
+pub(crate) fn lack_authorization(cluster: &str, world: &World) -> bool {
+    let maps = world.of_kind(ObjectKind::ConfigMap).filter(|(_, map)| Meta::of(map).has_our_labels(cluster));
+    let running = merged(maps.flat_map(|(_, map)| configured(map).chain(remembered(map))));
+    running.values().any(|guards| !guards.all.contains(&Guard::Authorization))
+}
+
 /// Combines the entries of each port for clients.
 fn merged(entries: impl Iterator<Item = (u16, Span)>) -> Guards {
     let mut guards = Guards::new();

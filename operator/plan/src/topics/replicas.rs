@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use ottla_balance::{Mode, Obstacle, Partition, Problem, Progress, ReplicaState, Request, Signals, Step, World};
 use ottla_crds::KafkaTopic;
+use ottla_model::tenancy::tenant_of;
 use ottla_vocabulary::{Timestamp, TopicName};
 use serde_json::{Value, json};
 
@@ -26,6 +27,19 @@ pub enum Change {
     Impossible(String),
     /// Every partition has the wanted replicas.
     Done,
+}
+
+impl Change {
+    /// Hides from a tenant why its change waits, because the reason may name a partition of another.
+    #[must_use]
+    pub fn shown_to(self, resource: &KafkaTopic) -> Change {
+        match self {
+            Change::Pending(_) if tenant_of(resource).is_some() => {
+                Change::Pending("waiting until the cluster can move replicas".to_owned())
+            }
+            change => change,
+        }
+    }
 }
 
 /// Decides which partitions start moving now, and returns the state of each topic in `factors`.

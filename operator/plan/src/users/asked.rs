@@ -8,10 +8,13 @@ use ottla_authorization::{Code, Operation, Pattern, PatternType, Permission, Res
 use ottla_crds::{KafkaUser, Path};
 use ottla_model::document::{Document, Place};
 use ottla_model::finding::{Findings, Reason, Subject};
+use ottla_model::tenancy::login_of;
 use ottla_pki::Term;
 
+use super::tenant;
 use crate::model::{Metadata, UserController};
 use crate::quotas::{self, Quotas};
+use crate::tenancy::Grant;
 use crate::validate;
 
 /// The maximum length of a certificate's common name (RFC 5280).
@@ -61,18 +64,22 @@ pub(super) fn read(resource: &KafkaUser, controller: &UserController, findings: 
     let spec = document.place();
     let authentication = authentication(resource, &spec.field("authentication").enter(), controller, findings);
     let username = match authentication {
-        Authentication::Certificate(_) | Authentication::ForeignCertificate => format!("CN={}", resource.name()),
-        Authentication::Password(_) | Authentication::Other => resource.name().to_owned(),
+        Authentication::Certificate(_) | Authentication::ForeignCertificate => format!("CN={}", login_of(resource)),
+        Authentication::Password(_) | Authentication::Other => login_of(resource),
     };
     let authorization = spec.field("authorization").enter();
     authorization.field("type").take();
-    let asked = Asked {
+    let grant = controller.tenants.grant_of(resource);
+    let mut asked = Asked {
         authentication,
-        rules: rules(&authorization.field("acls"), &format!("User:{username}"), findings),
+        rules: rules(resource, &authorization.field("acls"), &format!("User:{username}"), grant, findings),
         username,
         quotas: quotas::read(&spec.field("quotas"), &Subject::User, findings),
         template: validate::metadata(&spec.field("template").field("secret"), &Subject::User, findings),
     };
+    if let Some(grant) = grant {
+        tenant::restrict(grant, resource, &mut asked, controller, findings);
+    }
     for path in document.unread() {
         let is_unknown = findings.warnings.iter().any(|finding| finding.message.starts_with(&path.to_string()));
         if !is_unknown {
@@ -94,10 +101,11 @@ fn authentication(
 ) -> Authentication {
     match place.field("type").text() {
         Some("tls") => {
-            let length = resource.name().chars().count();
+            let length = login_of(resource).chars().count();
+            let counted = if resource.name().len() < length { " with its namespace" } else { "" };
             if COMMON_NAME_MAX < length {
                 let why = format!(
-                    "has {length} characters, and the name in a certificate at most {COMMON_NAME_MAX}: create the KafkaUser under a \
+                    "has {length} characters{counted}, and the name in a certificate at most {COMMON_NAME_MAX}: create the KafkaUser under a \
                      shorter name, or with spec.authentication.type: scram-sha-512"
                 );
                 findings.refuse(&Subject::User, &validate::field(&["metadata", "name"]), why);
@@ -136,7 +144,13 @@ fn source(password: &Place<'_>, findings: &mut Findings) -> PasswordSource {
 }
 
 /// Reads the access rules of a principal. Rules that can never match are still created, with a warning.
-fn rules(listed: &Place<'_>, principal: &str, findings: &mut Findings) -> BTreeSet<Rule> {
+fn rules(
+    user: &KafkaUser,
+    listed: &Place<'_>,
+    principal: &str,
+    grant: Option<&Grant>,
+    findings: &mut Findings,
+) -> BTreeSet<Rule> {
     let mut rules = BTreeSet::new();
     for place in listed.elements() {
         let Some(pattern) = pattern(&place.field("resource"), findings) else { continue };
@@ -160,7 +174,10 @@ fn rules(listed: &Place<'_>, principal: &str, findings: &mut Findings) -> BTreeS
                 warn(&path, &why, findings);
             }
             let (principal, host, pattern) = (principal.to_owned(), from.to_owned(), pattern.clone());
-            rules.insert(Rule { pattern, principal, host, operation, permission });
+            let rule = Rule { pattern, principal, host, operation, permission };
+            if grant.is_none_or(|grant| tenant::admits(grant, user, &rule, place.path(), findings)) {
+                rules.insert(rule);
+            }
         }
     }
     rules
@@ -213,6 +230,6 @@ fn resource_of(pattern: &Pattern) -> Resource<'_> {
 }
 
 /// Returns whether a rule's host can match a client address.
-fn is_host(host: &str) -> bool {
+pub(super) fn is_host(host: &str) -> bool {
     host == host::ALL_HOSTS || host.parse::<IpAddr>().is_ok() || host::Range::parse(host).is_ok()
 }

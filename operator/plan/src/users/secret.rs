@@ -6,6 +6,7 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_crds::{KafkaUser, Kind};
+use ottla_model::tenancy::{home_of, tenant_of};
 use ottla_model::{Object, ObjectKind, names, window};
 use ottla_pki::{Due, FORCE_RENEW, Identity, Policy, RenewalSettings, Role, Secret, Term};
 use ottla_vocabulary::Timestamp;
@@ -188,6 +189,7 @@ pub(super) fn render(
     let mut labels = validate::inherited(&resource.metadata, around.settings);
     labels.extend(template.labels.clone());
     labels.extend(names::user_labels(resource.label(names::CLUSTER).unwrap_or_default(), resource.name()));
+    labels.extend(tenant_of(resource).map(|_| (names::CLUSTER_NAMESPACE.to_owned(), home_of(resource).to_owned())));
     let metadata = ObjectMeta {
         name: Some(stored.name.clone()),
         namespace: Some(resource.namespace().to_owned()),

@@ -14,6 +14,7 @@ use super::entity_variables::Variables;
 use super::{authority, interval_ms, watched_namespace};
 use crate::model::UserController;
 use crate::settings::{KeyPattern, Settings};
+use crate::tenancy::Tenants;
 
 /// Reads the user controller.
 pub(crate) fn read(
@@ -41,6 +42,8 @@ pub(crate) fn read(
     Some(UserController {
         namespace,
         interval_ms: interval_ms(&section),
+        tenants: Tenants::of(kafka).unwrap_or_default(),
+        tenants_wait: false,
         secret_prefix: secret_prefix(&section.field("secretPrefix"), findings),
         password_length,
         ignored,

@@ -42,6 +42,7 @@ mod storage;
 mod strimzi;
 mod support;
 mod surroundings;
+mod tenants;
 mod tiered;
 mod topics;
 mod upgrade;

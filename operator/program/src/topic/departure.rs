@@ -1,7 +1,8 @@
 //! Decides which topics to delete after their KafkaTopics are gone.
 //!
 //! Deleting a topic destroys its records, so every precondition is read fresh from the API server: the namespace, the
-//! Kafka resource and the CRD must still exist as before, and no other KafkaTopic may claim the topic.
+//! Kafka resource and the CRD must still exist as before, the topic must still belong to the namespace, and no other
+//! KafkaTopic may claim it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,16 +12,17 @@ use futures::StreamExt;
 use kube::Resource;
 use kube::api::{Api, ListParams, WatchEvent, WatchParams};
 use ottla_crds::KafkaTopic;
-use ottla_model::names;
+use ottla_model::{names, tenancy};
+use ottla_plan::tenancy::Tenants;
 use ottla_plan::topics::{deletes_topic, topic_name};
 use ottla_vocabulary::TopicId;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::origin::{self, Origin};
+use super::origin::{self, Origin, Tenant};
 use super::record::{Entry, Record};
-use crate::clusters::Key;
-use crate::compact::CompactTopic;
+use crate::clusters::{Key, tenant_of};
+use crate::compact::{CompactKafka, CompactTopic};
 use crate::context::Context;
 use crate::error::{Attempt, Error};
 
@@ -40,8 +42,10 @@ pub(super) struct Orphan {
 
 /// Reconstructs a minimal KafkaTopic from an entry of the record.
 pub(super) fn recorded(key: &Key, uid: &str, entry: &Entry) -> Arc<CompactTopic> {
+    let (home, cluster) = tenancy::split(&key.1);
+    let labels = json!({names::CLUSTER: cluster, names::CLUSTER_NAMESPACE: home.unwrap_or(&key.0)});
     let topic = json!({
-        "metadata": {"name": entry.topic, "namespace": key.0, "uid": uid, "labels": {names::CLUSTER: key.1}},
+        "metadata": {"name": entry.topic, "namespace": key.0, "uid": uid, "labels": labels},
         "spec": {"topicName": entry.topic},
     });
     Arc::new(serde_json::from_value(topic).expect("it is a resource"))
@@ -78,7 +82,7 @@ pub(super) async fn topics_to_delete(
     record: &Record,
     gone: &[Arc<CompactTopic>],
 ) -> Result<Vec<Orphan>, Error> {
-    let gone: Vec<(KafkaTopic, TopicId)> = gone.iter().filter_map(|seen| controlled(seen, record)).collect();
+    let gone: Vec<(KafkaTopic, &Entry)> = gone.iter().filter_map(|seen| controlled(seen, record)).collect();
     if gone.is_empty() {
         return Ok(Vec::new());
     }
@@ -90,11 +94,13 @@ pub(super) async fn topics_to_delete(
         );
         return Ok(Vec::new());
     }
-    if Origin::read(context, record.cluster(), &key.0).await?.as_ref() != Some(record.origin()) {
-        let why = "their Kafka resource, or the definition of KafkaTopics, was deleted";
+    let tenant = Tenant::read(context, key).await?;
+    if Origin::read(context, record.cluster(), &key.0, tenant).await?.as_ref() != Some(record.origin()) {
+        let why = "their Kafka resource, their namespace, or the definition of KafkaTopics, was deleted";
         tracing::warn!(namespace = key.0, cluster = key.1, "topics stay: {why}");
         return Ok(Vec::new());
     }
+    let gone = still_owned(context, key, record.cluster(), gone).await?;
     let (uids, others) = rivals(context, &key.0, &gone).await?;
     let orphans = gone.into_iter().filter_map(|(last, id)| {
         let uid = last.metadata.uid.clone().filter(|uid| !uids.contains(uid))?;
@@ -103,12 +109,32 @@ pub(super) async fn topics_to_delete(
     Ok(orphans.collect())
 }
 
-/// Returns the final state of a resource and the id of its topic, if the record has the topic. The id in the status is
+/// Returns the final state of a resource and its entry, if the record has its topic. The id in the status is
 /// not enough: it does not say under which Kafka resource or CRD the topic was managed.
-fn controlled(seen: &CompactTopic, record: &Record) -> Option<(KafkaTopic, TopicId)> {
+fn controlled<'a>(seen: &CompactTopic, record: &'a Record) -> Option<(KafkaTopic, &'a Entry)> {
     let last = seen.resource();
-    let id = record.entry(last.metadata.uid.as_deref()?)?.id;
-    Some((last, TopicId(id)))
+    let entry = record.entry(last.metadata.uid.as_deref()?)?;
+    Some((last, entry))
+}
+
+/// Keeps the topics that belong to their resource's namespace, both under the grants in force and under those that the
+/// Kafka resource asks for now. One commit may change a grant and remove KafkaTopics, and the grant may take effect last.
+async fn still_owned(
+    context: &Context,
+    key: &Key,
+    (home, cluster): &Key,
+    gone: Vec<(KafkaTopic, &Entry)>,
+) -> Result<Vec<(KafkaTopic, TopicId)>, Error> {
+    let kafkas: Api<CompactKafka> = Api::namespaced(context.client.clone(), home);
+    let kafka = kafkas.get(cluster).await.attempt(|| format!("read the grants of Kafka {home}/{cluster}"))?;
+    let Some(wanted) = Tenants::of(&kafka.resource()) else {
+        tracing::warn!(namespace = key.0, cluster = key.1, "topics stay: the grants of their cluster are invalid");
+        return Ok(Vec::new());
+    };
+    let grants = [wanted, context.clusters.tenants(home, cluster).unwrap_or_default()];
+    let owned =
+        gone.into_iter().filter(|(_, entry)| grants.iter().all(|all| all.owner_of(&entry.topic) == tenant_of(key)));
+    Ok(owned.map(|(last, entry)| (last, TopicId(entry.id))).collect())
 }
 
 /// Returns the uids of all KafkaTopics in a namespace, and the KafkaTopics that claim one of the topics in `gone`.

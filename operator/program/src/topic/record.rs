@@ -5,6 +5,9 @@
 //! The record is stored in ConfigMaps owned by the Kafka resource. Each entry maps the uid of a KafkaTopic to the id
 //! and name of its topic. The id ensures that a different topic of the same name is never deleted. An entry is written
 //! once the topic exists, so a crash can at worst leave a topic behind.
+//!
+//! Each tenant has a record of its own, also in the cluster's namespace, where the tenant cannot edit it. It ends with
+//! the grant, so a KafkaTopic that is deleted without a grant keeps its topic even if the grant returns.
 
 use std::collections::BTreeMap;
 
@@ -12,6 +15,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use ottla_crds::{GROUP, Kind, STORED_VERSION};
 use ottla_model::names;
+use ottla_model::tenancy::TENANT;
 use ottla_plan::topics::Control;
 use ottla_vocabulary::Uuid;
 use serde_json::{Map, Value, json};
@@ -48,33 +52,44 @@ pub(super) struct Entry {
 
 impl Record {
     /// Reads the record of a cluster. Discards entries of another origin, because their KafkaTopics were not deleted
-    /// individually.
+    /// individually. Reading the owner's record also discards those of former tenants.
     pub(super) async fn load(context: &Context, cluster: Key, origin: Origin) -> Result<Record, Error> {
         let attempt = || format!("read the record of the topics of {}/{}", cluster.0, cluster.1);
-        let api = api(context, &cluster);
-        let of_cluster = ListParams::default().labels(&format!("{}={}", names::TOPICS_OF, cluster.1));
-        let found = api.list(&of_cluster).await.attempt(attempt)?;
+        let selected = ListParams::default().labels(&names::selector_text(&labels(&cluster, &origin)));
+        let found = api(context, &cluster).list(&selected).await.attempt(attempt)?;
+        let tenants = context.clusters.tenants(&cluster.0, &cluster.1);
         let (entries, maps) = (BTreeMap::new(), BTreeMap::new());
         let mut record = Record { cluster: cluster.clone(), origin, entries, maps, is_outdated: false };
         for config in found.items {
             let name = config.metadata.name.as_deref().unwrap_or_default();
+            let tenant = config.metadata.labels.as_ref().and_then(|labels| labels.get(TENANT));
+            if tenants.as_ref().zip(tenant).is_some_and(|(tenants, tenant)| tenants.get(tenant).is_none()) {
+                record.delete_map(context, name).await?;
+                continue;
+            }
             // The name of the first ConfigMap has no number.
             let map = name.rsplit_once('-').and_then(|(_, number)| number.parse().ok()).unwrap_or(0);
-            if names::topic_record(&cluster.1, map) != name {
+            if record.name(map) != name {
                 continue;
             }
             let made_under = config.metadata.annotations.as_ref().and_then(|all| all.get(names::TOPICS_ORIGIN));
             if made_under != Some(&record.origin.to_string()) {
-                match api.delete(name, &DeleteParams::default()).await {
-                    Err(error) if !kubernetes::is_absent(&error) => return Err(error).attempt(attempt),
-                    _ => continue,
-                }
+                record.delete_map(context, name).await?;
+                continue;
             }
             record.maps.insert(map, config.metadata.uid.unwrap_or_default());
             let entries = config.data.into_iter().flatten();
             record.entries.extend(entries.filter_map(|(uid, text)| Some((uid, Entry::read(&text, map)?))));
         }
         Ok(record)
+    }
+
+    /// Deletes the record, so that none of its topics is deleted with its KafkaTopic.
+    pub(super) async fn discard(self, context: &Context) -> Result<(), Error> {
+        for map in self.maps.keys() {
+            self.delete_map(context, &self.name(*map)).await?;
+        }
+        Ok(())
     }
 
     /// Returns the entry for a KafkaTopic.
@@ -152,8 +167,24 @@ impl Record {
         by_map
     }
 
+    /// Returns the name of a ConfigMap. Neither a namespace nor a cluster has a dot in its name.
+    fn name(&self, map: usize) -> String {
+        let name = names::topic_record(&self.cluster.1, map);
+        match &self.origin.tenant {
+            Some(tenant) => format!("{}.{name}", tenant.namespace),
+            None => name,
+        }
+    }
+
+    async fn delete_map(&self, context: &Context, name: &str) -> Result<(), Error> {
+        match api(context, &self.cluster).delete(name, &DeleteParams::default()).await {
+            Err(error) if kubernetes::is_absent(&error) => Ok(()),
+            done => done.map(drop).attempt(|| format!("delete the record {}/{name}", self.cluster.0)),
+        }
+    }
+
     async fn write_map(&mut self, context: &Context, map: usize, data: Map<String, Value>) -> Result<(), Error> {
-        let (api, name) = (api(context, &self.cluster), names::topic_record(&self.cluster.1, map));
+        let (api, name) = (api(context, &self.cluster), self.name(map));
         let attempt = || format!("write the record of the topics of {}/{}", self.cluster.0, self.cluster.1);
         if let Some(uid) = self.maps.get(&map) {
             let params = PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
@@ -182,7 +213,7 @@ impl Record {
         let config = json!({
             "metadata": {
                 "name": name,
-                "labels": {names::TOPICS_OF: self.cluster.1},
+                "labels": labels(&self.cluster, &self.origin),
                 "annotations": {names::TOPICS_ORIGIN: self.origin.to_string()},
                 "ownerReferences": [owner],
             },
@@ -206,6 +237,12 @@ impl Entry {
         let (id, topic) = text.split_once(' ')?;
         Some(Entry { id: id.parse().ok()?, topic: topic.to_owned(), map })
     }
+}
+
+fn labels(cluster: &Key, origin: &Origin) -> names::Keys {
+    let mut labels = names::keys([(names::TOPICS_OF, &cluster.1)]);
+    labels.extend(origin.tenant.as_ref().map(|tenant| (TENANT.to_owned(), tenant.namespace.clone())));
+    labels
 }
 
 /// Reserves a slot in the first ConfigMap that has room, and returns its number.

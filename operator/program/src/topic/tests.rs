@@ -330,7 +330,7 @@ async fn a_record_takes_no_entries_of_its_predecessor() {
     let context = server.context();
     let cluster = (NAMESPACE.to_owned(), "my-cluster".to_owned());
     let load = async |namespace: &str| {
-        let origin = Origin::read(&context, &cluster, namespace).await.unwrap().unwrap();
+        let origin = Origin::read(&context, &cluster, namespace, None).await.unwrap().unwrap();
         Record::load(&context, cluster.clone(), origin).await.unwrap()
     };
     let take = |uid| [(uid, "topic", Control::Take(Default::default()))];
@@ -350,7 +350,7 @@ async fn a_topic_stays_if_a_resource_on_a_later_page_of_the_list_claims_it() {
     server.state().apply("second", &json!({"spec": {"topicName": "claimed"}}));
     let context = server.context();
     let cluster = (NAMESPACE.to_owned(), "my-cluster".to_owned());
-    let origin = Origin::read(&context, &cluster, NAMESPACE).await.unwrap().unwrap();
+    let origin = Origin::read(&context, &cluster, NAMESPACE, None).await.unwrap().unwrap();
     let mut record = Record::load(&context, cluster.clone(), origin).await.unwrap();
     let taken = ["claimed", "unclaimed"].map(|name| (name, name, Control::Take(Default::default())));
     record.write(&context, taken).await.unwrap();
@@ -395,7 +395,7 @@ async fn a_waiting_deletion_is_dropped_when_the_record_is_read_under_a_new_crd()
     let context = server.context();
     let cluster = (NAMESPACE.to_owned(), "my-cluster".to_owned());
     let load = async || {
-        let origin = Origin::read(&context, &cluster, NAMESPACE).await.unwrap().unwrap();
+        let origin = Origin::read(&context, &cluster, NAMESPACE, None).await.unwrap().unwrap();
         Record::load(&context, cluster.clone(), origin).await.unwrap()
     };
     let id = ottla_vocabulary::Uuid::ONE;

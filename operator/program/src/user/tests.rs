@@ -15,6 +15,7 @@ use self::broker::Broker;
 use super::*;
 use crate::fake_api::{NAMESPACE, Server, State};
 use crate::members::GRACE;
+use crate::session::KNOWN_MAX;
 
 /// Returns the plan for a new Kafka resource.
 fn plan_of(server: &Server) -> Plan {

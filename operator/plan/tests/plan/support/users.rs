@@ -118,10 +118,11 @@ impl Cluster {
         let around =
             Inputs { controller: &self.controller, clients_ca: &clients_ca, settings: &settings, fresh: FRESH };
         let (own, source) = secrets(user, &self.controller);
-        let is_of = |rule: &&Rule| ottla_model::users::name_of(&rule.principal) == Some(user.name());
+        let login = ottla_model::tenancy::login_of(user);
+        let is_of = |rule: &&Rule| ottla_model::users::name_of(&rule.principal) == Some(&login);
         let rules = self.rules.iter().filter(is_of).cloned().collect();
         let mut quotas = self.quotas.clone();
-        quotas.retain(|name, _| ottla_model::users::name_of(name) == Some(user.name()));
+        quotas.retain(|name, _| ottla_model::users::name_of(name) == Some(&login));
         let observed = ObservedUser {
             quotas: Some(&quotas),
             secret: self.secrets.get(&own.name),
