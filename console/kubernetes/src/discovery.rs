@@ -69,6 +69,7 @@ pub(crate) fn discover(
             name: kafka.name.clone(),
             topics_namespace: publication.topics_namespace.clone(),
             users_namespace: publication.users_namespace.clone(),
+            tenants: publication.tenants.clone(),
             nodes: publication.nodes.iter().map(|(pod, id)| (pod.clone(), NodeId(*id))).collect(),
             services: workers
                 .iter()

@@ -144,7 +144,8 @@ impl Platform for View {
                 facts.scope.topics_namespace.as_ref(),
                 facts.scope.users_namespace.as_ref(),
             ];
-            let gaps = contents.gaps.values().filter(|(home, _)| home.is_none() || homes.contains(&home.as_ref()));
+            let matters = |home: &String| homes.contains(&Some(home)) || facts.scope.tenants.contains_key(home);
+            let gaps = contents.gaps.values().filter(|(home, _)| home.as_ref().is_none_or(matters));
             facts.gaps = gaps.map(|(_, error)| error.clone()).collect();
             *latest = (Some(contents.version), Arc::new(facts));
         }

@@ -89,6 +89,9 @@ impl Resource {
         if let Some(cluster) = &self.cluster {
             metadata["labels"] = json!({names::CLUSTER: cluster});
         }
+        if let Some(home) = &self.cluster_namespace {
+            metadata["labels"][names::CLUSTER_NAMESPACE] = json!(home);
+        }
         let manifest = json!({"apiVersion": self.api_version, "kind": self.kind.name(), "metadata": metadata, "spec": self.spec()});
         Change {
             kind: Some(self.kind),
@@ -106,10 +109,14 @@ impl Change {
     pub(super) fn create(
         kind: Kind,
         [namespace, name, cluster]: [&str; 3],
+        home: Option<&str>,
         spec: &Value,
         owner: Option<Owner>,
     ) -> Change {
-        let metadata = json!({"name": name, "namespace": namespace, "labels": {names::CLUSTER: cluster}});
+        let mut metadata = json!({"name": name, "namespace": namespace, "labels": {names::CLUSTER: cluster}});
+        if let Some(home) = home {
+            metadata["labels"][names::CLUSTER_NAMESPACE] = json!(home);
+        }
         let manifest =
             json!({"apiVersion": kind.api_version(), "kind": kind.name(), "metadata": metadata, "spec": spec});
         let (namespace, name) = (namespace.to_owned(), name.to_owned());

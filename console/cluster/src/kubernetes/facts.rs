@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_advice::{Seen, cluster};
 use ottla_crds::Kind;
-use ottla_model::{fingerprint, names};
+use ottla_model::{fingerprint, names, tenancy};
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
 
@@ -40,6 +40,8 @@ pub struct Scope {
     /// The namespace of its KafkaUsers, if the operator serves them. It then removes the ACLs, quotas and passwords of
     /// users without a KafkaUser.
     pub users_namespace: Option<String>,
+    /// The prefix of each tenant, by its namespace.
+    pub tenants: BTreeMap<String, String>,
     /// The id of the node in each pod.
     pub nodes: BTreeMap<String, NodeId>,
     /// The kinds, namespaces and names of the registries, Connect clusters and mirrors that store their data in it.
@@ -151,8 +153,9 @@ impl Facts {
 
     /// Returns the change that creates a KafkaUser with a spec, or `None` if the operator serves no users.
     pub fn create_user(&self, name: &str, spec: &Value) -> Option<Change> {
-        let place = [self.scope.users_namespace.as_deref()?, name, &self.scope.name];
-        Some(Change::create(Kind::KafkaUser, place, spec, (!self.scope.is_on_kubernetes).then_some(Owner::MANIFESTS)))
+        let tenant = tenancy::split(name).0.filter(|tenant| self.scope.tenants.contains_key(*tenant));
+        let name = tenant.map_or(name, |_| tenancy::split(name).1);
+        Some(self.create(Kind::KafkaUser, tenant.or(self.scope.users_namespace.as_deref())?, name, spec))
     }
 
     /// Returns the change that creates a KafkaTopic with a spec, or `None` if the operator serves no topics.
@@ -166,8 +169,20 @@ impl Facts {
             name = format!("{start}-{}", fingerprint::of_text(topic)).trim_start_matches('-').to_owned();
             spec["topicName"] = topic.into();
         }
-        let place = [self.scope.topics_namespace.as_deref()?, &name, &self.scope.name];
-        Some(Change::create(Kind::KafkaTopic, place, &spec, (!self.scope.is_on_kubernetes).then_some(Owner::MANIFESTS)))
+        let namespace = self.scope.tenant_of(topic).or(self.scope.topics_namespace.as_deref())?;
+        Some(self.create(Kind::KafkaTopic, namespace, &name, &spec))
+    }
+
+    fn create(&self, kind: Kind, namespace: &str, name: &str, spec: &Value) -> Change {
+        let scope = &self.scope;
+        let home = scope.tenants.contains_key(namespace).then_some(scope.namespace.as_str());
+        Change::create(
+            kind,
+            [namespace, name, &scope.name],
+            home,
+            spec,
+            (!scope.is_on_kubernetes).then_some(Owner::MANIFESTS),
+        )
     }
 
     fn take(&mut self, resource: &Arc<Resource>) {
@@ -178,7 +193,10 @@ impl Facts {
             |kind: Kind, name: &str| scope.services.contains(&(kind, resource.namespace.clone(), name.to_owned()));
         let is_ours = match resource.kind {
             Kind::Kafka => resource.namespace == scope.namespace && resource.name == scope.name,
-            Kind::KafkaTopic => is_in(scope.topics_namespace.as_ref()),
+            _ if resource.cluster_namespace.is_some() => has_label && scope.grants(resource),
+            Kind::KafkaTopic => {
+                is_in(scope.topics_namespace.as_ref()) && scope.tenant_of(&resource.kafka_name).is_none()
+            }
             Kind::KafkaUser => is_in(scope.users_namespace.as_ref()),
             Kind::KafkaNodePool | Kind::KafkaRebalance => is_in(Some(&scope.namespace)),
             Kind::KafkaConnector => resource.cluster.as_ref().is_some_and(|workers| has(Kind::KafkaConnect, workers)),
@@ -221,6 +239,18 @@ impl Facts {
 }
 
 impl Scope {
+    /// Returns the tenant that a topic belongs to.
+    fn tenant_of(&self, topic: &str) -> Option<&str> {
+        self.tenants.iter().find(|(_, prefix)| topic.starts_with(*prefix)).map(|(namespace, _)| namespace.as_str())
+    }
+
+    /// Returns whether a tenant's resource has a grant. Any namespace can label a KafkaTopic with any cluster and topic.
+    fn grants(&self, resource: &Resource) -> bool {
+        let covers = |prefix: &String| resource.kind != Kind::KafkaTopic || resource.kafka_name.starts_with(prefix);
+        resource.cluster_namespace.as_ref() == Some(&self.namespace)
+            && self.tenants.get(&resource.namespace).is_some_and(covers)
+    }
+
     /// Returns the console's name for a Connect cluster or a mirror: its own, if it is the only one of that name in the
     /// cluster's namespace. So nobody in another namespace can rename one, and detach it from its settings.
     pub fn service_name(&self, kind: Kind, namespace: &str, name: &str) -> String {

@@ -1,9 +1,9 @@
 //! A custom resource in compact form. Its spec and status are kept as text, which takes a tenth of the memory of a tree.
 
 use ottla_crds::Kind;
-use ottla_model::names;
 use ottla_model::time::time_of;
 use ottla_model::view::{self, Meta, Status};
+use ottla_model::{names, tenancy};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -23,6 +23,8 @@ pub struct Resource {
     pub kafka_name: String,
     /// Its label `strimzi.io/cluster`.
     pub cluster: Option<String>,
+    /// The namespace of that cluster, if this is a tenant's topic or user.
+    pub(super) cluster_namespace: Option<String>,
     /// The tool that it comes from. Without one, the console may change it.
     pub owner: Option<Owner>,
     /// False if it is paused, unmanaged or renamed, so that the operator reverts nothing.
@@ -59,10 +61,13 @@ impl Resource {
         let kind = Kind::from_name(document["kind"].as_str()?)?;
         let (metadata, spec) = (&document["metadata"], &document["spec"]);
         let (object, name) = (Meta::of(document), text(&metadata["name"]));
+        let namespace = text(&metadata["namespace"]);
+        let home = tenancy::foreign_home(kind, &namespace, object.label(names::CLUSTER_NAMESPACE));
+        let qualified = tenancy::qualify(home.and(Some(&namespace)), &name);
         let kafka_name = match (kind, spec["authentication"]["type"].as_str()) {
             (Kind::KafkaTopic, _) => spec["topicName"].as_str().unwrap_or(&name).to_owned(),
-            (Kind::KafkaUser, Some("tls" | "tls-external")) => format!("CN={name}"),
-            _ => name.clone(),
+            (Kind::KafkaUser, Some("tls" | "tls-external")) => format!("CN={qualified}"),
+            _ => qualified,
         };
         let is_renamed = document["status"]["topicName"].as_str().is_some_and(|before| before != kafka_name);
         let claims_name =
@@ -70,10 +75,11 @@ impl Resource {
         let author = writers_of_spec(document).min_by_key(|one| time_of(&one["time"])).unwrap_or(document);
         Some(Resource {
             kind,
-            namespace: text(&metadata["namespace"]),
+            namespace,
             name,
             kafka_name,
             cluster: object.label(names::CLUSTER).map(str::to_owned),
+            cluster_namespace: home.map(str::to_owned),
             owner: Owner::of(document),
             is_reconciled: !names::is_true(object.annotation(names::PAUSE)) && claims_name,
             claims_name,

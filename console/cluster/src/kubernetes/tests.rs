@@ -18,6 +18,7 @@ fn gather(documents: &[Value]) -> Facts {
         namespace,
         name,
         is_on_kubernetes: true,
+        tenants: [("team".to_owned(), "team.".to_owned())].into(),
         ..Scope::default()
     };
     Facts::gather(scope, documents.iter().filter_map(Item::read).collect::<Vec<_>>().iter())
@@ -111,4 +112,24 @@ fn a_pod_says_why_it_is_down_and_which_workload_it_belongs_to() {
     assert_eq!(pod.trouble.as_deref(), Some("CrashLoopBackOff: back-off 40s"));
     assert_eq!(pod.last_exit, Some(("OOMKilled".to_owned(), ottla_vocabulary::Timestamp(1000))));
     assert_eq!(address_of_host("/0:0:0:0:0:ffff:a00:7"), Some([10, 0, 0, 7].into()));
+}
+
+#[test]
+fn a_topic_has_only_the_resource_of_the_namespace_that_owns_it() {
+    let resources = [
+        ("team", "team.own", "a"),
+        ("team", "stolen", "a"),
+        ("team", "team.elsewhere", "b"),
+        ("other", "team.ungranted", "a"),
+        ("a", "team.given", "a"),
+        ("a", "elsewhere", "b"),
+    ];
+    let facts = gather(&resources.map(|(namespace, name, home)| {
+        topic(namespace, name, &json!({"labels": {"strimzi.io/cluster-namespace": home}}), &json!({}))
+    }));
+    assert_eq!(Vec::from_iter(facts.topics.keys()), ["team.own"]);
+    let created = [facts.create_topic("team.new", json!({})), facts.create_user("team/app", &json!({}))];
+    for change in created.map(Option::unwrap).into_iter().chain([facts.topics["team.own"].delete()]) {
+        assert!(change.namespace == "team" && change.yaml().contains("cluster-namespace: a\n"), "{change:?}");
+    }
 }

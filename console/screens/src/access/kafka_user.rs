@@ -103,7 +103,7 @@ fn warn_of_removal(call: &Call, preview: Preview, principal: &str, spec: Option<
         return preview;
     };
     // One KafkaUser stands for both `alice` and `CN=alice`, and the YAML would replace it.
-    match facts.users.values().find(|user| user.name == name) {
+    match facts.users.values().find(|user| ottla_model::users::name_of(&user.kafka_name) == Some(name)) {
         Some(user) if user.is_reconciled => {
             let reason = format!("The KafkaUser {name} logs in under another name, so the operator would remove this.");
             return preview.refused(reason, format!("Use the name {}.", user.kafka_name));
@@ -115,7 +115,7 @@ fn warn_of_removal(call: &Call, preview: Preview, principal: &str, spec: Option<
         spec["authentication"] = json!({"type": "tls-external"});
     }
     let Some(creation) = facts.create_user(name, &spec) else { return preview };
-    if !ottla_model::names::is_valid(name) {
+    if !ottla_model::names::is_valid(&creation.name) {
         let text = format!(
             "No KafkaUser can be named {name}, so the operator removes this again within minutes, unless that is a \
              super user or matches {IGNORED_USERS}."
