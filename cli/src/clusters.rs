@@ -11,7 +11,7 @@ use ottla_crds::{CustomResource, Kafka, WorkerResource, resource::Marker};
 use ottla_local::manifests::title;
 use ottla_local::view::Node;
 use ottla_local::{View, folder};
-use ottla_model::names;
+use ottla_model::tenancy::cluster_of;
 use ottla_plan::binding::ClientListener;
 use ottla_plan::topics::topic_name;
 use serde_json::Value;
@@ -157,7 +157,7 @@ impl Target {
         }
         let is_of_topic = |kafka: &&Kafka| {
             let mut topics = view.topics.iter().filter(|one| topic_name(one) == topic);
-            topics.any(|one| one.namespace() == kafka.namespace() && one.label(names::CLUSTER) == Some(kafka.name()))
+            topics.any(|one| cluster_of(one) == Some((kafka.namespace(), kafka.name())))
         };
         let named = self.named(&view)?;
         let with_topic: Vec<&Kafka> = named.iter().copied().filter(is_of_topic).collect();

@@ -8,7 +8,8 @@ use ottla_client::Admin;
 use ottla_crds::resource::Marker;
 use ottla_crds::{CustomResource, Kafka};
 use ottla_local::View;
-use ottla_model::{names, users};
+use ottla_model::{names, tenancy, users};
+use ottla_plan::tenancy::Tenants;
 use ottla_plan::topics::topic_name;
 use serde_json::Value;
 
@@ -45,13 +46,17 @@ async fn local(state: &Path, admin: &mut Admin) -> Option<(View, Kafka)> {
 fn belongs_to<K: Marker>(resource: &CustomResource<K>, kafka: &Kafka, operator: &str) -> bool {
     let section = &kafka.spec["entityOperator"][operator];
     section.is_object()
-        && resource.namespace() == section["watchedNamespace"].as_str().unwrap_or(kafka.namespace())
+        && tenancy::home_of(resource) == section["watchedNamespace"].as_str().unwrap_or(kafka.namespace())
         && resource.label(names::CLUSTER) == Some(kafka.name())
 }
 
 fn topic_owner<'v>(view: &'v View, kafka: &Kafka, topic: &str) -> Option<&'v str> {
-    let mut owners =
-        view.topics.iter().filter(|one| topic_name(one) == topic && belongs_to(one, kafka, "topicOperator"));
+    let tenants = Tenants::of(kafka).unwrap_or_default();
+    let mut owners = view.topics.iter().filter(|one| {
+        topic_name(one) == topic
+            && belongs_to(one, kafka, "topicOperator")
+            && tenancy::tenant_of(one) == tenants.owner_of(topic)
+    });
     let is_left_alone = |annotation: Option<&str>| annotation.is_some_and(|value| value.eq_ignore_ascii_case("false"));
     let owner = owners.find(|one| !is_left_alone(one.annotation(names::MANAGED)) && readiness(*one).0 != "Paused")?;
     Some(owner.name())
@@ -59,7 +64,9 @@ fn topic_owner<'v>(view: &'v View, kafka: &Kafka, topic: &str) -> Option<&'v str
 
 fn user_note(view: &View, kafka: &Kafka, principal: &str) -> Option<String> {
     let (name, operators) = (users::name_of(principal)?, &kafka.spec["entityOperator"]);
-    if let Some(user) = view.users.iter().find(|user| user.name() == name && belongs_to(user, kafka, "userOperator")) {
+    if let Some(user) =
+        view.users.iter().find(|user| tenancy::login_of(user) == name && belongs_to(user, kafka, "userOperator"))
+    {
         return (readiness(user).0 != "Paused").then(|| {
             format!("the KafkaUser {name} defines this user, so the operator reverts this change; edit the manifests instead")
         });
