@@ -49,7 +49,7 @@ pub struct Arguments {
     #[arg(long, requires = "scenarios")]
     only: Option<String>,
     /// Instead, the operator with thousands of topics and users; only the measurements whose names contain WORD (topics_of_one,
-    /// users_of_one, hundred). Needs root.
+    /// users_of_one, hundred, tenants). Needs root.
     #[arg(long, value_name = "WORD", num_args = 0..=1, default_missing_value = "", exclusive = true)]
     operator_at_scale: Option<String>,
     /// Instead, how long three nodes on Kubernetes take to wake from hibernation. Needs root.

@@ -71,6 +71,24 @@ fn check_quotas(local: &Local) {
     await_quotas("");
 }
 
+/// Grants a namespace whose user has the name of the owner's, and then withdraws the grant.
+fn check_tenant(local: &Local, kafka: &str) {
+    let topic = "apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nspec: {partitions: 1, topicName: shop.orders}\n\
+                 metadata: {name: my-topic, labels: {strimzi.io/cluster: my-cluster}}\n---";
+    let resources = format!("{topic}{}", READER.replace("reader", "my-user").replace("my-topic", "shop.orders"));
+    let labelled = resources.replace("labels: {", "namespace: shop, labels: {strimzi.io/cluster-namespace: default, ");
+    local.write("shop.yaml", &labelled).unwrap();
+    let granting = kafka.replace("  entityOperator:", "  tenants: [{namespace: shop}]\n  entityOperator:");
+    local.write("kafka.yaml", &granting).unwrap();
+    let login = local.state().join("shop/users/my-user/client.properties");
+    let topics = || local.said(&["topics", "--command-config", login.to_str().unwrap()]).ok();
+    let seen = wait("the tenant sees its topic", || Ok(topics().filter(|said| said.contains("shop.orders")))).unwrap();
+    assert!(!seen.contains("my-topic"), "{seen}");
+    local.write("kafka.yaml", kafka).unwrap();
+    wait("the tenant cannot log in", || Ok(topics().is_none().then_some(()))).unwrap();
+    assert!(local.said(&["topics"]).unwrap().contains("shop.orders"));
+}
+
 #[test]
 fn users_log_in_by_certificate_and_by_password_and_do_no_more_than_they_may() {
     let local = Local::new();
@@ -110,6 +128,7 @@ fn users_log_in_by_certificate_and_by_password_and_do_no_more_than_they_may() {
     }
     check_binding(&local);
     check_quotas(&local);
+    check_tenant(&local, &kafka);
     local.end().unwrap();
 }
 

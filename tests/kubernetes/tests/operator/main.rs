@@ -1,7 +1,7 @@
 //! The operator against a real API server, with exactly the chart's permissions: watched namespaces, leader election,
 //! foreign objects, pruning, and metrics.
 //!
-//! There are no nodes, so no pod ever runs, except as a stand-in process in `rebalances` and `console`. Other tests that need pods are
+//! There are no nodes, so no pod ever runs, except as a stand-in process in `rebalances`, `tenants` and `console`. Other tests that need pods are
 //! in `tests/end-to-end`.
 
 mod admission;
@@ -10,6 +10,7 @@ mod election;
 mod healing;
 mod ownership;
 mod rebalances;
+mod tenants;
 mod unserved;
 mod watched_namespaces;
 
