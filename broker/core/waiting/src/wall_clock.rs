@@ -46,7 +46,11 @@ impl WallClock {
             let leap = start_ms.saturating_sub(std::mem::replace(&mut watch.start_ms, start_ms));
             if LEAP_MS < leap.saturating_abs() {
                 let seconds = leap / 1000;
-                tracing::error!(seconds, "the wall clock was moved: for an hour nothing is deleted for its age");
+                tracing::error!(
+                    target: "ottla_replicas::wall_clock",
+                    seconds,
+                    "the wall clock was moved: for an hour nothing is deleted for its age"
+                );
                 watch.doubted_until = now.instant + DOUBT;
             }
             watch.doubted_until <= now.instant

@@ -21,7 +21,11 @@ impl<F: Files> Partition<F> {
             Some(Err(error)) => {
                 // Opening is retried every second, but logged only once.
                 if self.status().phase != Phase::Refused {
-                    tracing::error!(partition = %self.name, "open the partition's log: {error}");
+                    tracing::error!(
+                        target: "ottla_replicas::replicas::folders",
+                        partition = %self.name,
+                        "open the partition's log: {error}"
+                    );
                 }
                 self.directory().health.on_refusal(&error);
                 self.enter(Phase::Refused);
